@@ -474,7 +474,10 @@ function watchDnsAccess({ scope, platform, permissions, ...core }: Core, access:
   void checkDnsAccess({ ...options, access }, stopped.signal);
 }
 
-/** The name and unit of Consul 1.10. */
+/**
+ * Returns the gauge of the seconds until the agent's certificate expires, with the name that it has
+ * in Consul 1.10.
+ */
 function expiryGauges({ clock }: Platform, { current }: TlsConfigurator): readonly Gauge[] {
   const { hasCertificate, certificates } = current.rpc;
   const [own] = certificates;

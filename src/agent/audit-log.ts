@@ -14,7 +14,7 @@ import { ANONYMOUS_ACCESSOR_ID, createUuid } from "../model/index.ts";
 import type { DisposableScope } from "../platform/index.ts";
 import { openLogFile, type LogFile, type Logger, type Platform } from "../platform/index.ts";
 
-/** For all fields of a record together. */
+/** The size limit of one record of the audit log, with all its fields. */
 const RECORD_MAX_BYTES = 16 * 1024;
 /** A transaction has at most 128 operations. */
 const OBJECTS_MAX = 256;
@@ -27,7 +27,7 @@ const TEXT_MIN_CHARS = 64;
  */
 const UNPRIVILEGED_RATE = { perSecond: 0.1, burst: 1024 };
 const UNIT_BYTES = 1024;
-/** These succeed without a token, but only with another proof. */
+/** The paths at which a request can succeed without a token, because it has another proof. */
 const TOKENLESS_PATHS = new Set(["/v1/acl/login", "/v1/acl/bootstrap"]);
 
 export interface AuditLogOptions {

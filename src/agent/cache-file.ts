@@ -27,7 +27,10 @@ const FILE_MAX_BYTES = 16 * 1024 * 1024;
 const RECORD_BYTES = 400;
 const CHECK_INTERVAL_MS = 5000;
 const WRITE_INTERVAL_MS = 60_000;
-/** Without a change, only the times of the results are new. */
+/**
+ * The interval at which the file is rewritten although no result has changed, only to update the
+ * times of the results.
+ */
 const UNCHANGED_INTERVAL_MS = 600_000;
 const SHUTDOWN_MAX_MS = 2000;
 
@@ -36,9 +39,9 @@ const EMPTY_RECORD = {
   Key: "",
   /** SHA-256 of the token's secret. */
   Reader: "",
-  /** `ResolvedToken.fingerprint`. */
+  /** The permissions of the token that read the result, as its `ResolvedToken.fingerprint`. */
   Permissions: "",
-  /** As in RPC, in base64. */
+  /** The reply in its RPC encoding, as base64. */
   Reply: "",
   /**
    * The last time at which the reply was known to be current. Both times are milliseconds since
@@ -56,7 +59,7 @@ export class CacheFile implements SavedResults, AsyncDisposable {
   readonly #path: string;
   /** Version, datacenter and ACL policy. A file with other ones is ignored. */
   readonly #scope: string;
-  /** By `Key`. */
+  /** The saved results, by their `Key`. */
   readonly #records: SizedCache<SavedRecord>;
   readonly #encoded = new WeakMap<object, string>();
   readonly #queue = new KeyedQueue();

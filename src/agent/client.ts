@@ -54,12 +54,18 @@ export interface Client extends AsyncDisposable {
   datacenterMaps(): Promise<readonly DatacenterMap[]>;
   /** Passes the request to a server, which checks its token and applies it in all pools. */
   keyring(request: KeyringRequest): Promise<readonly KeyringResponse[]>;
-  /** See `withOutageDeadline`. */
+  /**
+   * Wraps a delegate so that its calls fail quickly while no server responds at all. See
+   * rpc/outage-deadline.ts.
+   */
   withOutageDeadline(delegate: Delegate): Delegate;
   readonly knownServerCount: number;
   /** Adds, updates or removes a server after a change of a LAN member. */
   memberChanged(member: PoolMember): void;
-  /** See `ServerList.markAsJoining`. */
+  /**
+   * Tells the list of servers that the agent is joining a pool, until the result is disposed. See
+   * `ServerList.markAsJoining`.
+   */
   markAsJoining(): Disposable;
   transferLeadership(): Promise<void>;
   drain(): Promise<void>;

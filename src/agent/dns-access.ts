@@ -29,7 +29,7 @@ export interface DnsAccessOptions {
   readonly config: () => RuntimeConfig;
   readonly permissions: PermissionSource;
   readonly delegate: Delegate;
-  /** `checkDnsAccess` updates it. */
+  /** The record of whether DNS has lost its access, which `checkDnsAccess` updates. */
   readonly access: DnsAccess;
 }
 

@@ -18,7 +18,7 @@ import type { Pools } from "./pools/pools.ts";
 import type { Role } from "./role.ts";
 
 /**
- * They are read when metrics are reported.
+ * Returns the current values of the agent's gauges. It is called whenever metrics are reported.
  *
  * @param version of Consul, as the agent reports it
  */
@@ -62,7 +62,10 @@ export function readGauges(
   ];
 }
 
-/** No label names a node: metrics do not need `node:read`. */
+/**
+ * Returns the gauges that count the members with each kind of fault. No label names a node, because
+ * reading metrics does not need `node:read`.
+ */
 function faultGauges(
   lan: readonly SerfMember[],
   wan: readonly SerfMember[] = [],

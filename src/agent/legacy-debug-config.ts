@@ -4,7 +4,9 @@
  */
 import type { RuntimeConfig } from "../config/index.ts";
 
-/** Consul's internal name, and the configuration key. */
+/**
+ * A table with one setting per line: its internal name in Consul 1.8, and its configuration key.
+ */
 const LEGACY_KEYS = `
 ACLAgentMasterToken acl.tokens.agent_master
 ACLAgentToken acl.tokens.agent

@@ -68,7 +68,7 @@ export class RemoteExec implements AsyncDisposable {
     this.#running.add(running);
   }
 
-  /** Kills all commands. */
+  /** Kills all running commands, and waits for their jobs to end. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#closed.abort();
     await Promise.all(this.#running);
@@ -190,7 +190,10 @@ export class RemoteExec implements AsyncDisposable {
 interface OutputWriterOptions {
   readonly clock: Clock;
   readonly heartbeatMs: number;
-  /** After the first failed write, output is discarded. */
+  /**
+   * Writes a part of the output to the KV store. After the first failed write, further output is
+   * discarded.
+   */
   readonly write: Write;
 }
 

@@ -34,7 +34,7 @@ export interface RoleOptions {
   readonly gateways?: server.GatewayRoutes | undefined;
   readonly rpcRate: RpcRate;
   readonly recorder: CallRecorder;
-  /** Required for a server. */
+  /** The code of a server. Undefined for a client agent, which never loads it. */
   readonly serverModule: ServerModule | undefined;
   readonly importedIndex?: number | undefined;
   /** Called when the agent cannot continue. */

@@ -7,7 +7,7 @@ import { TokenBucket } from "../limits/index.ts";
 import type { Clock, Meter } from "../platform/index.ts";
 import { agentRateLimited, METHODS, type Delegate, type Snapshots } from "../rpc/index.ts";
 
-/** Consul uses it if `limits.rpc_max_burst` is not positive. */
+/** The burst that applies if `limits.rpc_max_burst` is not positive, as in Consul. */
 const DEFAULT_BURST = 1000;
 
 export class RpcRate {

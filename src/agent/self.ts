@@ -45,8 +45,8 @@ export function describeSelf(options: SelfOptions): Record<string, unknown> {
 }
 
 /**
- * Where Envoys get their configuration. Consul has the field since version 1.9, if the port is
- * enabled.
+ * Returns the field `xDS`, which says where Envoys get their configuration. Consul has had it since
+ * version 1.9, if a gRPC port is enabled.
  */
 function describeXds({ ports, http }: RuntimeConfig): Record<string, unknown> {
   const [Plaintext, TLS] = [ports.grpc, ports.grpcTls].map((port) => Math.max(port, -1));

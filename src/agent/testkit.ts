@@ -66,7 +66,7 @@ export interface LocalAgentOptions {
   readonly state?: LocalState;
   readonly store?: RegistrationStore;
   readonly defaultToken?: string;
-  /** Default: no access control. */
+  /** Resolves tokens. By default, there is no access control. */
   readonly permissions?: PermissionSource;
 }
 export function localAgentUnderTest(options: LocalAgentOptions = {}) {
@@ -210,11 +210,11 @@ export async function writeFile(machine: SimPlatform, path: string, text: string
 export interface TestAgent extends AsyncDisposable {
   readonly agent: Agent;
   readonly platform: SimPlatform;
-  /** Lines of its log. */
+  /** The lines that the agent has logged. */
   readonly lines: readonly string[];
   send(request: WireRequest, host?: string): Promise<WireResponse>;
   /**
-   * Returns the decoded body.
+   * Sends a GET request to the agent, and returns the decoded body.
    *
    * @throws if the status is not 200
    */

@@ -19,8 +19,8 @@ import { ExpectedFile } from "./start/expected-file.ts";
 type Slot = keyof TokenSlots;
 
 /**
- * Consul's names of the slots in the file. Since version 1.11, it has another one for the recovery
- * token.
+ * The names that Consul gives each token in its file. Since version 1.11, it has a second name for
+ * the recovery token.
  */
 const NAMES_IN_FILE = {
   default: ["default"],

@@ -45,7 +45,7 @@ export interface UserEventsOptions {
   readonly startRemoteExec: ((event: UserEvent) => void) | undefined;
 }
 interface EventTarget {
-  /** "": the agent's own. */
+  /** The datacenter in which the event is fired. "" means the agent's own. */
   readonly datacenter: string;
   /** The ACL token for another datacenter. */
   readonly token: string;
@@ -154,7 +154,10 @@ export class UserEvents {
     for (const listener of this.#listeners) listener();
   }
 
-  /** These events are not stored. */
+  /**
+   * Passes an event of `consul exec` to remote execution, if that is enabled. Such events are not
+   * stored.
+   */
   #startRemoteExec(event: UserEvent): void {
     const { logger, startRemoteExec } = this.#options;
     if (startRemoteExec !== undefined) {

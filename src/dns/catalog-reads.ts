@@ -43,8 +43,8 @@ export function serviceQuery(
 }
 
 /**
- * Includes the agent's node name: a query with `near = "_agent"` sorts by the distance from this
- * node.
+ * Returns the arguments that execute a prepared query. They include the agent's node name, because
+ * a query with `near = "_agent"` sorts by the distance from this node.
  */
 export function preparedQuery(
   { dns, nodeName }: RuntimeConfig,
@@ -77,8 +77,8 @@ export function instancesAtQuery(dns: DnsConfig, address: string): ServiceQuery 
 export type VirtualIpQuery = Methods["Catalog.VirtualIPForService"]["args"];
 
 /**
- * Each datacenter assigns its own virtual IPs, so only those of the agent's datacenter are valid
- * here.
+ * Returns the query for the virtual IP of a service. It always goes to the agent's datacenter,
+ * because each datacenter assigns its own virtual IPs.
  */
 export const virtualIpQuery = (dns: DnsConfig, ServiceName: string, peer = ""): VirtualIpQuery =>
   Object.freeze({ ...queryOptions(dns, ""), ...toPeer(peer), ServiceName });

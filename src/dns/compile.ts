@@ -18,8 +18,8 @@ import type { Answer, Reply } from "./reply.ts";
 /** An encoded record that can be copied into any reply to the same question. */
 export interface Block extends EncodedRecord {
   /**
-   * Set if `bytes` starts with a placeholder: the name to write if a pointer cannot reach the
-   * target.
+   * The record's name, if `bytes` starts with a placeholder for a pointer to it. The name is
+   * written out when a pointer cannot reach its target.
    */
   readonly owner: Uint8Array | undefined;
 }
@@ -29,7 +29,7 @@ export interface Blocks {
   readonly sizeBytes: number;
   /** Size if all placeholders become names. */
   readonly sizeWithNamesBytes: number;
-  /** Size without compression. */
+  /** The size of these records without name compression. */
   readonly plainSizeBytes: number;
 }
 
@@ -64,7 +64,10 @@ export interface CompiledReply extends Pick<
   readonly hasAdditionalRecords: boolean;
   /** The order of the answers, which each query shuffles in place; undefined if it is fixed. */
   readonly order: Uint32Array | undefined;
-  /** By `targetId`: 1 if the target's additional records are included. Reused by every query. */
+  /**
+   * Scratch space that every query reuses. It has a 1 at the `targetId` of each SRV target whose
+   * additional records are in the response already.
+   */
   readonly isTargetIncluded: Uint32Array;
 }
 

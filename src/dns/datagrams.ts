@@ -26,7 +26,10 @@ export const DATAGRAMS_OUTSTANDING_MAX = 4096;
 const WAITING_MAX_BYTES = 4096;
 /** Load balancers can have thousands of addresses. */
 const ADDRESS_SOCKETS_MAX = 64;
-/** Node does not report changes of addresses. */
+/**
+ * The interval at which the addresses of the host are read again, because Node does not report
+ * their changes.
+ */
 const ADDRESS_INTERVAL_MS = 2000;
 
 interface DatagramServerOptions {
@@ -38,7 +41,9 @@ interface DatagramServerOptions {
    * A server evaluates its own queries at once, and hundreds of expensive ones can arrive together.
    */
   readonly scheduler: Scheduler;
-  /** Shared by all addresses. */
+  /**
+   * The number of queries that are not answered yet. All listening addresses share this counter.
+   */
   readonly datagrams: { outstanding: number };
 }
 
@@ -74,12 +79,12 @@ export async function serveDatagrams(
   return scope;
 }
 
-/** One socket for each address of the host. */
+/** Keeps one UDP socket open for each address of the host. */
 class AddressSockets implements AsyncDisposable {
   readonly #port: number;
   readonly #options: DatagramServerOptions;
   readonly #sockets = new Map<string, DatagramSocket>();
-  /** The last logged fault. */
+  /** The last error that was logged, so that it is not logged again. */
   #fault = "";
 
   constructor(port: number, options: DatagramServerOptions) {

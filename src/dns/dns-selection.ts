@@ -19,7 +19,7 @@ import { limitsOf, selectAnswers } from "./truncate.ts";
 /** The default of resolvers since DNS Flag Day 2020, which avoids fragmentation. */
 const EDNS_USUAL_BYTES = 1232;
 const OPT_BYTES = 11;
-/** More addresses than fit into `EDNS_USUAL_BYTES`. */
+/** The number of answers that are compiled. It is more than fit into `EDNS_USUAL_BYTES`. */
 const COMPILED_MAX = 128;
 
 export interface DnsSelectionInput {
@@ -33,7 +33,7 @@ export interface DnsSelection {
   /** The instances in a reply without EDNS. */
   readonly included: readonly CheckServiceNode[];
   readonly excluded: readonly ExcludedInstance[];
-  /** Describes both limits. */
+  /** A text that describes the limits of replies, both without and with EDNS. */
   readonly limit: string;
 }
 

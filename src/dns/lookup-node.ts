@@ -53,7 +53,7 @@ export async function nodeReply(
   };
 }
 
-/** For keys with this prefix, the record contains only the value. */
+/** The prefix of the metadata keys whose TXT record contains only the value, not `key=value`. */
 const PLAIN_KEY_PREFIX = "rfc1035-";
 
 /**

@@ -22,7 +22,7 @@ export interface ReverseQuestion {
 }
 
 export class ReverseLookup {
-  /** For each catalog value: node names by address in hexadecimal. */
+  /** For each list of nodes from the catalog, the node names by their address in hexadecimal. */
   readonly #nodes = new WeakMap<object, ReadonlyMap<string, string>>();
 
   /** @returns undefined if the catalog does not contain the address */
@@ -64,7 +64,10 @@ export class ReverseLookup {
   }
 }
 
-/** If several nodes have the same address, the first one is used. */
+/**
+ * Returns the node names by their address in hexadecimal. If several nodes have the same address,
+ * the first one is used.
+ */
 function namesByAddress(
   nodes: readonly { readonly Node: string; readonly Address: string }[],
 ): ReadonlyMap<string, string> {

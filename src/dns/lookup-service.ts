@@ -141,7 +141,10 @@ export function addressesReply(
   return addressAnswers(instances, question, serviceTtlS(question), Infinity);
 }
 
-/** A prepared query determines the order of its results, and optionally their TTL. */
+/**
+ * Builds the reply from the result of a prepared query. The query determines the order of the
+ * instances, and optionally their TTL.
+ */
 export async function queryReply(
   result: PreparedQueryResult,
   question: Omit<ServiceQuestion, "service" | "datacenter">,
@@ -329,8 +332,8 @@ async function srvAnswers(
 }
 
 /**
- * Each instance repeats the metadata of its node. The version would make replies too long for some
- * clients, such as HAProxy.
+ * Returns a node without the metadata key `consul-version`. Each instance repeats the metadata of
+ * its node, so the version would make replies too long for some clients, such as HAProxy.
  */
 function withoutVersion(node: Node): Node {
   const { "consul-version": _version, ...Meta } = node.Meta ?? {};

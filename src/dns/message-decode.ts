@@ -15,7 +15,7 @@ import { ipText } from "../go/index.ts";
 import { malformed, readName, type Name } from "./names.ts";
 import { QUERY_TYPES, QUESTION_OFFSET } from "./records.ts";
 
-/** RFC 1035 §4.1.1. */
+/** The response codes (RFC 1035 §4.1.1). */
 export const RCODES = {
   NOERROR: 0,
   FORMERR: 1,
@@ -34,7 +34,7 @@ const OPCODE_QUERY = 0;
 const SECTION_MAX = { answers: 1, authorities: 1, additionals: 2 };
 
 export interface Question {
-  /** In the client's upper and lower case. */
+  /** The name that is asked for, with the upper and lower case that the client sent. */
   readonly name: Name;
   readonly type: number;
   readonly class: number;
@@ -127,14 +127,14 @@ function readEdns(
 }
 
 /**
- * Its data: family (u16), source prefix length (u8), scope prefix length (u8), address (RFC 7871
- * §6).
+ * The code of the EDNS option "client subnet". Its data is the family (u16), the source prefix
+ * length (u8), the scope prefix length (u8) and the address (RFC 7871 §6).
  */
 export const OPTION_CLIENT_SUBNET = 8;
 const SUBNET_ADDRESS_OFFSET = 4;
 /**
- * By address family (RFC 7871 §6): 1 is IPv4, 2 is IPv6. `dig +subnet=0` sends family 0 to hide the
- * address.
+ * The longest prefix for each address family (RFC 7871 §6): 1 is IPv4, and 2 is IPv6.
+ * `dig +subnet=0` sends family 0 to hide the address.
  */
 const SUBNET_BITS_MAX = new Map([
   [0, 0],

@@ -18,7 +18,7 @@ import type { Name } from "./names.ts";
 import { CLASS_IN, QUERY_TYPES, QUESTION_OFFSET } from "./records.ts";
 import { POINTER_REACH_BYTES, type Selection, type Transport } from "./truncate.ts";
 
-/** On TCP, the length precedes each message (RFC 1035 §4.2.2). */
+/** The size of the length that precedes each message. Only TCP has one (RFC 1035 §4.2.2). */
 const LENGTH_PREFIX_BYTES: Readonly<Record<Transport, number>> = { udp: 0, tcp: 2 };
 const SUBNET_SOURCE_OFFSET = 2;
 const SUBNET_SCOPE_OFFSET = 3;
@@ -188,7 +188,7 @@ function copyAdditional(block: Block, targetAt: number, out: Uint8Array, at: num
   return copy(block.bytes.subarray(2), out, copy(block.owner, out, at));
 }
 
-/** Up to this length, a loop is faster than `set`. */
+/** The length up to which a loop copies bytes faster than `Uint8Array.set`. */
 const SHORT_BYTES = 64;
 
 function copy(bytes: Uint8Array, out: Uint8Array, at: number): number {

@@ -26,7 +26,7 @@ const labelBytes = new Uint8Array(NAME_MAX_BYTES);
 
 export interface ReadName {
   readonly name: Name;
-  /** Offset after the name. */
+  /** The offset of the first byte after the name. */
   readonly next: number;
 }
 

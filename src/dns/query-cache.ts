@@ -31,7 +31,7 @@ export class QueryCache<T> {
   }
 }
 
-/** FNV-1a, 32 bits. */
+/** Returns the 32-bit FNV-1a hash of a packet without its ID. */
 function hashQuery(packet: Uint8Array): number {
   let hash = 0x811c9dc5;
   for (let i = ID_BYTES; i < packet.length; i++) {

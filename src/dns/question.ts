@@ -21,7 +21,7 @@ import { QUERY_TYPES, RECORD_TYPES } from "./records.ts";
 
 /** The labels between a keyword and the domain. */
 interface Scope {
-  /** Empty for the agent's datacenter. */
+  /** The datacenter that the name selects. Empty for the agent's own. */
   readonly datacenter: string;
   /** Name of a port of a service; undefined for its default port. */
   readonly port: string | undefined;
@@ -43,14 +43,17 @@ export type Lookup =
   /** `address` is undefined if the name does not contain a valid one. */
   | Readonly<{ kind: "reverse"; address: IpBytes | undefined }>
   | Readonly<{ kind: "nxdomain" }>
-  /** Has no records, but names below it can have some (RFC 8020). Exists if the datacenter does. */
+  /**
+   * A name that has no records, although names below it can have some (RFC 8020). It exists if its
+   * datacenter does.
+   */
   | Readonly<{ kind: "empty-non-terminal"; datacenter: string }>
   | Readonly<{ kind: "zone-transfer" }>
   | Readonly<{ kind: "out-of-zone" }>;
 
 /**
- * Lower-case labels of `domain` and `alt_domain`, the longer one first: it may end in the shorter
- * one.
+ * The labels of `domain` and of `alt_domain`, in lower case. The longer domain comes first, because
+ * it may end in the shorter one.
  */
 export type Zones = readonly (readonly string[])[];
 
@@ -105,7 +108,10 @@ const parseServiceLookup = inScope((name, scope) => {
   return { kind: "service", service, tag: hasTag ? tag : undefined, ...scope };
 });
 
-/** In the form of RFC 2782, the last label is the protocol. */
+/**
+ * Parses the name of a prepared query. In the form of RFC 2782, `_name._tcp`, the last label is the
+ * protocol.
+ */
 const parseQueryLookup = inScope((name, scope) => {
   const isRfc2782 =
     name.length > 1 && name[0]?.startsWith("_") === true && name.at(-1)?.startsWith("_") === true;
@@ -119,7 +125,10 @@ const parseMeshLookup = (kind: MeshKeyword): LookupParser =>
 
 const parseVirtualLookup = parseMeshLookup("virtual");
 
-/** Consul ignores the peer in these names, and returns local records. */
+/**
+ * Wraps a parser so that a name with a peer does not exist. Consul ignores the peer in such names,
+ * and returns local records.
+ */
 const withoutPeer =
   (parse: LookupParser): LookupParser =>
   (name, suffix) =>

@@ -85,7 +85,7 @@ const TTL_MAX_S = 0x7fffffff; // RFC 2181 §8
 
 export interface EncodedRecord {
   readonly bytes: Uint8Array;
-  /** Size without compression. */
+  /** The size of the record without name compression. */
   readonly plainSizeBytes: number;
 }
 

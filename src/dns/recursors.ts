@@ -35,7 +35,7 @@ export const ATTEMPTS_MAX = 3;
 
 const RCODE_BITS = 0x000f;
 const LENGTH_BYTES = 2;
-/** These follow the name in a question. */
+/** The size of the type and the class, which follow the name in a question. */
 const TYPE_AND_CLASS_BYTES = 4;
 
 export interface RecursorsOptions {
@@ -50,7 +50,7 @@ interface RecursiveQuery {
   readonly message: Uint8Array;
   readonly questionBytes: number;
   readonly transport: Transport;
-  /** The client's limit. */
+  /** The size of the largest response that the client accepts. */
   readonly responseMaxBytes: number;
 }
 
@@ -58,7 +58,7 @@ export class Recursors implements Disposable {
   readonly #options: RecursorsOptions;
   readonly #randomInt: RandomInt;
   readonly #report: ReportFailure;
-  /** Aborts the current exchanges. */
+  /** The controllers that abort the exchanges in progress. */
   readonly #exchanges = new Set<AbortController>();
   #isClosed = false;
   /** Current address lookups by name, shared by concurrent callers. */
@@ -291,7 +291,10 @@ interface RecursorResponse {
   readonly answers: readonly RecordSpan[];
 }
 
-/** After any other rcode, the next recursor is used. */
+/**
+ * Whether a recursor's response is final. After any other response code, the next recursor is
+ * asked.
+ */
 function isConclusive({ rcode }: RecursorResponse): boolean {
   return rcode === RCODES.NOERROR || rcode === RCODES.NXDOMAIN;
 }

@@ -17,7 +17,10 @@ export interface Answer {
 export interface Reply {
   readonly rcode: Rcode;
   readonly authoritative: boolean;
-  /** Set in cases where Consul would use its recursors. */
+  /**
+   * Whether the response has the flag RA. It is set in the cases in which Consul would use its
+   * recursors.
+   */
   readonly recursionAvailable: boolean;
   readonly answers: readonly Answer[];
   readonly authority: readonly ResourceRecord[];
@@ -54,7 +57,7 @@ export function reply(parts: Partial<Reply>): Reply {
   return { ...DEFAULT_REPLY, ...parts };
 }
 
-/** No recursor is configured, or none had an answer. */
+/** The reply for a foreign name if no recursor is configured, or if none had an answer. */
 export const RECURSION_FAILED: Reply = reply({
   rcode: "SERVFAIL",
   authoritative: false,

@@ -14,7 +14,10 @@ import type { ResourceRecord } from "./records.ts";
  * other domains.
  */
 export const LEVELS_MAX = 4;
-/** More additional records rarely fit into a reply. Clients look up the other names themselves. */
+/**
+ * The largest number of names that are resolved at one level. More additional records rarely fit
+ * into a reply, and clients look up the other names themselves.
+ */
 export const NAMES_PER_LEVEL_MAX = 32;
 
 type Records = Promise<readonly ResourceRecord[]>;

@@ -111,7 +111,7 @@ export type Resolution = CompiledReply | "recurse";
 
 interface CurrentZone {
   readonly zone: Zone;
-  /** Negative replies, by `soaPointers`. */
+  /** The compiled negative replies for each response code, by the result of `soaPointers`. */
   readonly negatives: Readonly<Record<"NXDOMAIN" | "NOERROR", Map<string, CompiledReply>>>;
 }
 
@@ -148,7 +148,10 @@ export function parseQuestion(
   return { name, type, hasEdns, domain, lookup, read: readOf(lookup, config), cacheKey };
 }
 
-/** One domain can be within the other: the longer one counts. */
+/**
+ * Returns which of `domain` and `alt_domain` a name belongs to. If one domain lies within the
+ * other, the longer one counts.
+ */
 function domainOf(name: Name, { domain, altDomain }: DnsSettings): Name {
   if (altDomain === undefined || !isWithin(name, altDomain)) return domain;
   return isWithin(name, domain) && domain.length > altDomain.length ? domain : altDomain;
@@ -201,7 +204,10 @@ export class Resolver {
   readonly #memory: MemoryBudget;
   readonly #reverse = new ReverseLookup();
   readonly #datacenters: KnownDatacenters;
-  /** By catalog value and `cacheKey`, for the settings in `#cacheSettings`. */
+  /**
+   * The compiled replies, by the catalog result from which they were built, and then by the
+   * question's `cacheKey`. They are valid for the settings in `#cacheSettings`.
+   */
   #cache = new WeakMap<object, Map<string, CompiledReply>>();
   /** Approximate memory of all replies that were added to `#cache`. */
   #cachedBytes = 0;
@@ -290,8 +296,8 @@ export class Resolver {
   }
 
   /**
-   * Negative replies differ only in the compression of the SOA record, so they are shared between
-   * questions.
+   * Returns a compiled reply without answers. Such replies differ only in the compression of the
+   * SOA record, so many questions share one.
    */
   #compileNegative(
     rcode: "NXDOMAIN" | "NOERROR",
@@ -313,7 +319,10 @@ export class Resolver {
     return compiled;
   }
 
-  /** The serial of the SOA record is the current time in seconds. */
+  /**
+   * Returns the zone of a domain. It is built again each second, because the serial of its SOA
+   * record is the current time in seconds.
+   */
   #currentZone(settings: DnsSettings, domain: Name): CurrentZone {
     const serial = Math.floor(this.#clock.wallMs() / 1000);
     if (this.#zones?.settings !== settings || this.#zones.serial !== serial) {

@@ -43,7 +43,7 @@ export interface DnsServerOptions {
   readonly recorder?: CallRecorder;
 }
 export interface DnsServer extends AsyncDisposable {
-  /** Empty if DNS is disabled. */
+  /** The addresses on which the server listens. Empty if DNS is disabled. */
   readonly addresses: readonly IpAddress[];
   /** Answers queries that arrive by other means; missing if DNS is disabled. */
   readonly handle?: Handle;

@@ -15,7 +15,7 @@ const RECURSOR_TIMEOUT_DEFAULT_MS = 2000;
 export interface Recursion {
   readonly recursors: readonly IpAddress[];
   readonly timeoutMs: number;
-  /** Whether `recursor_strategy` is `random`. */
+  /** Whether the recursors are tried in random order, because `recursor_strategy` is `random`. */
   readonly isRandom: boolean;
 }
 

@@ -16,7 +16,7 @@ import { shuffleStep, type RandomInt } from "./shuffle.ts";
 export type Transport = "udp" | "tcp";
 
 export const UDP_PLAIN_MAX_BYTES = 512;
-/** The largest possible datagram. */
+/** The size of the largest payload that a UDP datagram can have. */
 const UDP_MAX_BYTES = 65_507;
 export const UDP_PLAIN_ANSWERS_MAX = 8;
 /** Space reserved below the UDP limit, or the size of the OPT record if that is larger. */
@@ -25,8 +25,8 @@ const TCP_MAX_BYTES = 65_523;
 const TCP_ANSWERS_MAX = 4096;
 const TCP_SRV_ANSWERS_MAX = 1024;
 /**
- * If the reply exceeds the limit by at most this, Consul omits an answer even if fewer additional
- * records would do.
+ * The excess over the size limit up to which Consul omits an answer, even if omitting additional
+ * records would be enough.
  */
 const SMALL_EXCESS_BYTES = 100;
 /** Compression pointers have 14 bits (RFC 1035 §4.1.4). */
@@ -39,7 +39,10 @@ export interface Limits {
   readonly clientMaxBytes: number;
   readonly answerMax: number;
   readonly compressed: boolean;
-  /** Over UDP, the size is calculated without compression if `answerMax` applies. */
+  /**
+   * Whether the transport is UDP. The size is then calculated without compression if `answerMax`
+   * applies.
+   */
   readonly isUdp: boolean;
 }
 export interface LimitsInput {
@@ -79,7 +82,10 @@ export const srvAnswerMax = ({ answerMax, sizeMaxBytes }: Limits): number =>
 export interface Selection {
   /** Number of answers to send, from the start of `reply.order`. */
   readonly count: number;
-  /** With "brief", only the addresses of SRV targets are sent. */
+  /**
+   * Which additional records are sent: all of them, or with "brief" only the addresses of SRV
+   * targets.
+   */
   readonly additional: "full" | "brief";
   readonly isTruncated: boolean;
 }

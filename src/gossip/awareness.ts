@@ -15,7 +15,7 @@ export class Awareness {
     this.#max = max;
   }
 
-  /** 0 is healthy. */
+  /** The current score. 0 means healthy, and a higher score lengthens the timeouts of probes. */
   get score(): number {
     return this.#score;
   }

@@ -10,7 +10,10 @@ import type {
 } from "../platform/index.ts";
 import { parseZonedIp } from "../go/index.ts";
 
-/** With port 0 the system picks a free TCP port, which may be taken for UDP. */
+/**
+ * The number of attempts to bind both sockets. With port 0, the system picks a free TCP port, which
+ * may be in use for UDP.
+ */
 const TRIES_MAX = 10;
 
 export interface Binding extends AsyncDisposable {

@@ -24,7 +24,9 @@ interface BroadcastsOptions {
 }
 
 export class Broadcasts {
-  /** One message per member: a new one replaces the previous one. */
+  /**
+   * The membership updates to broadcast. A new message about a member replaces the previous one.
+   */
   readonly #queue = new TransmitQueue({ maxMessages: MEMBERS_MAX });
   readonly #writer = new MsgpackWriter();
   readonly #delegate: Pick<GossipDelegate, "broadcasts">;

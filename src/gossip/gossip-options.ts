@@ -40,9 +40,12 @@ export interface GossipDelegate {
 }
 
 export interface Verification {
-  /** False also accepts unencrypted messages. */
+  /** Whether incoming messages must be encrypted. If false, unencrypted ones are accepted too. */
   readonly verifyIncoming: boolean;
-  /** False sends unencrypted messages even if there are keys. */
+  /**
+   * Whether outgoing messages are encrypted. If false, they are sent unencrypted even if there are
+   * keys.
+   */
   readonly verifyOutgoing: boolean;
 }
 
@@ -53,7 +56,7 @@ export interface GossipOptions {
   readonly logger: Logger;
   /** Receives the `memberlist.*` metrics. The health score is available as `Gossip.healthScore`. */
   readonly meter?: Meter;
-  /** Unique among the members. */
+  /** The name of this node, which must be unique among the members. */
   readonly name: string;
   /** Address for UDP and TCP. Port 0 picks a port that is free for both. */
   readonly bind: IpAddress;
@@ -78,8 +81,8 @@ export interface GossipOptions {
   readonly label?: string;
   readonly delegate: GossipDelegate;
   /**
-   * For simulations only. The node starts with these members, itself included, without calling the
-   * delegate.
+   * The members with which a simulated node starts, itself included. The delegate is not called for
+   * them. Only simulations set this.
    */
   readonly sharedMembers?: SharedMembers;
 }
@@ -169,7 +172,7 @@ export interface GossipProfile {
   readonly probeTimeoutMs: number;
   /** Whether unacknowledged pings are repeated (prober.ts). memberlist does not repeat them. */
   readonly repeatsPings: boolean;
-  /** Upper limit of the health score, exclusive. 1 disables it. */
+  /** The value that the local health score always stays below. 1 disables the score. */
   readonly awarenessMax: number;
   /**
    * Whether event loop lag affects probes and health score (loop-lag.ts). memberlist ignores it.
@@ -242,7 +245,7 @@ export type GossipNetwork = Pick<
   "bindDatagram" | "listen" | "connect" | "resolve" | "interfaces"
 >;
 
-/** The bounds of `Gossip.survey`. */
+/** The limits on the time and on the number of addresses of `Gossip.survey`. */
 export interface SurveyLimits {
   readonly signal: AbortSignal;
   /** The time for the answers. The host names have the same time before, to be resolved. */

@@ -36,7 +36,9 @@ interface IndirectMembersOptions {
 }
 
 interface PingSeries {
-  /** All pings have this sequence number, so that a late ack counts too. */
+  /**
+   * The sequence number of all pings in the series. They share one, so that a late ack counts too.
+   */
   readonly number: number;
   lostCount: number;
   timer?: Disposable;

@@ -71,7 +71,10 @@ export async function addressesOf(
   }
 }
 
-/** The format of hashicorp/go-multierror. */
+/**
+ * Returns one error that lists the failure of each address, in the format of
+ * hashicorp/go-multierror.
+ */
 function allFailed(failures: readonly string[]): RollcallError {
   const heading = failures.length === 1 ? "1 error" : `${failures.length} errors`;
   const list = failures.map((failure) => `\t* ${failure}`).join("\n");

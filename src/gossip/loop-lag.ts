@@ -42,7 +42,7 @@ export class LoopLag {
   }
 
   /**
-   * As `Clock.after`.
+   * Starts a timer, as `Clock.after` does, and measures how late it fires.
    *
    * @param fire receives the delay if it was a stall, else 0
    */
@@ -59,8 +59,9 @@ export class LoopLag {
   }
 
   /**
-   * As `after`, but if the timer is late, it first waits for the same time again, at most `graceMs`
-   * and a limited number of times.
+   * Starts a timer that is extended if it fires late, so that messages that arrived meanwhile are
+   * handled first. Each extension lasts the same time again, but at most `graceMs`, and their
+   * number is limited.
    *
    * @param fire receives the delay if it was a stall, else 0
    */

@@ -58,7 +58,7 @@ export class MemberTable {
     return this.#shared.entries.get(name);
   }
 
-  /** In no particular order. */
+  /** Returns all members, in no particular order. */
   members(): GossipMember[] {
     return this.#order.map((name) => this.#at(name).member);
   }
@@ -115,7 +115,7 @@ export class MemberTable {
     return Array.from(picked, ({ member }) => member);
   }
 
-  /** For a name in `#order`. */
+  /** Returns the entry for a name from `#order`, which always has one. */
   #at(name: string): Readonly<Entry> {
     return this.get(name) as Readonly<Entry>;
   }

@@ -56,7 +56,7 @@ export function isPresent({ state }: Pick<GossipMember, "state">): boolean {
   return state === "alive" || state === "suspect";
 }
 
-/** Positions in `vsn`. */
+/** The positions in `vsn` of the lowest, the highest and the current version of each protocol. */
 const VERSION_FIELDS = [
   { name: "protocol version", lowest: 0, highest: 1, current: 2 },
   { name: "delegate protocol version", lowest: 3, highest: 4, current: 5 },
@@ -105,8 +105,8 @@ export function verifyProtocol(members: Iterable<GossipMember>): void {
 }
 
 /**
- * What gossip passes to its network as a destination. A network that leads through gateways routes
- * by the name.
+ * A destination that gossip passes to its network. A network that leads through mesh gateways
+ * routes by the member's name.
  */
 export interface MemberAddress extends IpAddress {
   readonly name?: string;

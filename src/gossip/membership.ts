@@ -45,7 +45,7 @@ export interface MessageContext {
   readonly known: GossipMember | undefined;
   readonly stateAgeMs: number;
   readonly isSelf: boolean;
-  /** This node is leaving and no longer refutes messages about itself. */
+  /** Whether this node is leaving, and so no longer refutes messages about itself. */
   readonly isLeaving: boolean;
   readonly isSuspected: boolean;
   readonly deadNodeReclaimMs: number;

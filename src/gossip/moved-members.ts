@@ -21,8 +21,8 @@ import type { Packets } from "./packets.ts";
 const FIRST_RETRY_MS = 250;
 const PINGS_MAX = 7;
 /**
- * After this number of pings with an ack, a push/pull follows: the member may have refuted before
- * it was known to respond.
+ * The number of pings after which a push/pull with a responding member follows. The member may have
+ * refuted before it was known to respond.
  */
 const PINGS_BEFORE_EXCHANGE = 2;
 /**

@@ -36,7 +36,7 @@ interface PushPullsOptions {
   readonly membership: Membership;
   readonly membershipDriver: MembershipDriver;
   readonly streams: Streams;
-  /** Default port of members without one. */
+  /** The port that is assumed for a member whose state has none. */
   readonly port: number;
   readonly delegate: Pick<GossipDelegate, "localState" | "mergeRemoteState" | "checkMerge">;
 }
@@ -145,7 +145,7 @@ export class PushPulls {
   }
 }
 
-/** Up to this number of members the interval is not scaled. */
+/** The number of members up to which the interval of push/pull does not grow. */
 const PUSH_PULL_BASE_MEMBERS = 32;
 
 /**
@@ -171,7 +171,10 @@ export function pushPullNodeOf(member: GossipMember): PushPullNode {
   };
 }
 
-/** An unknown state is treated as suspect, which the member can refute. */
+/**
+ * Converts a node of a push/pull message into a member. An unknown state is treated as suspect,
+ * which the member can refute.
+ */
 export function memberOfNode(node: PushPullNode, defaultPort: number): GossipMember {
   return {
     name: node.Name,

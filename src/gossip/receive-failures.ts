@@ -19,8 +19,8 @@ export type LogReceiveFailure = (
 ) => void;
 
 /**
- * A wrong key is an error of the operator, and is logged once a minute for each sender. Other
- * failures are for debugging.
+ * Returns a function that logs a dropped message. A wrong key is an error of the operator, and is
+ * reported once a minute for each sender. Other failures are logged only at the debug level.
  */
 export function createReceiveFailureLog(
   logger: Logger,

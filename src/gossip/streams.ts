@@ -27,8 +27,8 @@ import type { WrapPolicy } from "./wrap-policy.ts";
  */
 const INCOMING_MAX = 128;
 /**
- * For the messages of all incoming streams, until they are merged. The state of 10,000 members uses
- * about 10 MB.
+ * The memory that the messages of all incoming streams may use together until they are merged. The
+ * state of 10,000 members uses about 10 MB.
  */
 const INCOMING_BYTES_MAX = 64 * 1024 * 1024;
 
@@ -54,7 +54,10 @@ export type Steps = Iterator<void, void>;
 
 export interface StreamResponse {
   readonly reply?: StreamMessage;
-  /** Its remaining steps are dropped if the stream times out, or is closed to free its memory. */
+  /**
+   * The work that follows the reply. Its remaining steps are dropped if the stream times out, or is
+   * closed to free its memory.
+   */
   readonly afterReply?: Steps;
 }
 
@@ -71,7 +74,7 @@ export class Streams {
   #isClosed = false;
   /** Accepted connections, the oldest first. */
   readonly #incoming = new Map<Duplex, Incoming>();
-  /** Sum of all `usedBytes`. */
+  /** The memory of all incoming streams: the sum of their `usedBytes`. */
   #usedBytes = 0;
 
   constructor(options: StreamsOptions) {

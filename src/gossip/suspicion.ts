@@ -57,7 +57,10 @@ export class Suspicion {
   readonly #since: Instant;
   readonly #minMs: number;
   readonly #maxMs: number;
-  /** 0: there are too few members to confirm, so the shortest timeout applies at once. */
+  /**
+   * The number of confirmations that bring the timeout down to its minimum. It is 0 if there are
+   * too few members to confirm, and the shortest timeout then applies at once.
+   */
   readonly expected: number;
   /** Names of the members that suspect this one, the first included. */
   readonly #suspectedBy: string[];
@@ -121,12 +124,12 @@ export class SuspicionQueue {
   readonly #byName = new Map<string, HeapEntry>();
   readonly #heap: HeapEntry[] = [];
 
-  /** Undefined if no member is suspect. */
+  /** When the next suspicion times out. Undefined if no member is suspect. */
   get nextDueAt(): Instant | undefined {
     return this.#heap[0]?.suspicion.dueAt;
   }
 
-  /** Oldest suspicion first. */
+  /** Returns the suspicions that have timed out by `now`, oldest first. */
   dueBy(now: Instant): (readonly [name: string, suspicion: Suspicion])[] {
     const due: [string, Suspicion][] = [];
     for (const [name, { suspicion }] of this.#byName) {

@@ -152,7 +152,7 @@ export interface ClusterOptions {
 export class SimCluster implements AsyncDisposable {
   readonly world: SimPlatform;
   readonly nodes: SimNode[] = [];
-  /** Oldest first. */
+  /** The membership events that all nodes have observed, oldest first. */
   readonly notifications: MemberNotification[] = [];
   readonly #options: ClusterOptions;
   readonly #startMs: number;
@@ -297,7 +297,7 @@ export class SimCluster implements AsyncDisposable {
   }
 }
 
-/** The member as announced by a node that has just started. */
+/** Returns a member in the state that it announces just after its start. */
 function memberAt(name: string, host: string): GossipMember {
   const addr = parseZonedIp(host) ?? NO_BYTES;
   return { name, addr, port: PORT, meta: NO_BYTES, vsn: VSN, state: "alive", incarnation: 1 };
@@ -314,7 +314,10 @@ interface EncodedMessage {
   readonly message: MemberMessage;
   readonly encoded: Uint8Array;
 }
-/** By the sender of a suspect or dead message, or the incarnation of an alive message. */
+/**
+ * Encoded messages, by the sender of a suspect or dead message, or by the incarnation of an alive
+ * message.
+ */
 type EncodedBySender = SizedCache<EncodedMessage, string | number>;
 
 /**
@@ -327,9 +330,9 @@ export class SharedMemberCache implements SharedMembers {
    * change.
    */
   readonly entries: ReadonlyMap<string, Readonly<Entry>>;
-  /** By member name; each list oldest first. */
+  /** The shared versions of each member, by its name, oldest first. */
   readonly #members = new Map<string, GossipMember[]>();
-  /** By message kind, then by member name. */
+  /** The shared encodings of messages, by message kind and then by member name. */
   readonly #encoded: Readonly<Record<MemberMessage["kind"], Map<string, EncodedBySender>>> = {
     alive: new Map(),
     suspect: new Map(),

@@ -19,7 +19,7 @@ export interface Transmission {
 export interface Take {
   /** Bytes that each message costs in addition to its length. */
   readonly overheadBytes: number;
-  /** For all messages, overhead included. */
+  /** The space for all messages together, including the overhead of each. */
   readonly limitBytes: number;
   /** Transmit limit. Every message is sent at least once. */
   readonly transmitLimit: number;
@@ -28,7 +28,7 @@ export interface Take {
 
 export class TransmitQueue {
   readonly #maxMessages: number;
-  /** Index = transmit count. */
+  /** The queued messages in tiers. The tier at index n has the messages that were sent n times. */
   readonly #tiers: TransmitTier[] = [];
   readonly #byKey = new Map<string, QueuedMessage>();
   #length = 0;
@@ -148,7 +148,10 @@ interface FreeSpace {
  * lengths. The next message is found without a search, and lengths that do not fit are skipped.
  */
 class TransmitTier {
-  /** By message length; each list is non-empty, oldest first. */
+  /**
+   * The messages of this tier, by their length. Each list has at least one message, the oldest
+   * first.
+   */
   readonly #byLength = new Map<number, QueuedMessage[]>();
   /** The keys of `#byLength`, longest first. */
   readonly #lengths: number[] = [];

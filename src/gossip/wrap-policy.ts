@@ -39,7 +39,7 @@ export class WrapPolicy {
   readonly #options: WrapPolicyOptions;
   readonly #random: Random;
   readonly #label: Uint8Array;
-  /** By address of a member. */
+  /** The keys that single members use in place of our primary key, by the address of the member. */
   readonly #otherKeys = new Map<string, OtherKey>();
 
   constructor(options: WrapPolicyOptions, random: Random) {
@@ -99,7 +99,7 @@ export class WrapPolicy {
     this.#otherKeys.set(hostPort(to), { key, primary: this.primary, since });
   }
 
-  /** Undefined if outgoing messages are not encrypted. */
+  /** The key that encrypts outgoing messages. Undefined if they are not encrypted. */
   get primary(): GossipKey | undefined {
     const { keyring, verification } = this.#options;
     return (verification?.().verifyOutgoing ?? true) ? keyring?.keys[0] : undefined;

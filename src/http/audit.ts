@@ -55,7 +55,10 @@ export async function withAudit(
   }
 }
 
-/** For the only object of its kind, and for secrets, which have no name. */
+/**
+ * Describes a write by the kind of its object alone. That suits the only object of its kind, and
+ * secrets, which have no name.
+ */
 export const auditKind =
   (kind: string): Audit =>
   () => [{ kind }];
@@ -80,7 +83,9 @@ export const checkObject = ({ Name: name, CheckID: id }: Partial<Names>) => ({
 export const maintenanceVerb = (query: HttpRequest["query"]): string =>
   parseBool(query.get("enable")).value ? "start-maintenance" : "end-maintenance";
 
-/** Consul's texts for denied keyring operations, which have the status 500. */
+/**
+ * Matches Consul's errors for denied keyring operations, which have the status 500 instead of 403.
+ */
 const DENIED_KEYRING = /^(?:Reading|Modifying) keyring denied/;
 
 async function accessorOf(request: HttpRequest): Promise<string> {

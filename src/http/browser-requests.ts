@@ -29,7 +29,7 @@ export class BrowserRequests {
   readonly #port: string;
   /** Whether connections from a loopback address arrive at a listener on a loopback address. */
   readonly #checksLoopback: boolean;
-  /** `http_config.allowed_hosts`. */
+  /** The host names from `http_config.allowed_hosts`, normalized. */
   readonly #configuredNames: ReadonlySet<string>;
   readonly #ownNames: ReadonlySet<string>;
   readonly #cors: { readonly origin: string; readonly methods: ReadonlySet<string> };
@@ -124,8 +124,8 @@ export class BrowserRequests {
   }
 
   /**
-   * For browsers that do not send `Sec-Fetch-Site`: old ones, and all on plain HTTP except to this
-   * machine.
+   * Whether the header `Origin` is absent or names this agent. This test is for browsers that do
+   * not send `Sec-Fetch-Site`: old ones, and all on plain HTTP except to this machine.
    */
   #isOwnOrigin(origin: string | undefined, headers: IncomingHttpHeaders): boolean {
     if (origin === undefined) return true;

@@ -29,7 +29,7 @@ export function parseCacheControl(header: string): CacheControl {
   return control;
 }
 
-/** Returns milliseconds. */
+/** Parses a number of seconds from a `Cache-Control` header, and returns it in milliseconds. */
 function parseSeconds(text: string): number {
   const { value } = atoi(text);
   if (value === undefined) throw new RollcallError("request/bad", "Invalid Cache-Control header.");

@@ -15,7 +15,7 @@ import { tokenOf } from "./query-options.ts";
 import type { HttpRequest } from "./request.ts";
 import type { Route } from "./route.ts";
 
-/** By the name of a route's parameter. */
+/** The kind of resource that a route's path parameter names, by the name of that parameter. */
 const RESOURCES = { key: "key", prefix: "key", service: "service", node: "node" } as const;
 
 /**

@@ -108,7 +108,10 @@ export class Dispatcher {
     exchange.onAborted(() => scheduler.delete(job));
   }
 
-  /** Never rejects: errors become responses and log lines. */
+  /**
+   * Handles a request and writes its response. It never rejects, because errors become responses
+   * and log lines.
+   */
   async #run(route: Route, exchange: Exchange, target: Target): Promise<void> {
     const settings = settingsOf(this.#context.config());
     const { recorder, platform } = this.#context;
@@ -379,8 +382,8 @@ function logFields(logged: LoggedRequest): LogFields {
 }
 
 /**
- * Also hides misspelled parameters, such as `TOKEN` and `acl_token`, and those that cannot be
- * decoded.
+ * Returns a query string for the log, with the values of tokens hidden. It also hides misspelled
+ * parameters, such as `TOKEN` and `acl_token`, and those that cannot be decoded.
  */
 function withoutTokens(rawQuery: string): string {
   const parts = rawQuery.split(/([&;])/).map((part) => {

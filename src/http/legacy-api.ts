@@ -30,9 +30,9 @@ interface ErrorChange {
   readonly text: RegExp;
   /** Replaces that part; default: the text stays the same. */
   readonly legacyText?: string;
-  /** Default: any path. */
+  /** The paths to which the change applies. By default, it applies to all. */
   readonly path?: RegExp;
-  /** Default: the status stays the same. */
+  /** The status that Consul 1.8 returns for this error. By default, the status stays the same. */
   readonly legacyStatus?: number;
 }
 

@@ -47,7 +47,7 @@ export interface Member {
   readonly Addr: string;
   readonly Port: number;
   readonly Tags: Readonly<Record<string, string>>;
-  /** 0 none, 1 alive, 2 leaving, 3 left, 4 failed. */
+  /** The member's Serf status: 0 is none, 1 alive, 2 leaving, 3 left, and 4 failed. */
   readonly Status: number;
   readonly ProtocolMin: number;
   readonly ProtocolMax: number;
@@ -101,7 +101,7 @@ export interface LocalAgent {
   services(): ReadonlyMap<string, LocalService>;
   /** Returns the services that the servers refused to register, each with the text of the error. */
   refusedServices(): readonly { readonly service: NodeService; readonly error: string }[];
-  /** Copies all checks. */
+  /** Returns a copy of all checks of this agent, by ID. */
   checks(): ReadonlyMap<string, HealthCheck>;
   /** @param id "": returns the checks of the node */
   checksOfService(id: string): readonly HealthCheck[];
@@ -271,7 +271,7 @@ export interface AuditedRequest {
   readonly isDenied: boolean;
   /** The missing permission of a denied request, if it is known. */
   readonly missing: string;
-  /** Empty for a read, whose path names its object. */
+  /** The objects that the request changes. Empty for a read, whose path names its object. */
   readonly objects: readonly AuditedObject[];
   /** The datacenter that the request names, or "". */
   readonly datacenter: string;

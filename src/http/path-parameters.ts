@@ -4,7 +4,7 @@
  */
 import type { Route } from "./route.ts";
 
-/** By the name of the parameter. */
+/** The description of each path parameter, by its name. */
 const MEANINGS = {
   accessor: "The accessor ID of the token, which is its public UUID.",
   address: "The address of an agent that is a member of the cluster, as `host` or `host:port`.",
@@ -35,7 +35,10 @@ const MEANINGS = {
 
 const INSTANCE = "The ID of a service instance that is registered with this agent.";
 
-/** By the start of the path, where the name of the parameter does not decide its meaning. */
+/**
+ * The descriptions of parameters whose name does not decide their meaning, by the start of the
+ * path.
+ */
 const MEANINGS_BY_PATH: Readonly<Record<string, string>> = {
   "/v1/acl/policy/name/": "The unique name that the policy was given.",
   "/v1/acl/role/name/": "The unique name that the role was given.",

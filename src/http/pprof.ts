@@ -13,7 +13,7 @@ type Unit = readonly [type: string, unit: string];
 const NANOSECONDS_PER_US = 1000;
 const CPU: Unit = ["cpu", "nanoseconds"];
 
-/** Without the time in which the process waited. */
+/** Converts a CPU profile of V8 to pprof. It omits the time in which the process was idle. */
 export function encodeCpuProfile({ nodes, startTime, endTime }: Profiler.Profile): Uint8Array {
   const parents = new Map(
     nodes.flatMap((node) => (node.children ?? []).map((child) => [child, node] as const)),
@@ -64,7 +64,7 @@ export function encodeResources(types: readonly string[]): Uint8Array {
 }
 
 interface Profile {
-  /** Of the values of each sample. */
+  /** The type and the unit of each value in a sample. */
   readonly units: readonly Unit[];
   readonly samples: readonly Sample[];
   readonly period?: readonly [Unit, number];

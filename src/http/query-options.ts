@@ -153,7 +153,9 @@ function parseQueryOptions(request: HttpRequest): QueryOptions {
   };
 }
 
-/** Like `queryOptions`, for an operation with `PEER_PARAMETERS`. */
+/**
+ * Returns the query options of a request to the catalog, including the peer that `?peer` selects.
+ */
 export function catalogOptions(request: HttpRequest): PeerQuery {
   const options = queryOptions(request);
   const PeerName = request.query.get("peer");

@@ -119,7 +119,10 @@ export function failRead(request: HttpRequest, error: unknown): unknown {
   return error;
 }
 
-/** Like `read`, for endpoints that support `?cached`. Also returns the cache headers. */
+/**
+ * Reads from the servers, or with `?cached` from the agent cache. Returns the reply and the cache
+ * headers.
+ */
 export async function readCacheable<M extends ReadName>(
   request: HttpRequest,
   method: M,
@@ -148,7 +151,7 @@ export async function readCacheable<M extends ReadName>(
   }
 }
 
-/** Like `sendRead`, for endpoints whose error responses have index headers too. */
+/** Reads from the servers. Unlike with `sendRead`, an error response gets the index headers too. */
 export async function read<M extends ReadName>(
   request: HttpRequest,
   method: M,

@@ -23,8 +23,8 @@ import type { SharedWatches } from "./routes/watch-stream.ts";
 /** Smaller parts of a request need no account, and are never refused. */
 const COUNTED_MIN_BYTES = 8192;
 /**
- * So many results always wait for their encoding. On a server, most of their estimated memory
- * belongs to the state.
+ * The number of results that may wait for their encoding even if they exceed the memory limit. On a
+ * server, most of their estimated memory belongs to the state anyway.
  */
 const FEW_RESULTS = 8;
 
@@ -49,11 +49,13 @@ export class HttpRequest {
   #signal: AbortSignal | undefined;
   /** Headers of the response if the handler fails. */
   errorHeaders: readonly string[] = [];
-  /** Set if the response reports a denied access, but has another status than 403. */
+  /** The text of a denied access that the response reports with another status than 403, or "". */
   denial = "";
   /** The decoded JSON body, for the audit log. */
   decodedBody: unknown;
-  /** Set on a server that records usage. */
+  /**
+   * What the request uses, for the record of usage. It is set only on a server that records usage.
+   */
   use: UsingCall | undefined;
 
   constructor(

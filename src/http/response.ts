@@ -76,11 +76,11 @@ export interface HttpResponse {
   /** Name, value, name, value …; names in Go's canonical spelling. */
   readonly headers: readonly string[];
   readonly body: Body | undefined;
-  /** Instead of a body: text that is streamed until the client disconnects. */
+  /** Text that is streamed in place of a body, until the client disconnects. */
   readonly stream?: StreamSource;
   /**
-   * Instead of a body: bytes of unknown length. If the generator throws, the connection is closed
-   * before the end of the body. `return` is always called.
+   * Bytes of unknown length that are sent in place of a body. If the generator throws, the
+   * connection is closed before the end of the body. Its `return` is always called.
    */
   readonly chunks?: AsyncGenerator<Uint8Array, void>;
 }
@@ -162,7 +162,10 @@ async function join(portions: readonly Buffer[], pause: Pause): Promise<Buffer> 
   return bytes;
 }
 
-/** Each compression needs its body and 256 KiB. */
+/**
+ * The largest number of bodies that are compressed at the same time. Each compression needs memory
+ * for its body, and another 256 KiB.
+ */
 const COMPRESSIONS_MAX = 32;
 /** The waiting and running compressions of the whole process, which has one pool of threads. */
 let compressionCount = 0;

@@ -39,11 +39,11 @@ export type Parameters = Readonly<Record<string, Parameter>>;
 
 export interface ResponseDoc {
   readonly description: string;
-  /** Not set if the body is empty. */
+  /** The schema of the body. Absent if the body is empty. */
   readonly schema?: TSchema;
   /** The possible schemas if they depend on the parameters. */
   readonly alternatives?: readonly TSchema[];
-  /** Default: application/json. */
+  /** The media type of the body. The default is `application/json`. */
   readonly contentType?: string;
   /** Content type of the text that the client can request instead of JSON. */
   readonly orText?: string;
@@ -51,7 +51,7 @@ export interface ResponseDoc {
 
 export interface RequestBodyDoc {
   readonly description: string;
-  /** Not set if the body is not JSON. */
+  /** The schema of the body. Absent if the body is not JSON. */
   readonly schema?: TSchema;
   readonly contentType?: string;
 }
@@ -71,7 +71,10 @@ export interface Operation {
   readonly summary: string;
   readonly description?: string;
   readonly permission: Permission;
-  /** Default: the `scope` of the route, or `strict`. */
+  /**
+   * Which selectors of partitions and namespaces the operation accepts. The default is the `scope`
+   * of its route, or else `strict`.
+   */
   readonly scope?: RecordScope;
   readonly query: Parameters;
   readonly requestBody?: RequestBodyDoc;
@@ -91,7 +94,7 @@ export type Names = Record<"ID" | "Name" | "Kind" | "Node" | "Service" | "Servic
 
 export interface AuditedWrite<Body = Names> extends Pick<HttpRequest, "query" | "pathParameter"> {
   readonly method: string;
-  /** Empty if the request failed before its body was decoded. */
+  /** The decoded body of the request. Empty if the request failed before its body was decoded. */
   readonly body: Partial<Body>;
   /** The body of the response, which has the ID of a new record. */
   readonly result: Partial<Names>;
@@ -122,7 +125,10 @@ interface RouteTraits<Body = Names> {
    * DELETE is vital without this.
    */
   readonly isVital?: true | ((method: string, rawQuery: string) => boolean) | undefined;
-  /** Each route with a method other than GET needs this for the audit log. */
+  /**
+   * Tells the audit log which objects a write changes. Each route with a method other than GET
+   * needs it.
+   */
   readonly audit?: Audit<Body> | undefined;
 }
 
@@ -132,14 +138,17 @@ export interface Route extends RouteTraits {
    */
   readonly path: string;
   readonly tag: string;
-  /** By method, in the order of the Allow header. */
+  /** The operations of the route by HTTP method, in the order of the `Allow` header. */
   readonly operations: ReadonlyMap<string, Operation>;
   /** The path before the parameter, with its slash; or the whole path. */
   readonly prefix: string;
   readonly parameter: string | undefined;
   /** Value of the Allow header. */
   readonly allow: string;
-  /** By method: the labels of the metric `api.http`, and the name of the metric in Consul 1.8. */
+  /**
+   * The labels of the metric `api.http`, and the name of that metric in Consul 1.8, for each HTTP
+   * method.
+   */
   readonly timers: ReadonlyMap<string, { readonly labels: Labels; readonly legacyName: string }>;
   /** Replaces the default responses to OPTIONS and to methods that the route does not have. */
   readonly otherMethods: OtherMethods | undefined;

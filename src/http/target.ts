@@ -20,7 +20,7 @@ import { writeResponse } from "./write-response.ts";
 
 export interface Target {
   readonly kind: "target";
-  /** Decoded. */
+  /** The path of the request, percent-decoded. */
   readonly path: string;
   /** The text after the first "?", as sent. */
   readonly rawQuery: string;
@@ -30,9 +30,9 @@ export type ParsedTarget =
   | Readonly<{ kind: "redirect"; location: string }>
   /** `*`, which is valid for OPTIONS only. */
   | Readonly<{ kind: "asterisk" }>
-  /** Contains an unprintable character. */
+  /** A target that contains an unprintable character. */
   | Readonly<{ kind: "unprintable" }>
-  /** Not a URL. The connection is closed after the response. */
+  /** A target that is not a URL. The connection is closed after the response. */
   | Readonly<{ kind: "malformed" }>;
 
 export interface TargetRules {
@@ -99,7 +99,7 @@ const HTML_ESCAPES: Readonly<Record<string, string>> = {
   "'": "&#39;",
 };
 
-/** As Go's http.Redirect. */
+/** Returns a permanent redirect, with the body that Go's `http.Redirect` sends. */
 export function redirectResponse(location: string, method: string): HttpResponse {
   if (method !== "GET" && method !== "HEAD") return respondEmpty(301, ["Location", location]);
   const escaped = location.replace(/[&<>"']/g, (char) => HTML_ESCAPES[char] ?? char);
@@ -184,8 +184,8 @@ export function parseTarget(url: string, rules: TargetRules): ParsedTarget {
 }
 
 /**
- * A slash at the start of the name must be encoded. Otherwise the client has probably joined two
- * paths.
+ * Whether the path ends with a name, such as a key, for a route that takes one. A slash at the
+ * start of the name must be encoded, because otherwise the client has probably joined two paths.
  */
 function endsWithName(rawPath: string, path: string, rules: TargetRules): boolean {
   const prefix = rules.prefixOfName(path);
@@ -196,7 +196,10 @@ function redirect(path: string, suffix: string): ParsedTarget {
   return { kind: "redirect", location: escapePath(path) + escapeNonAscii(suffix) };
 }
 
-/** As Go's path.Clean, but keeps a slash at the end. */
+/**
+ * Removes empty segments, `.` and `..` from a path. Unlike Go's `path.Clean`, it keeps a slash at
+ * the end.
+ */
 export function cleanPath(path: string): string {
   const segments: string[] = [];
   for (const segment of path.split("/")) {
@@ -226,7 +229,7 @@ export function escapeTarget(head: Buffer): Buffer {
   return Buffer.concat([Buffer.from(escaped, "latin1"), head.subarray(line.length)]);
 }
 
-/** Go uses lower-case digits here. */
+/** Percent-encodes the bytes above 127, with lower-case digits as in Go. */
 function escapeNonAscii(bytes: string): string {
   return bytes.replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16)}`);
 }

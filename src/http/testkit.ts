@@ -198,13 +198,15 @@ export interface TestOptions {
   readonly config?: Partial<RuntimeConfig>;
   readonly logs?: LogSource;
   readonly meter?: Meter;
-  /** Default: one that adds errors and debug messages to `lines`. */
+  /** The server's logger. The default adds errors and debug messages to `lines`. */
   readonly logger?: Logger;
   readonly snapshots?: Snapshots;
   readonly permissions?: PermissionSource | undefined;
   readonly memory?: HttpContext["memory"];
   readonly readWebUi?: HttpContext["readWebUi"];
-  /** Default: HTTP/2 without encryption. */
+  /**
+   * Performs the TLS handshake of a connection. The default selects HTTP/2, and encrypts nothing.
+   */
   readonly acceptTls?: HttpContext["acceptTls"];
 }
 const noSnapshots: Snapshots = {
@@ -296,7 +298,7 @@ export interface WireRequest {
 }
 export interface WireResponse {
   readonly status: number;
-  /** In the received order and letter case. */
+  /** The headers, in the order and the letter case in which they were received. */
   readonly headers: ReadonlyArray<readonly [name: string, value: string]>;
   /** Decompressed, one character per byte. */
   readonly body: string;

@@ -171,7 +171,10 @@ function forwardedPrefix(request: HttpRequest): string {
   return /^(?:\/[A-Za-z0-9_-]+)*$/.test(prefix) ? prefix : "";
 }
 
-/** As in Consul, `ui_dir` may contain any UI, so its pages get no security headers. */
+/**
+ * Returns a handler that serves the files of `ui_dir`. As in Consul, that directory may contain any
+ * UI, so its pages get no security headers.
+ */
 function serveDirectory({
   config,
   platform,

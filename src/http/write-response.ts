@@ -26,7 +26,7 @@ export interface ResponseOptions {
   readonly negotiates: boolean;
   readonly generation: ApiGeneration;
   readonly encodings?: EncodingCache;
-  /** Without it, a large body is encoded at once. */
+  /** Encodes a large body in steps. Without this function, such a body is encoded at once. */
   readonly encodeLarge?: ((encoding: LargeEncoding, value: object) => Promise<Encoded>) | undefined;
   readonly count?: ((status: number, sizeBytes: number, isPiece?: boolean) => void) | undefined;
 }
@@ -120,7 +120,10 @@ function write(
   options.count?.(response.status, encoded?.sizeBytes ?? 0);
 }
 
-/** As Go's gzip handler: the coding must be named, with a quality above 0. */
+/**
+ * Whether an `Accept-Encoding` header allows gzip. As in Go's gzip handler, it must name that
+ * coding, with a quality above 0.
+ */
 function acceptsGzip(header: string | string[] | undefined): boolean {
   if (typeof header !== "string" || header === "") return false;
   return header.split(",").some((part) => {

@@ -60,7 +60,10 @@ export interface AclClientOptions {
   readonly source?: string;
   readonly delegate: Delegate;
   readonly recorder: AccessRecorder;
-  /** False: `resolve` throws the error of the servers. Default: true. */
+  /**
+   * Whether `acl.down_policy` applies when the servers fail, which is the default. If false,
+   * `resolve` throws the error of the servers.
+   */
   readonly hasDownPolicy?: boolean;
 }
 
@@ -71,8 +74,8 @@ interface FoundToken {
   readonly token: AclToken;
   readonly policies: readonly NamedPolicy[];
   /**
-   * Of its roles and policies. They reveal a change that was undone: the agent cache can have
-   * results from the time in between.
+   * The modify indexes of the token's roles and policies. They reveal a change that was undone,
+   * which matters because the agent cache can have results from the time in between.
    */
   readonly modifyIndexes: readonly number[];
   readonly defaultPolicy: AclConfig["defaultPolicy"];

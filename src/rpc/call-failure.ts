@@ -6,7 +6,7 @@
 import { messageOf, refused, RollcallError, type ErrorCode } from "../errors/index.ts";
 import { codeOfLimitMessage, heapFull } from "../limits/index.ts";
 
-/** Each forwarding server adds this prefix. */
+/** The text that each forwarding server puts before an error. */
 const PREFIX = "rpc error making call: ";
 
 const RATE_LIMIT_OF_AGENT = "RPC rate limit exceeded";
@@ -213,7 +213,10 @@ export const isOverloaded = (error: unknown): boolean =>
     error.code === "request/overloaded" &&
     !hasCause(error, RATE_LIMIT_OF_LEADER));
 
-/** Consul's text comes first, since clients match it. */
+/**
+ * The warning that is appended to the error of a write whose outcome is unknown. Consul's text
+ * stays in front, because clients match on it.
+ */
 const UNKNOWN_EFFECT = " (the write may have taken effect: read the data before you repeat it)";
 
 /** Whether a write that ended with this error may have been executed, or may still be. */

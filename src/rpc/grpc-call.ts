@@ -8,7 +8,7 @@ import { errorOfText, NO_GRPC, notSent, unknownOutcome } from "./call-failure.ts
 import { CONNECTION_TYPE, prefaceOf, TOKEN_METADATA } from "./connections/connection-dispatcher.ts";
 import type { GrpcReply, GrpcRequest } from "./methods/method.ts";
 
-/** Fits into a header. */
+/** Matches a token that fits into an HTTP/2 header. */
 const TOKEN = /^[ -~]{0,4096}$/;
 
 export class GrpcCalls implements Disposable {

@@ -18,9 +18,9 @@ export interface RemoteServer {
   readonly name: string;
   /** `host:port` of its RPC port. */
   readonly address: string;
-  /** Default: the caller's. */
+  /** The datacenter of the server. The default is the caller's. */
   readonly datacenter?: string;
-  /** Absent if the caller does not know them. */
+  /** The server's gossip tags. Absent if the caller does not know them. */
   readonly tags?: Partial<ConsulServer>;
 }
 export interface KnownServer extends RemoteServer {

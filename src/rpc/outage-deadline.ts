@@ -13,7 +13,10 @@ const PING_AFTER_MS = 700;
  * connections from all clients.
  */
 const CURRENT_SERVER_MS = 300;
-/** Later than the agent cache uses a saved result. */
+/**
+ * The time after which a call fails if no server responds. It is longer than the agent cache waits
+ * before it uses a saved result.
+ */
 const DEADLINE_MS = 1900;
 /**
  * A call continues after its deadline. Beyond this number, callers wait, so that their own limits

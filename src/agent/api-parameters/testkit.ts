@@ -167,8 +167,8 @@ export async function startParameterFixture(): Promise<ParameterFixture> {
 }
 
 /**
- * Only `n1` has coordinates, so it is the nearest node, and otherwise the last one. Only `n0` is
- * failing.
+ * The registrations of three services on each of two nodes. Only `n1` has coordinates, so it sorts
+ * first by distance, and last otherwise. Only `n0` is failing.
  */
 const instances = ["n0", "n1"].flatMap((Node) =>
   [

@@ -29,7 +29,7 @@ interface AnyServerCall<M extends NewClientMethod, T> {
   /** Whether this agent has no valid certificate. */
   readonly isExpired: boolean;
   /**
-   * Converts the reply.
+   * Converts a server's reply into the result of the call.
    *
    * @throws {RollcallError} for one that is unusable: the next server is asked
    */

@@ -172,7 +172,7 @@ class CertificateAge {
   readonly #initialAgeMs: number;
   readonly #lifeMs: number;
   readonly #renewAfterMs: number;
-  /** For the log. */
+  /** The time at which the certificate expires, as a text for the log. */
   readonly expires: string;
 
   constructor(clock: Clock, random: Random, certificate: string, initialAgeMs: number) {
@@ -196,8 +196,8 @@ class CertificateAge {
   }
 
   /**
-   * By the clock that advanced more: one stops while the machine sleeps, and the other can be set
-   * back.
+   * The age of the certificate, by whichever clock has advanced more. The monotonic clock stops
+   * while the machine sleeps, and the wall clock can be set back.
    */
   get #ageMs(): number {
     const elapsedMs = this.#clock.now() - this.#receivedAt;

@@ -13,7 +13,7 @@ import type { Logger } from "../../platform/index.ts";
 const UNKNOWN_TRUST_DOMAIN = "unknown";
 
 export interface AgentCertificateRequest {
-  /** PEM texts. */
+  /** The certificate request, as a PEM text. */
   readonly request: string;
   readonly privateKey: string;
 }

@@ -5,7 +5,10 @@
 import type { ReceivedSettings } from "../../config/index.ts";
 import type { ReceivedConfig } from "../../model/index.ts";
 
-/** Only these settings can be received. An empty one keeps its default, like in Consul. */
+/**
+ * Returns the settings that a client agent takes from the servers. No others can be received. As in
+ * Consul, an empty setting keeps its default.
+ */
 export function receivedSettings({
   Datacenter,
   PrimaryDatacenter,

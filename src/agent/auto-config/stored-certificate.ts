@@ -15,8 +15,8 @@ export function storedCertificate({ platform, logger, config, tls }: NewClientOp
   const { dataDir, datacenter, nodeName, tls: settings } = config();
   const path = join(dataDir, "auto-encrypt.json");
   /**
-   * After a change, the agent needs another certificate, or must no longer trust the stored
-   * authorities.
+   * Returns the settings for which the certificate was issued. If one of them changes, the agent
+   * needs another certificate, or must no longer trust the stored authorities.
    */
   const requestOf = (): string =>
     JSON.stringify([datacenter, nodeName, settings.autoCertificate, tls.loaded.rpc.context.ca]);

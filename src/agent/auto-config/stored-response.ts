@@ -15,7 +15,7 @@ export class StoredResponse {
   readonly #disk: Disk;
   readonly #logger: Logger;
   readonly #nodeName: string;
-  /** Undefined without a data directory. */
+  /** The path of the file. Undefined if the agent has no data directory. */
   readonly #path: string | undefined;
 
   constructor(
@@ -59,8 +59,8 @@ export class StoredResponse {
 }
 
 /**
- * Consul 1.8 and 1.16 have different names for this field, and neither starts with a name that it
- * does not know.
+ * Omits `PreferServerCipherSuites` from the JSON if it is false. Consul 1.8 and 1.16 have different
+ * names for this field, and neither starts with a name that it does not know.
  */
 const withoutRenamed = (name: string, value: unknown): unknown =>
   name === "PreferServerCipherSuites" && value === false ? undefined : value;

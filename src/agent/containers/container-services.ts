@@ -144,7 +144,7 @@ export function servicesOfContainer(
 }
 
 interface Endpoint {
-  /** Inside the container. */
+  /** The port on which the service listens inside the container. */
   readonly port: number;
   /** "" for the address of the node. */
   readonly address: string;

@@ -45,7 +45,10 @@ export interface ContainerWatchOptions {
   readonly state: Pick<LocalState, "services" | "checks">;
 }
 
-/** Also refreshes the health of containers, whose checks have a TTL. */
+/**
+ * The interval at which all containers are compared with the registrations. This also refreshes the
+ * health of containers, whose checks have a TTL.
+ */
 const COMPARE_INTERVAL_MS = 30_000;
 const RETRY_MS = 5000;
 const LIST_TIMEOUT_MS = 10_000;

@@ -15,7 +15,9 @@ interface AliasedService {
   readonly subscriptions: readonly Disposable[];
   /** undefined until an alias reads them. */
   checks: readonly HealthCheck[] | undefined;
-  /** Set after a change, until the aliases are notified. */
+  /**
+   * The timer that notifies the alias checks of a change. Undefined if no notification is pending.
+   */
   timer: Disposable | undefined;
 }
 

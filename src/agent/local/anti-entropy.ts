@@ -77,8 +77,8 @@ export class AntiEntropy implements Disposable {
   /** Number of records that the servers refused during the current sync. */
   #refusalCount = 0;
   /**
-   * Whether one of them was refused for another reason than its permissions: it may be accepted
-   * soon.
+   * Whether a write was refused for another reason than its permissions. Such a write may be
+   * accepted soon, so it is retried.
    */
   #mustRetry = false;
   /**

@@ -23,7 +23,7 @@ import type { Scheduler } from "../../platform/index.ts";
 import type { NodeInfo } from "../node-info.ts";
 import type { CheckEntry, LocalState, Removal, ServiceEntry } from "./local-state.ts";
 
-/** Removals by ID. */
+/** The services or checks that must be removed from the catalog, by ID. */
 export type Removals = Map<string, Removal>;
 
 /**
@@ -187,8 +187,9 @@ export function sameNode(remote: Node, info: NodeInfo): boolean {
 }
 
 /**
- * Missing tags can be null or [], in a definition and, with servers of Consul 1.8, also in the
- * catalog.
+ * Whether the catalog's copy of a service equals the local one, apart from the virtual IPs that the
+ * servers add. Missing tags can be null or [], in a definition and, with servers of Consul 1.8,
+ * also in the catalog.
  */
 export function sameService(remote: NodeService, service: NodeService): boolean {
   // The state store adds the virtual IPs.

@@ -177,8 +177,9 @@ export class CheckRunners implements Disposable {
   }
 
   /**
-   * An alias of the configuration shows the output of all checks. Others show what their token may
-   * read. The status does not wait for the token, because resolving it can need a server.
+   * Returns the local checks as an alias check sees them. An alias from a configuration file shows
+   * the output of all checks, and other aliases only what their token may read. The status does not
+   * wait for the token, because resolving a token can need a server.
    */
   #localChecks(checkId: string, { Token, AliasService }: CheckDefinition): LocalChecks {
     const { state, permissions, config, node, platform } = this.#options;

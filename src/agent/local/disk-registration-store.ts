@@ -48,7 +48,7 @@ export interface RegistrationStoreOptions {
   readonly platform: Pick<Platform, "disk" | "clock" | "scheduler">;
   readonly logger: Logger;
   readonly state: LocalState;
-  /** Empty: nothing is stored. */
+  /** The agent's data directory. If it is empty, nothing is stored. */
   readonly dataDir: string;
   readonly format: FileFormat;
 }
@@ -102,13 +102,17 @@ const keyOfList = ({ serviceId, checkIds }: CheckList): string =>
 const STATUS_WAIT_MS = 2000;
 
 const SERVICES = "services";
-/** Not in `checks/`, where Consul expects only checks. */
+/**
+ * The file with the ports of exposed checks. It is not in `checks/`, where Consul expects only
+ * checks.
+ */
 const EXPOSED_PORTS = "exposed-ports.json";
 const SIDECAR_PORTS = "sidecar-ports.json";
 /**
- * Consul deletes checks without updating the lists. At each start, it also deletes the files in
- * `services/configs/` that belong to no service. So the lists are current only while this file
- * exists. Consul 1.8 finds it only under its own name.
+ * The ID of a marker file, which shows that the list of checks in each service's file is current.
+ * Consul deletes checks without updating these lists. But at each start, it also deletes the files
+ * in `services/configs/` that belong to no service, and so the marker. Consul 1.8 finds the marker
+ * only under its own form of file name.
  */
 const LISTS_MARKER_ID = "rollcall-check-lists";
 const LISTS_MARKER = join(SERVICES, "configs", FILE_FORMATS["1.8"].nameOf(LISTS_MARKER_ID));
@@ -319,7 +323,10 @@ class DiskRegistrationStore implements RegistrationStore {
     if (siblings?.size === 0) this.#checksOf.delete(owner);
   }
 
-  /** Also stores the TTL states of configured checks. */
+  /**
+   * Writes or deletes the file with a TTL check's last state. Checks from configuration files have
+   * such a file too.
+   */
   #writeTtlState(id: string): Promise<void> {
     const path = this.#ttlStatePath(id);
     return this.#queue.run(path, () => {

@@ -30,7 +30,7 @@ export class ExposedChecks {
    * entries can be unknown.
    */
   readonly #reserved: Map<string, number>;
-  /** By check ID. */
+  /** The proxy and the path through which each exposed check runs, by check ID. */
   #exposures: ReadonlyMap<string, Exposure> = new Map();
   #withoutPortCount = 0;
 
@@ -149,7 +149,10 @@ export class ExposedChecks {
   }
 }
 
-/** Each sync needs the targets of all checks, whose URLs can be long. */
+/**
+ * Returns the target of a check, and caches it. Each sync needs the targets of all checks, whose
+ * URLs can be long.
+ */
 const cachedTargetOf = oncePer(targetOf);
 
 /** Returns undefined for other types, and for checks with TLS: a proxy cannot see their paths. */

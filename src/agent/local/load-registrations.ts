@@ -125,8 +125,8 @@ export async function restoreRegistrations({
 }
 
 /**
- * The store compares the files of all checks of a service whenever it saves one. Each check of the
- * node is a group of its own.
+ * Groups stored checks by their service, because the store compares the files of all checks of a
+ * service whenever it saves one. Each check of the node is a group of its own.
  */
 function groupByService(checks: RegistrationStore["checks"]): Iterable<typeof checks> {
   return groupBy(checks, (stored) => stored.record.check.ServiceID || stored).values();

@@ -46,7 +46,10 @@ export interface LocalServicesOptions extends RegistrationContext {
     "save" | "saveTtlState" | "takeTtlState" | "sidecarPorts" | "saveSidecarPorts"
   >;
   readonly sync: () => Promise<void>;
-  /** Undefined while a configuration is only validated. */
+  /**
+   * Accounts for the memory of the registrations. Undefined while a configuration is only
+   * validated.
+   */
   readonly memory?: RegistrationMemory;
 }
 export interface RegisterServiceOptions {
@@ -55,8 +58,8 @@ export interface RegisterServiceOptions {
   /** Ports that sidecars must not get, besides those of registered services. */
   readonly reservedPorts?: readonly number[];
   /**
-   * Here and in all methods: the token of the API request that causes the change. Undefined for the
-   * agent's own changes.
+   * The token of the API request that causes the change, or undefined for the agent's own changes.
+   * The parameter of this name in other methods means the same.
    */
   readonly callerToken?: string | undefined;
 }
@@ -157,7 +160,10 @@ export class LocalServices {
     return changed;
   }
 
-  /** Also deregisters the service's sidecar, if it was registered together with the service. */
+  /**
+   * Deregisters a service and its checks. Also deregisters the service's sidecar, if that was
+   * registered together with the service.
+   */
   async deregisterService(serviceId: string, callerToken?: string): Promise<void> {
     const { state } = this.#options;
     if (serviceId === "") throw refused("ServiceID missing");
@@ -395,8 +401,9 @@ export class LocalServices {
   }
 
   /**
-   * A registration starts the TTL, as an update does. Without a saved state, a check of the API
-   * would be critical after a restart.
+   * Saves the states of TTL checks that were just registered through the API. A registration starts
+   * the TTL, as an update does. Without a saved state, such a check would be critical after a
+   * restart.
    */
   #saveTtlStates(checkIds: readonly string[]): Promise<void> {
     const { state, store, platform } = this.#options;

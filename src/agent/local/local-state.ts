@@ -20,21 +20,29 @@ import { pause, type Clock, type Instant } from "../../platform/index.ts";
 export type Origin = "config" | "api";
 
 export interface ServiceEntry {
-  /** For a proxy, with the settings of config entries. */
+  /**
+   * The service as the catalog should have it. For a proxy, this includes the settings from config
+   * entries.
+   */
   readonly service: NodeService;
-  /** As it was registered. */
+  /** The service as it was registered, without the settings from config entries. */
   readonly registered: NodeService;
   readonly contentHash: string;
   readonly token: string;
   readonly origin: Origin;
-  /** Whether it was registered as the sidecar of another service, and is removed with it. */
+  /**
+   * Whether the service was registered as the sidecar of another service, and is removed with it.
+   */
   readonly isSidecar: boolean;
 }
 export interface CheckEntry {
   readonly check: HealthCheck;
   readonly token: string;
   readonly origin: Origin;
-  /** Undefined for maintenance mode, which has no check to run. */
+  /**
+   * The definition from which the check runs. Undefined for maintenance mode, which has nothing to
+   * run.
+   */
   readonly definition: CheckDefinition | undefined;
   readonly deregisterAfterMs: number;
   readonly criticalSince: Instant | undefined;
@@ -92,9 +100,9 @@ export class LocalState {
   readonly #clock: Clock;
   /** Functions that add the settings of config entries to proxies, by service ID. */
   readonly #settings = new Map<string, AddSettings>();
-  /** By the ID of the proxy. */
+  /** The paths that each proxy exposes for checks, by the ID of the proxy. */
   readonly #checkPaths = new Map<string, readonly CheckPath[]>();
-  /** By service ID. */
+  /** The listeners for the changes of each service, by service ID. */
   readonly #serviceListeners = new Groups<() => void>();
   readonly #checkListeners = new Groups<() => void>();
 

@@ -33,7 +33,10 @@ export class ProxySettings implements Disposable {
   readonly #stopped = new AbortController();
   /** The requests that are watched, as JSON, by service ID. */
   readonly #watched = new Map<string, string>();
-  /** For large settings, by service ID: each proxy has its own copy of the same config entries. */
+  /**
+   * The memory accounts of the proxies with large settings, by service ID. Each proxy needs its
+   * own, because it has its own copy of the same config entries.
+   */
   readonly #accounts = new Map<string, Account>();
 
   constructor(options: ProxySettingsOptions) {
@@ -110,7 +113,10 @@ export class ProxySettings implements Disposable {
     };
   }
 
-  /** A proxy whose new settings do not fit into memory keeps its last ones. */
+  /**
+   * Merges new settings into the registration of a proxy. Throws if they do not fit into memory, so
+   * that the proxy keeps its last ones.
+   */
   #apply(id: string, settings: ServiceConfig): boolean {
     const { state, memory } = this.#options;
     const sizeBytes = memoryUpTo(settings, memory.poolBytes("mesh"));

@@ -142,7 +142,7 @@ export interface CheckList {
 }
 export interface PersistedCheck {
   readonly check: HealthCheck;
-  /** Undefined for maintenance mode. */
+  /** The definition from which the check runs. Undefined for maintenance mode. */
   readonly definition: CheckDefinition | undefined;
   readonly token: string;
 }
@@ -150,13 +150,16 @@ export interface PersistedTtlState {
   readonly checkId: string;
   readonly status: CheckStatus;
   readonly output: string;
-  /** Unix seconds. */
+  /** When the TTL ends, in seconds since 1970. */
   readonly expiresS: number;
 }
 
 const SOURCE = "remote";
 
-/** Without the settings of config entries, which are read again after a restart. */
+/**
+ * Returns the content of a service's file. It omits the settings from config entries, which are
+ * read again after a restart.
+ */
 export function encodeService(
   { registered, token, isSidecar }: ServiceEntry,
   checkIds: readonly string[],
@@ -209,7 +212,7 @@ function fileFormat(
 const { ExposedPort: _port, ...checkFields } = HealthCheck.properties;
 const { Interval: _interval, Timeout: _timeout, ...legacyCheckFields } = checkFields;
 
-/** The formats by `api_compatibility`. */
+/** The format of the files for each value of `api_compatibility`. */
 export const FILE_FORMATS = {
   current: fileFormat("sha256", { StartPeriod: 0, InitialDelay: 0 }, checkFields),
   "1.8": fileFormat("md5", UNREFINED, legacyCheckFields),

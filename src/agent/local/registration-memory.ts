@@ -21,7 +21,10 @@ const sizeOf = (record: Registered): number => ENTRY_BYTES + memoryUpTo(record, 
 export class RegistrationMemory {
   readonly #account: Account;
   readonly #sizes = new Map<string, number>();
-  /** Can exceed the size of the account. */
+  /**
+   * The estimated memory of all registrations. It can exceed the size of the account, because not
+   * every registration can be refused.
+   */
   #totalBytes = 0;
 
   constructor(account: Account) {

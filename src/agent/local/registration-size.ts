@@ -18,11 +18,11 @@ import type { CheckEntry } from "./local-state.ts";
  */
 const GROUP_BYTES = 256 * 1024;
 /**
- * For the record of the node and the first group of checks in the same entry, and for later output
- * of a check.
+ * The part of a log entry that a service must leave free: for the record of the node, for the first
+ * group of checks, and for later output of a check.
  */
 const RESERVED_BYTES = 512 * 1024;
-/** More than a check needs for its field names and short values. */
+/** An upper bound for the bytes that a check needs for its field names and short values. */
 const CHECK_BYTES = 640;
 
 const writer = new MsgpackWriter();

@@ -13,7 +13,10 @@ export interface StoredRecord<T> {
   readonly id: string;
   readonly record: T;
   readonly path: string;
-  /** False for the file names of another format. */
+  /**
+   * Whether the file has the name that the current format gives it. False if it was written in
+   * another format.
+   */
   readonly hasOwnName: boolean;
 }
 /** The status of a TTL check, and the rest of its TTL. */

@@ -49,8 +49,9 @@ export async function replaceLostChecks(
 type Replace = (checkId: string, serviceId: string) => Promise<void>;
 
 /**
- * For the files of Consul, which have no lists of checks. The name of a damaged file is a hash of
- * the check's ID. So only the IDs that the agent assigns itself can be found.
+ * Replaces the checks whose files are damaged, in a directory that Consul wrote and that therefore
+ * has no lists of checks. A file's name is a hash of the check's ID, so only the IDs that the agent
+ * assigns itself can be found.
  */
 async function replaceBrokenChecks(
   state: LocalState,
@@ -80,8 +81,8 @@ async function replaceBrokenChecks(
 }
 
 /**
- * Consul 1.16 deletes the files of these checks at each start, and derives the checks from the
- * sidecar.
+ * Gives the default checks to each restored sidecar that has none. Consul 1.16 deletes the files of
+ * these checks at each start, and derives the checks from the sidecar.
  */
 async function addDefaultSidecarChecks(services: LocalServices, state: LocalState): Promise<void> {
   for (const [ServiceID, { service, token: Token, origin, isSidecar }] of state.services) {
@@ -105,8 +106,8 @@ async function addDefaultSidecarChecks(services: LocalServices, state: LocalStat
 }
 
 /**
- * The agent starts with a full disk too. The check is registered then, and the next start finds the
- * damaged file again.
+ * Ignores a disk error, because the agent must start with a full disk too. The check is registered
+ * all the same, and the next start finds the damaged file again.
  */
 function ignoreDisk(error: unknown): void {
   if (!(error instanceof RollcallError) || error.code !== "disk/failed") throw error;

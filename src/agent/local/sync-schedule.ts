@@ -50,7 +50,7 @@ export class SyncSchedule implements Disposable {
     this.#scheduleWithin(this.#options.random.float() * SERVERS_CHANGED_MS * this.#scale);
   }
 
-  /** Schedules a retry. */
+  /** Schedules a retry after a failed sync, with a delay that grows with each failure. */
   syncFailed(): void {
     this.#failureCount += 1;
     const minMs = backoffMs(this.#failureCount, { maxMs: RETRY_MAX_MS });

@@ -11,7 +11,7 @@ import { LocalState } from "./local-state.ts";
 import type { PersistedService } from "./registration-codec.ts";
 import { EMPTY_STORE } from "./registration-store.ts";
 
-/** Starts no checks. */
+/** Check runners that start nothing, because a validation must not run checks. */
 const NO_RUNNERS = { start: () => {}, stop: () => {}, ttlSetter: () => undefined };
 
 /**

@@ -11,14 +11,18 @@ import type { Server } from "../../server/index.ts";
 import type { ProxyRegistration } from "./proxy-configuration.ts";
 import { ProxyConfigurations, type ProxyConfigurationsOptions } from "./proxy-configurations.ts";
 
-/** Nothing else adds the settings of config entries to these proxies. */
+/**
+ * Returns the configuration with `enable_central_service_config` set, because nothing else adds the
+ * settings of config entries to these proxies.
+ */
 const withCentralConfig = oncePer((config: RuntimeConfig) => ({
   ...config,
   enableCentralServiceConfig: true,
 }));
 
 /**
- * Each server answers the queries of its own proxies, so that they do not all depend on the leader.
+ * Wraps a delegate so that all queries are stale reads. Each server then answers the queries of its
+ * own proxies, and they do not all depend on the leader.
  */
 const withStaleReads = (next: Delegate): Delegate => ({
   call: (method, args, options) =>

@@ -26,8 +26,8 @@ const ROTATION_SPREAD_MS = 30_000;
 /** A certificate that cannot be renewed is used until it expires. */
 const RETRY_MS = 30_000;
 /**
- * Of the token and the service, which a caller without permissions chooses. No valid pair is
- * longer.
+ * The limit for the length of a token and a service name together, both of which a caller without
+ * permissions chooses. No valid pair is longer.
  */
 const CALLER_MAX_CHARS = 12_288;
 /**
@@ -53,7 +53,7 @@ export interface LeafRequest extends BlockingOptions {
 }
 export interface LeafAnswer {
   readonly certificate: IssuedCertificate;
-  /** Undefined if it was issued for this request. */
+  /** The age of the certificate. Undefined if it was issued for this request. */
   readonly ageMs: number | undefined;
 }
 
@@ -75,7 +75,7 @@ interface Entry {
 export class LeafCertificates implements Disposable {
   readonly #options: LeafCertificatesOptions;
   readonly #subscription: Disposable;
-  /** By token and service. */
+  /** The cached certificates, by token and service. */
   readonly #entries = new Map<string, Entry>();
   readonly #pendingCountByToken = new Map<string, number>();
   /** Doubles with the entries, so that the search for expired ones takes linear time in all. */
@@ -261,9 +261,9 @@ export class LeafCertificates implements Disposable {
 }
 
 /**
- * While a clock stays wrong, each new certificate begins later than the previous one. If the agent
- * always took the new one, its certificate would never become valid. So it keeps the previous one
- * until that is due for renewal.
+ * Chooses between the previous certificate and a newly issued one. While a clock stays wrong, each
+ * new certificate begins later than the previous one. If the agent always took the new one, its
+ * certificate would never become valid. So it keeps the previous one until that is due for renewal.
  */
 function chooseLeaf(previous: Leaf | undefined, issued: Leaf): Leaf {
   if (previous === undefined || previous.renewal.leftMs === 0) return issued;

@@ -24,7 +24,7 @@ export function serverNameOf(
 export interface ReachedTarget {
   readonly target: DiscoveryTarget;
   readonly instances: readonly CheckServiceNode[];
-  /** Only of a target in a peer. */
+  /** The details of a target that lies in a peer. Other targets do not have them. */
   readonly peered?: PeeredTarget;
 }
 

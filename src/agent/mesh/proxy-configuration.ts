@@ -138,23 +138,26 @@ export class ProxyConfiguration implements Disposable {
   readonly #subscribers = new Set<AcceptedSubscriber>();
   readonly #dependencies: Dependencies;
   readonly #registration: Disposable;
-  /** For the encoded resources. */
+  /** The memory account for the proxy's encoded resources. */
   readonly #account: Account;
-  /** Undefined before the first configuration. */
+  /** The generations of the resources in the last configuration. Undefined before the first one. */
   #generations: Generations | undefined;
   /** When the wait for each unknown target ends, by its ID. */
   #targetWaits: ReadonlyMap<string, number> = new Map();
-  /** Undefined before the first configuration, and while the services exceed a limit. */
+  /**
+   * The services in the last configuration. Undefined before the first one, and while the services
+   * exceed a limit.
+   */
   #previous: Services | undefined;
   #encoded: Encoded | undefined;
   /** The resources that Envoys get. */
   #published: ResourceSet | undefined;
-  /** Set while a rebuild waits for its start. */
+  /** The timer that starts the next rebuild. Undefined if no rebuild is waiting. */
   #delay: Disposable | undefined;
   #retry: Disposable | undefined;
   #waitEndsAt: number | undefined;
   #isDisposed = false;
-  /** Of the last snapshot. */
+  /** The token with which the last snapshot was read. */
   #token = "";
   #isAllowedByDefault = false;
   #faults: ReadonlySet<string> = new Set();
@@ -210,7 +213,10 @@ export class ProxyConfiguration implements Disposable {
     this.#retry = this.#options.clock.after(delayMs, this.#rebuildSoon);
   }
 
-  /** Never rejects: the settings of one proxy must not end the agent. */
+  /**
+   * Rebuilds the configuration in small steps. Errors are only logged, because the settings of one
+   * proxy must not end the agent.
+   */
   async #rebuild(): Promise<void> {
     const { id: proxy, logger, scheduler } = this.#options;
     try {
@@ -291,7 +297,10 @@ export class ProxyConfiguration implements Disposable {
     return [...this.#subscribers].find((one) => one.ruleVersions !== undefined)?.ruleVersions;
   }
 
-  /** With a refusal, the snapshot lacks services. */
+  /**
+   * Reads everything that the proxy's configuration depends on. If a limit is exceeded, the result
+   * has a `refusal`, and its snapshot lacks services.
+   */
   #readSnapshot(
     entry: ProxyRegistration,
   ):

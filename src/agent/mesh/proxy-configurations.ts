@@ -123,7 +123,10 @@ export class ProxyConfigurations implements ProxySource, Disposable {
     }
   }
 
-  /** While no server responds, an Envoy that restarts can only get the last configuration. */
+  /**
+   * Keeps the configuration of a proxy without an Envoy until the servers respond again. Until
+   * then, an Envoy that restarts could get no other configuration.
+   */
   #removeAfterOutage(id: string, service: NodeService): void {
     const { clock, state, roots } = this.#options;
     if (!this.#proxies.has(id) || this.#unused.has(id)) return;

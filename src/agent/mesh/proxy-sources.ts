@@ -61,8 +61,8 @@ export const readQuery = <M extends QueryName>(
   read(JSON.stringify([method, args]), querySource(options, method, args));
 
 /**
- * Like `readQuery`, for the few results without which a proxy gets no updates at all. They are
- * never discarded.
+ * Reads one of the few query results without which a proxy gets no updates at all. Unlike those of
+ * `readQuery`, these results are never discarded.
  */
 export const readRequiredQuery: typeof readQuery = (options, method, args, read) =>
   read(JSON.stringify(["required", method, args]), {

@@ -100,8 +100,8 @@ function readExports(
 }
 
 /**
- * As in Consul, requests of peers do not fail over: they would reach other clusters with the
- * identity of the gateway.
+ * Returns a discovery chain without its failover. As in Consul, the requests of peers do not fail
+ * over, because they would reach other clusters with the identity of the gateway.
  */
 const asExported = oncePer((chain: DiscoveryChain): DiscoveryChain => {
   const nodes = Object.entries(chain.Nodes ?? {});

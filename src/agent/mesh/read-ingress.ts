@@ -11,7 +11,7 @@ import { readUpstream, upstreamNamed, type Read, type SnapshotContext } from "./
 
 export interface Ingress {
   readonly listeners: readonly IngressListener[];
-  /** For the certificate, if clients connect with TLS. */
+  /** The DNS names for the gateway's certificate. Empty unless clients connect with TLS. */
   readonly dnsNames: readonly string[];
 }
 

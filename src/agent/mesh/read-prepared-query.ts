@@ -17,7 +17,10 @@ import { readPeeredTarget, upstreamWith, type SnapshotContext } from "./read-ups
 import { ONLY_TARGET, singleTargetChain } from "./single-target-chain.ts";
 import type { Dependencies, Source } from "./shared-sources.ts";
 
-/** As in Consul. The result of a prepared query cannot be watched. */
+/**
+ * The interval at which the query is run again, as in Consul. The result of a prepared query cannot
+ * be watched.
+ */
 const REPEAT_MS = 10_000;
 
 type Result = Pick<PreparedQueryResult, "Service" | "Nodes" | "Datacenter" | "PeerName">;

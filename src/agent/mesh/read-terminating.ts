@@ -128,7 +128,9 @@ const subsetsSource = (context: SnapshotContext, Name: string, Token: string): S
   },
 });
 
-/** A filter that fails matches no instance. */
+/**
+ * Returns the instances that match a filter expression. A filter that fails matches no instance.
+ */
 function filterInstances(
   instances: readonly CheckServiceNode[],
   filter: string,

@@ -41,8 +41,8 @@ interface SettingsQuery {
   readonly Name: string;
   readonly Token: string;
   /**
-   * Only sidecars apply extensions. Other proxies keep the names of the unknown ones, which can be
-   * required.
+   * Whether the proxy is a sidecar. Only sidecars apply Envoy extensions. Other proxies keep the
+   * names of the unknown extensions, which can be required.
    */
   readonly isSidecar: boolean;
 }

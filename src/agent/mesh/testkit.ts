@@ -26,7 +26,8 @@ const newEnvoy = () => ({
 });
 
 /**
- * An agent that has just started, with one proxy. The catalog has the services `api` and `db`.
+ * Returns an agent that has just started, with one proxy. The catalog has the services `api` and
+ * `db`.
  *
  * @param wrap replaces some replies of the server
  * @param memoryBytes the budget of the agent
@@ -64,7 +65,7 @@ export async function agentWith(
     await register(sidecarOf(Service, {}, { Service, Port }));
   };
   for (const name of ["api", "db"]) await addService(name);
-  /** Each filter that reads the tags of an instance takes `FILTER_MS`. */
+  /** Counts the runs of filters that read the tags of an instance. Each run takes `FILTER_MS`. */
   const filters = { count: 0, togetherMax: 0 };
   let togetherCount = 0;
   const countFilter = (): readonly string[] => {
@@ -201,7 +202,7 @@ export async function agentWith(
 
 export const KINDS = ["connect-proxy", "mesh-gateway", "terminating-gateway"] as const;
 
-/** An agent whose proxy leads to `api`, and to each subset of `db`. */
+/** Returns an agent whose proxy leads to `api`, and to each subset of `db`. */
 export async function agentWithSubsets(
   Kind: (typeof KINDS)[number],
   filters: readonly string[],

@@ -41,7 +41,7 @@ const POLL_MS = 5000;
 interface PoolServer {
   readonly member: SerfMember;
   readonly nodeId: string;
-  /** Its cluster ID; "" if it has none, or is not alive. */
+  /** The ID of the server's cluster. It is "" if the server has none, or is not alive. */
   readonly clusterId: string;
   /** The time at which this agent received the entry. */
   readonly seenAt: number;
@@ -181,8 +181,9 @@ export class ClusterIdentity {
   }
 
   /**
-   * A server that was rebuilt at its address answers the pings for its old entry, which would never
-   * fail. So its new tags are accepted, and show that it is foreign.
+   * Whether a candidate is a server that is already alive at the same address. A server that was
+   * rebuilt at its address answers the pings for its old entry, which would never fail. So its new
+   * tags are accepted, and show that it belongs to another cluster.
    */
   #isLiveMember({ name, addr }: Candidate): boolean {
     const member = this.#servers.get(name)?.member;
@@ -190,8 +191,9 @@ export class ClusterIdentity {
   }
 
   /**
-   * While all its servers have failed, an agent without an ID can change to another cluster. It
-   * still admits those servers when they return, so that rule 3 can take it back.
+   * Whether a candidate is a known server that returns to an agent without a cluster ID. While all
+   * its servers have failed, such an agent can change to another cluster. It still admits those
+   * servers when they return, so that rule 3 can take it back.
    */
   #isReturning({ name, tags }: Candidate): boolean {
     const known = this.#servers.get(name)?.member.tags ?? {};

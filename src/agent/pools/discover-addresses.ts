@@ -8,7 +8,7 @@ import type { Logger, Platform } from "../../platform/index.ts";
 
 export type DiscoveryPlatform = Pick<Platform, "clock" | "random" | "network" | "host" | "disk">;
 
-/** Consul's condition. */
+/** Whether an entry names a cloud provider instead of an address, by the same test as in Consul. */
 export const isDiscovery = (entry: string): boolean => entry.includes("provider=");
 
 /**

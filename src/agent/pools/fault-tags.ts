@@ -27,8 +27,9 @@ import type { AntiEntropy } from "../local/anti-entropy.ts";
 
 const POLL_MS = 5000;
 /**
- * If all agents have a fault at once, the pool gets five announcements a second. Gossip carries
- * that with thousands of members.
+ * The time over which announcements are spread, for each member of the pool. If all agents have a
+ * fault at once, the pool gets five announcements a second, which gossip carries even with
+ * thousands of members.
  */
 const SPREAD_MS_PER_MEMBER = 200;
 /** Time for which a closed connection explains the failures of calls. */
@@ -140,7 +141,10 @@ const REASONS: Partial<Record<RollcallError["code"], SyncError>> = {
   "request/overloaded": "rate-limited",
 };
 
-/** Never returns a part of the error's text, which can name tokens and records. */
+/**
+ * Returns the category of a failed sync for the gossip tag. It never contains a part of the error's
+ * text, which can name tokens and records.
+ */
 function syncErrorOf({ tls, platform: { clock } }: Core, error: unknown): SyncError {
   const reason = error instanceof RollcallError ? REASONS[error.code] : undefined;
   if (reason !== undefined) return reason;

@@ -29,7 +29,7 @@ import { discoverAddresses, type DiscoveryPlatform } from "./discover-addresses.
  * another one.
  */
 const ATTEMPT_MS = 5000;
-/** For so long after a failure, a gateway is tried after the others. */
+/** The time after a failure during which a gateway is tried only after all others. */
 const AVOID_MS = 60_000;
 /** The default of `connect envoy`. */
 const GATEWAY_PORT = 8443;
@@ -49,7 +49,10 @@ export class GatewayDialer {
    */
   readonly #failedAt = new Map<string, number>();
   #configured: { readonly at: number; readonly addresses: readonly string[] } | undefined;
-  /** Set by the server, which starts after the pools. */
+  /**
+   * Returns the mesh gateways that the server knows. The server sets this function, because it
+   * starts after the pools.
+   */
   known: () => KnownGateways = () => ({ local: [], primary: [] });
 
   constructor(options: GatewayDialerOptions) {

@@ -15,13 +15,13 @@ import { GatewayDialer, type GatewayDialerOptions } from "./gateway-dialer.ts";
 
 const LENGTH_BYTES = 4;
 /**
- * Of a UDP datagram. So many bytes can also wait for a connection; further packets are dropped, as
- * by a network.
+ * The size of the largest UDP datagram. The same number of bytes can wait for a connection, and
+ * further packets are dropped, as a network would drop them.
  */
 const PACKET_BYTES = 65_535;
 /**
- * Consul's servers close a connection that is idle for two minutes. A new one also replaces one
- * whose gateway has vanished.
+ * The time after which a connection is replaced, because Consul's servers close one that is idle
+ * for two minutes. This also replaces a connection whose gateway has vanished.
  */
 const LIFETIME_MS = 100_000;
 
@@ -29,7 +29,7 @@ const LIFETIME_MS = 100_000;
 const DIALS_AT_ONCE = 64;
 
 interface Outgoing {
-  /** Undefined until it is established. */
+  /** The connection. Undefined until it is established. */
   stream: Duplex | undefined;
   waiting: Uint8Array;
 }

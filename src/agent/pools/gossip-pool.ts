@@ -34,7 +34,7 @@ export interface PoolOptions {
   /** Returns the configuration since the last reload. */
   readonly currentConfig: () => RuntimeConfig;
   readonly nodeId: string;
-  /** Set if other datacenters are reached through mesh gateways. */
+  /** The tunnel through mesh gateways. Undefined unless other datacenters are reached that way. */
   readonly gateways?: GatewayTunnel | undefined;
 }
 

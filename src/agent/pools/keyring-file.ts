@@ -110,7 +110,10 @@ export async function discardUnconfirmedKey(
   };
 }
 
-/** Consul's format: a JSON list of base64 strings, the primary key first. */
+/**
+ * Returns the content of a keyring file with one key. Consul's format is a JSON list of base64
+ * strings, with the primary key first.
+ */
 const initialContent = (key: string): Uint8Array => withChecksum(JSON.stringify([key]));
 
 /**

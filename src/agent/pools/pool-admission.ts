@@ -48,7 +48,7 @@ export class NodeIds {
   }
 }
 
-/** Node IDs were not unique before this version. */
+/** The version of Consul from which node IDs are unique. */
 const UNIQUE_IDS_SINCE = [0, 8, 5] as const;
 
 /**

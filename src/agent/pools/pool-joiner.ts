@@ -231,7 +231,7 @@ async function tryToJoin(options: RetryJoinOptions, signal: AbortSignal): Promis
   }
 }
 
-/** Input of `hasLostServers`. */
+/** The facts about a pool from which `hasLostServers` decides. */
 export interface PoolView {
   readonly pool: PoolName;
   readonly members: readonly Pick<SerfMember, "tags" | "status">[];

@@ -39,7 +39,7 @@ const JOIN_SURVEY = { timeoutMs: 1000, addressCount: { min: 2, max: 5 } };
 
 export class Pools implements AsyncDisposable {
   readonly lan: Serf;
-  /** Undefined on clients, and if its port is disabled. */
+  /** The WAN pool. Undefined on client agents, and if its port is disabled. */
   readonly wan: Serf | undefined;
   readonly identity: LanIdentity;
   readonly #options: PoolOptions;
@@ -94,7 +94,9 @@ export class Pools implements AsyncDisposable {
     return isForeign ? { ...converted, status: "foreign" } : converted;
   }
 
-  /** See `ServerPool.askJoinAddresses`. */
+  /**
+   * Asks the agents at the configured join addresses which servers they know, without joining them.
+   */
   async askJoinAddresses(signal: AbortSignal): Promise<readonly KnownServer[]> {
     const { startJoin, retryJoin } = this.#options.config.gossip.lan;
     const addresses = await discoverAddresses([...startJoin, ...retryJoin], this.#options, signal);
@@ -109,7 +111,9 @@ export class Pools implements AsyncDisposable {
       .filter(({ datacenter }) => datacenter === this.#datacenter);
   }
 
-  /** See `ServerPool.withdrawBootstrap`. */
+  /**
+   * Removes the tag `bootstrap` from this server's gossip tags. See `ServerPool.withdrawBootstrap`.
+   */
   withdrawBootstrap(): void {
     const { bootstrap, ...others } = this.lan.local.tags;
     if (bootstrap === undefined) return;

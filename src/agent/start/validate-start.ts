@@ -78,8 +78,9 @@ export async function requireReloadable(
 }
 
 /**
- * The variable `HCP_RESOURCE_ID` makes Consul load this file, also without the key `cloud`. It
- * enables ACLs, TLS and encryption.
+ * Refuses to start if the data directory has settings from HashiCorp Cloud Platform. They enable
+ * ACLs, TLS and encryption, and the variable `HCP_RESOURCE_ID` makes Consul load them even without
+ * the key `cloud`.
  */
 async function refuseHcpSettings(disk: Disk, dataDir: string): Promise<void> {
   const path = join(dataDir, "hcp-config", "server-config.json");

@@ -10,7 +10,7 @@ export interface MetricDescription {
   readonly description: string;
 }
 
-/** One metric per line: name, kind, description. */
+/** The table of all metrics. Each line has a name, a kind and a description. */
 const TABLE = `
 autopilot.failure_tolerance gauge Number of servers that can fail without losing the quorum.
 autopilot.healthy gauge 1 if all servers are healthy, otherwise 0. Only the leader compares their logs; other servers report whether all are alive and have a leader.

@@ -16,13 +16,13 @@ export interface WatchResponse {
   readonly body: string;
   /** X-Consul-Index, or 0 without one. Indexes of events need all 64 bits. */
   readonly index: bigint;
-  /** X-Consul-Contenthash, if any. */
+  /** The value of the header `X-Consul-Contenthash`, if the response has it. */
   readonly hash?: string;
 }
 export interface WatchChange {
-  /** Compact JSON. */
+  /** The new result, as compact JSON. */
   readonly json: string;
-  /** 0 if the response has none. */
+  /** The index of the response, or 0 if it has none. */
   readonly index: bigint;
 }
 export interface WatchChangesOptions {
@@ -40,7 +40,7 @@ export interface WatchChangesOptions {
     query: WatchPlan["query"],
     signal: AbortSignal,
   ) => Promise<WatchResponse>;
-  /** Ends the generator. */
+  /** Ends the watch when it aborts. */
   readonly signal: AbortSignal;
 }
 

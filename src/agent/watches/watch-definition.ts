@@ -8,13 +8,15 @@ import { planWatch, type WatchParameter, type WatchPlan } from "./watch-plan.ts"
 export interface WatchDefinition {
   readonly type: string;
   readonly plan: WatchPlan;
-  /** Empty: `acl.tokens.default` of the agent. */
+  /**
+   * The token for the watch's requests. If it is empty, the agent's `acl.tokens.default` applies.
+   */
   readonly token: string;
   readonly handler: WatchHandler;
 }
 export type WatchHandler =
   | Readonly<{ kind: "program"; argv: readonly [string, ...string[]] }>
-  /** Run by a shell. */
+  /** A command line that a shell runs. */
   | Readonly<{ kind: "script"; text: string }>
   | Readonly<{ kind: "http"; request: HookRequest }>;
 export interface HookRequest {

@@ -161,7 +161,8 @@ const encodeEntry = jsonEncoder(KeyValue);
 const encodeEntries = jsonEncoder(list(KeyValue));
 
 /**
- * A key without a path is watched through the entries below its longest path (model/key-path.ts).
+ * Returns the plan for watching one key. A key that cannot be written as a URL path is watched
+ * through the entries below its longest prefix that can (model/key-path.ts).
  */
 function keyPlan(given: string): WatchPlan {
   const key = withoutLeadingSlash(given);
@@ -191,7 +192,7 @@ function keyPrefixPlan(given: string): WatchPlan {
 const entriesOf = (body: string | undefined): readonly Entry[] =>
   body === undefined ? [] : (decodeEntries(body) ?? []);
 
-/** Like Consul's client. */
+/** Removes one slash from the start of a key, as Consul's client does. */
 const withoutLeadingSlash = (key: string): string => (key.startsWith("/") ? key.slice(1) : key);
 
 /**

@@ -5,7 +5,7 @@
 import { retransmitLimit, TransmitQueue } from "../index.ts";
 import type { Logger, Meter } from "../../platform/index.ts";
 
-/** In the order in which they fill a packet. */
+/** The names of the queues, in the order in which they fill a packet. */
 const QUEUES = ["intent", "query", "event"] as const;
 export type QueueName = (typeof QUEUES)[number];
 

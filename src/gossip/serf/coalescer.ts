@@ -128,7 +128,7 @@ class MemberEventCoalescer implements EventCoalescer {
 }
 
 class UserEventCoalescer implements EventCoalescer {
-  /** By name: the events with the latest time. */
+  /** The events with the latest Lamport time, for each event name. */
   readonly #latest = new Map<string, readonly SerfUserEvent[]>();
   #size = 0;
 

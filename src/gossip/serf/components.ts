@@ -21,7 +21,7 @@ import { UserEvents } from "./user-events.ts";
 /** Mutable state of this node. */
 export interface LocalState {
   tags: Tags;
-  /** Undefined while the node starts. */
+  /** The gossip node below Serf. Undefined while the node starts. */
   gossip: Gossip | undefined;
   /** Number of running joins that ignore events from before them. */
   joinsIgnoringOldEvents: number;

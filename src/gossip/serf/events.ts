@@ -11,7 +11,7 @@ export interface MemberChange {
   readonly kind: MemberEventKind;
   readonly member: SerfMember;
 }
-/** One or more members with the same change; several only if events are coalesced. */
+/** A change of one or more members. It has several members only if events are coalesced. */
 export interface MemberEvent {
   readonly kind: MemberEventKind;
   readonly members: readonly SerfMember[];
@@ -62,7 +62,9 @@ export class EventListeners {
     this.#isEmitting = false;
   }
 
-  /** A listener that throws does not affect gossip or other listeners. */
+  /**
+   * Calls a listener and logs its exception, so that it affects neither gossip nor other listeners.
+   */
   #call(listener: SerfListener, event: SerfEvent): void {
     try {
       listener(event);

@@ -14,13 +14,13 @@ export interface KeyOutcome {
   readonly nodeCount: number;
   readonly responseCount: number;
   readonly errorCount: number;
-  /** Messages by member name. */
+  /** The message that each member sent with its response, by member name. */
   readonly messages: ReadonlyMap<string, string>;
   /** Number of members with each key, in base64; only for `list`. */
   readonly keys: ReadonlyMap<string, number>;
   /** Number of members with each key as the primary. */
   readonly primaryKeys: ReadonlyMap<string, number>;
-  /** Undefined if all members succeeded. */
+  /** A summary of what went wrong. Undefined if all members succeeded. */
   readonly failure: string | undefined;
 }
 
@@ -85,7 +85,7 @@ export class KeyManager {
   }
 }
 
-/** An unreadable response counts as a failure. */
+/** Decodes a member's response to a key query. An unreadable response counts as a failure. */
 function keyResponseOf(payload: Uint8Array): KeyResponse {
   const failed = { Result: false, Keys: null, PrimaryKey: "" };
   try {

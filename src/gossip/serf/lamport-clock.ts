@@ -59,8 +59,8 @@ export class LamportClock {
   }
 
   /**
-   * As `witness`, but moves at most as far as one message could. For other clocks' times and
-   * snapshots.
+   * Advances the clock toward a time from another clock or from a snapshot. Unlike `witness`, it
+   * moves at most as far as one message could move it.
    */
   catchUp(time: number): void {
     this.witness(Math.min(time, this.#maxPlausibleTime));

@@ -93,7 +93,10 @@ export class SerfMembership implements Disposable {
     return outcome === "rebroadcast";
   }
 
-  /** As `applyJoinIntent`. */
+  /**
+   * Applies a member's announced leave, and returns whether to broadcast it further. It is the
+   * counterpart of `applyJoinIntent`.
+   */
   applyLeaveIntent(intent: LeaveIntent, ties?: "count"): boolean {
     const { lamportClock, clock } = this.#options;
     lamportClock.witness(intent.LTime);
@@ -128,7 +131,7 @@ export class SerfMembership implements Disposable {
     broadcasts.add("intent", encodeSerfMessage({ kind: "join", body }));
   }
 
-  /** From now on leave intents about this node are not refuted. */
+  /** Records that this node is leaving, so that it no longer refutes leave intents about itself. */
   markLeaving(): void {
     this.#intention = "leaving";
   }

@@ -27,7 +27,7 @@ export interface SerfOptions extends GossipSettings, Partial<SerfSettings> {
   readonly metrics?: Meter;
   /** Serf's protocol version: 4 in Consul, 5 in the Serf command. */
   readonly protocol: 4 | 5;
-  /** At most 512 bytes when encoded. */
+  /** The tags of this node, which may have at most 512 bytes when they are encoded. */
   readonly tags: Tags;
   /** Compiles the expressions in query filters, which are untrusted. */
   readonly compilePattern: CompilePattern;
@@ -65,7 +65,10 @@ export interface SerfSettings {
   readonly leavePropagateDelayMs: number;
   /** Maximum length of each queue if `queueDepthMin` is 0. */
   readonly queueDepthMax: number;
-  /** If above 0, the maximum length is this or twice the number of members, whichever is higher. */
+  /**
+   * The least value of a queue limit that grows with the pool. If it is above 0, each queue holds
+   * this many messages or twice the number of members, whichever is higher.
+   */
   readonly queueDepthMin: number;
   /** Queue length that is logged as a warning. */
   readonly queueDepthWarning: number;

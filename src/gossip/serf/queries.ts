@@ -28,7 +28,8 @@ const QUERY_BYTES_MAX = 1024;
 /** Number of recent query IDs stored for deduplication. */
 const RECENT_QUERIES_MAX = 16_384;
 /**
- * Default timeout in gossip intervals: enough for the query to spread and the responses to return.
+ * The default timeout of a query in gossip intervals, before it is scaled by the size of the pool.
+ * It is enough for the query to spread and the responses to return.
  */
 const QUERY_TIMEOUT_MULT = 16;
 const NANOSECONDS_PER_MS = 1e6;
@@ -37,18 +38,18 @@ const ID_COUNT = 2 ** 31;
 const RELAY_FACTOR_MAX = 255;
 
 export interface QueryParams extends FilterOptions {
-  /** Default: scales with the number of members. */
+  /** The time for which responses are collected. The default grows with the number of members. */
   readonly timeoutMs?: number | undefined;
   /** Members acknowledge the query at once. */
   readonly requestAck?: boolean | undefined;
-  /** 0 to 255. */
+  /** The number of other members through which each response is also relayed, from 0 to 255. */
   readonly relayFactor?: number | undefined;
 }
 
 interface QueriesOptions {
   readonly self: string;
   readonly tags: () => Tags;
-  /** Address for responses. */
+  /** Returns the address to which other members send their responses. */
   readonly address: () => { readonly addr: Uint8Array; readonly port: number };
   /** Number of alive members, this node included. */
   readonly aliveCount: () => number;
@@ -69,7 +70,7 @@ interface QueriesOptions {
 
 export class Queries implements Disposable {
   readonly #options: QueriesOptions;
-  /** By ID. */
+  /** The IDs of recent queries, by which duplicates are recognized. */
   readonly #recent: RecentMessages<number>;
   /** Local queries by Lamport time, which is unique. */
   readonly #running = new Map<number, RunningQuery>();

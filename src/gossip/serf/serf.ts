@@ -170,7 +170,7 @@ export class Serf implements AsyncDisposable {
     return member;
   }
 
-  /** All known members in any status, this node included. */
+  /** Returns all known members in any status, this node included. */
   members(): readonly SerfMember[] {
     return this.#components.membership.table.list();
   }
@@ -184,12 +184,12 @@ export class Serf implements AsyncDisposable {
     return this.#options.keyring?.keys.map(({ bytes }) => bytes) ?? [];
   }
 
-  /** See `Gossip.indirectMembers`. */
+  /** The names of the members that this node reaches only through others, or only over TCP. */
   get indirectMembers(): readonly string[] {
     return this.#gossip.indirectMembers;
   }
 
-  /** See `Gossip.answersPing`. */
+  /** Pings a member, and resolves to whether it answers. See `Gossip.answersPing`. */
   answersPing(member: Pick<SerfMember, "name" | "addr" | "port">): Promise<boolean> {
     return this.#gossip.answersPing(member);
   }
@@ -297,7 +297,7 @@ export class Serf implements AsyncDisposable {
     return coordinates.local;
   }
 
-  /** Undefined for a member that was never pinged. */
+  /** Returns the last known coordinate of a member, or undefined if it was never pinged. */
   coordinateOf(name: string): WireCoordinate | undefined {
     return this.#components.coordinates?.get(name);
   }

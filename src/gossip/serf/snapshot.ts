@@ -162,7 +162,9 @@ export class Snapshot implements AsyncDisposable {
   #hasLeft = false;
   #isClosed = false;
   readonly #checks: Disposable;
-  /** Set from a change until the end of its write. */
+  /**
+   * The timer that writes the pending lines. It is set from a change until the end of that write.
+   */
   #flushTimer: Disposable | undefined;
   /** The last queued write. Never rejects. */
   #work: Promise<void> = Promise.resolve();
@@ -231,7 +233,9 @@ export class Snapshot implements AsyncDisposable {
     if (time > this.#state.clock) this.#record({ kind: "clock", time });
   }
 
-  /** The file is incomplete until it is rewritten. */
+  /**
+   * Drops the lines that are not written yet. The file is then incomplete until it is rewritten.
+   */
   #discardPending(): void {
     this.#pending = "";
     this.#isComplete = false;

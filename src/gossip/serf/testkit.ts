@@ -10,7 +10,9 @@ const PORT = 7946;
 /** Versions announced by the Serf command. */
 export const VSN = Uint8Array.of(1, 5, 2, 2, 5, 5);
 export const utf8 = (text: string): Uint8Array => new Uint8Array(Buffer.from(text));
-/** Like the platform's function, but not in linear time. */
+/**
+ * Compiles a regular expression. Unlike the platform's function, it does not guarantee linear time.
+ */
 export const compilePattern = (expression: string): ((text: string) => boolean) => {
   const pattern = new RegExp(expression);
   return (text) => pattern.test(text);
@@ -189,7 +191,7 @@ async function stopped(node: PoolNode): Promise<void> {
   await node[Symbol.asyncDispose]();
 }
 
-/** n7 has 10.0.0.8. */
+/** Returns the IP address of a simulated node. For example, n7 has 10.0.0.8. */
 function hostOfName(name: string): string {
   return `10.0.0.${Number(name.slice(1)) + 1}`;
 }

@@ -16,8 +16,8 @@ const RECENT_BYTES_MAX = 4 * 1024 * 1024;
 /** Memory cost of an event in addition to its name and payload. */
 const EVENT_BYTES = 200;
 /**
- * Upper limit for the configured size, as an event must fit into a packet. Larger ones of other
- * members are ignored.
+ * The largest value for the configured size of an event, because an event must fit into a packet.
+ * Larger events from other members are ignored.
  */
 const SANE_BYTES_MAX = 9 * 1024;
 
@@ -115,7 +115,10 @@ export class UserEvents {
   }
 }
 
-/** The coalesce flag is not part of an event's identity. */
+/**
+ * Whether two events have the same name and payload. The coalesce flag is not part of an event's
+ * identity.
+ */
 function isSame(one: EventContent, other: EventContent): boolean {
   return one.Name === other.Name && Buffer.compare(one.Payload, other.Payload) === 0;
 }

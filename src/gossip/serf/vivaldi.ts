@@ -71,7 +71,10 @@ export function applyForce(
   return { ...point, Vec, Height: Math.max(HEIGHT_MIN, raised) };
 }
 
-/** If the random direction is zero too, the first axis is used. */
+/**
+ * Scales a vector to the length 1. For a vector of length zero, it returns the direction of the
+ * first axis.
+ */
 function unitOf(direction: readonly number[]): readonly number[] {
   const length = magnitude(direction);
   if (length > ZERO) return direction.map((component) => component / length);

@@ -24,7 +24,7 @@ export interface Encryption {
   readonly key: GossipKey;
   /** 12 random bytes, never used before. */
   readonly nonce: Uint8Array;
-  /** Default: 1. */
+  /** The version of the encryption format. The default is 1. */
   readonly version?: CipherVersion;
 }
 export type CipherVersion = 0 | 1;
@@ -83,7 +83,7 @@ export function encrypt(
 }
 
 /**
- * Tries every key.
+ * Decrypts a message with the first key that matches.
  *
  * @returns undefined if none matches: the message was forged or damaged, or encrypted with an
  *   unknown key

@@ -88,7 +88,7 @@ export type Alive = Bodies["alive"];
 export type Dead = Bodies["dead"];
 export type GossipMessage =
   | { readonly [K in keyof Bodies]: Readonly<{ kind: K; body: Bodies[K] }> }[keyof Bodies]
-  /** For the delegate, Serf. A view into the packet. */
+  /** A message for the delegate, which is Serf. Its body is a view into the packet, not a copy. */
   | Readonly<{ kind: "user"; body: Uint8Array }>;
 /** A message about one member (SWIM §4.2). */
 export type MemberMessage = Extract<GossipMessage, { kind: "alive" | "suspect" | "dead" }>;
@@ -110,7 +110,7 @@ export const PUSH_PULL_NODE_SCHEMA = struct({
    */
   Meta: sharedBytes,
   Incarnation: uint32,
-  /** Index into `NODE_STATES`. */
+  /** The node's state, as an index into `NODE_STATES`. */
   State: uint8,
   Vsn: bytes,
 });

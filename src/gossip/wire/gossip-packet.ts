@@ -29,8 +29,8 @@ export const COMPOUND_HEADER_BYTES = 2;
 export const COMPOUND_PART_BYTES = 2;
 
 /**
- * For all compressed parts of a packet. Members send at most 1400 bytes, and no receive buffer
- * exceeds 65,536.
+ * The limit for all compressed parts of a packet together, after decompression. Members send at
+ * most 1400 bytes, and no receive buffer exceeds 65,536.
  */
 const DECOMPRESSED_BYTES_MAX = 65_536;
 const NESTING_MAX = 4;
@@ -46,13 +46,16 @@ export interface UnwrappedPacket {
 export interface UnwrapOptions {
   /** The primary key first. Empty: encryption is disabled. */
   readonly keys: readonly GossipKey[];
-  /** False also accepts unencrypted messages, while a cluster migrates to encryption. */
+  /** Whether messages must be encrypted. It is false while a cluster migrates to encryption. */
   readonly verifyIncoming: boolean;
   readonly label?: Uint8Array;
 }
 export interface WrapOptions {
   readonly compress: boolean;
-  /** Only for members whose maximum protocol version is 5 or more. */
+  /**
+   * Whether to add a checksum. Only members whose highest protocol version is 5 or more understand
+   * it.
+   */
   readonly crc: boolean;
   readonly encryption?: Encryption | undefined;
   readonly label?: Uint8Array;

@@ -43,7 +43,10 @@ import {
 const STREAM_BYTES_MAX = 20 * 1024 * 1024;
 const DECOMPRESSED_BYTES_MAX = 2 * STREAM_BYTES_MAX;
 const ENCRYPTED_HEADER_BYTES = 5;
-/** Including the longest label and the header of an encrypted stream. */
+/**
+ * The size of the largest stream that is received, including the longest label and the header of an
+ * encrypted stream.
+ */
 const RECEIVED_BYTES_MAX = STREAM_BYTES_MAX + ENCRYPTED_HEADER_BYTES + 257;
 const INITIAL_BUFFER_BYTES = 4096;
 const NO_LABEL = new Uint8Array(0);
@@ -77,7 +80,10 @@ export class StreamDecoder {
   #length = 0;
   /** Number of bytes that the next step needs. */
   #needed = 1;
-  /** Set once the message is unwrapped. Only a plain message can still be incomplete then. */
+  /**
+   * The decoder of the message's body, once its outer layers are removed. Only a plain message can
+   * still be incomplete then.
+   */
   #body: StreamBody | undefined;
   /** Length of the decrypted or decompressed message, to which the result refers. */
   #unwrappedBytes = 0;
@@ -217,7 +223,7 @@ function tooLarge(): Error {
 
 export interface PushPull {
   readonly Join: boolean;
-  /** All known nodes in any state, the sender included. */
+  /** All nodes that the sender knows, in any state, including the sender itself. */
   readonly nodes: readonly PushPullNode[];
   /** User state: Serf's push/pull message. */
   readonly userState: Uint8Array;

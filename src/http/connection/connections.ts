@@ -282,7 +282,10 @@ export class Connections implements AsyncDisposable {
     if (connection.hasEnded) stream.destroy();
   }
 
-  /** As `StreamMemory.holdUntilSent`, unless little is unread. */
+  /**
+   * Counts a response body as memory of its connection until it is sent
+   * (`StreamMemory.holdUntilSent`). Does nothing while the client has only a little left to read.
+   */
   countUnread(stream: Duplex, body: Uint8Array): (() => void) | undefined {
     if (stream.writableLength + body.length < UNCOUNTED_MAX_BYTES) return undefined;
     return this.memoryOf(stream)?.holdUntilSent(body);

@@ -24,7 +24,7 @@ import { responseFormatter, type FormatResponse } from "./response-head.ts";
 
 export interface FastPathOptions {
   readonly connections: Connections;
-  /** Milliseconds since 1970 UTC. */
+  /** Returns the current time in milliseconds since 1970, for the header `Date`. */
   readonly wallMs: () => number;
   readonly handle: (exchange: Exchange) => void;
   /** Takes over a connection, with its unread bytes still in the stream. */
@@ -130,7 +130,10 @@ class FastPathConnection {
     this.#stream.unshift(bytes);
   }
 
-  /** A request is in flight once its head is complete. Then its body has a time limit. */
+  /**
+   * Marks a request as in flight, because its head is complete. From then on, its body has a time
+   * limit.
+   */
   #start(body?: IncomingBody): void {
     if (!this.#hasHead) this.#options.connections.requestStarted(this.#stream, body);
     this.#hasHead = true;
@@ -175,7 +178,10 @@ class FastPathConnection {
   }
 }
 
-/** Up to this size, copying a body behind its head costs less than a second write. */
+/**
+ * The size up to which a body is sent in one write with its head, because copying it costs less
+ * than a second write.
+ */
 const ONE_WRITE_MAX_BYTES = 4096;
 
 const latin1 = (bytes: Uint8Array): string =>

@@ -120,7 +120,10 @@ export class Http2Exchange implements Exchange {
     const isCounted = stream.writableLength + bytes.length > STREAM_BYTES / 4;
     stream.write(bytes, isCounted ? this.#memory.holdUntilSent(bytes) : undefined);
   }
-  /** With an earlier `end`, Node would send the next slice as the last one. */
+  /**
+   * Ends the stream after all earlier writes are done. With an earlier `end`, Node would send the
+   * next slice as the last one.
+   */
   #endAfterWrites(): void {
     this.#stream.write(NO_BYTES, (error) => error ?? this.#stream.end(this.#stopRequest));
   }

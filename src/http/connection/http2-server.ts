@@ -25,12 +25,18 @@ import { WriteSlicer } from "./write-slicer.ts";
 /** RFC 9113 §7. Clients repeat the request. */
 const REFUSED_STREAM = 7;
 const SETTINGS = {
-  /** As in Go. */
+  /** The number of requests that one connection may have open, as in Go. */
   maxConcurrentStreams: 250,
-  /** In bytes. A blocking query keeps its headers in memory. */
+  /**
+   * The size limit for the headers of a request, in bytes. A blocking query keeps its headers in
+   * memory.
+   */
   maxHeaderListSize: 65_536,
 };
-/** In megabytes. Nearly unlimited, because it counts unread responses, which have accounts. */
+/**
+ * Node's memory limit for one HTTP/2 session, in megabytes. It is nearly unlimited, because it
+ * counts unread responses, which our own memory accounts limit.
+ */
 const SESSION_MEMORY_MAX = 1000;
 /** Time that unfinished responses get at shutdown. */
 const DRAIN_MS = 1000;

@@ -32,7 +32,10 @@ import { CHUNK_BYTES, drainBody, dropBodyAtClose, readBody } from "./read-body.t
  * requests that wait.
  */
 const HEADS_MAX = 16;
-/** Node omits further headers without an error, and one of them can be the token. */
+/**
+ * The largest number of headers in a request. A request with more is refused, because Node would
+ * omit the rest without an error, and one of them can be the token.
+ */
 const HEADERS_MAX = 1000;
 /** The part of each head that does not count in the account of its connection. */
 const USUAL_HEAD_BYTES = 1024;

@@ -7,7 +7,10 @@ import type { IncomingHttpHeaders } from "node:http";
 
 export interface PlainRequest {
   readonly method: string;
-  /** As sent, one character per byte. Many clients escape only spaces, which Go accepts. */
+  /**
+   * The request target as it was sent, with one character for each byte. Many clients escape only
+   * spaces, which Go accepts.
+   */
   readonly url: string;
   readonly headers: IncomingHttpHeaders;
   readonly body: Uint8Array;

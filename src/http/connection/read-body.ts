@@ -28,7 +28,8 @@ interface ReadOptions {
 }
 
 /**
- * The body has an account until it is complete. Then the caller counts it.
+ * Reads the whole body of a request. A memory account covers it until it is complete, and the
+ * caller must count it from then on.
  *
  * @throws {RollcallError} `request/too-large`, at once if the client declared the length;
  *   `request/overloaded`; `request/aborted`

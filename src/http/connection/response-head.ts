@@ -38,8 +38,8 @@ export type FormatResponse = (
 ) => string;
 
 /**
- * The function reuses its previous text for an equal response, because one write can end thousands
- * of equal blocking queries.
+ * Returns a function that formats the head of a response. That function reuses its previous text
+ * for an equal response, because one write can end thousands of equal blocking queries.
  */
 export function responseFormatter(wallMs: () => number): FormatResponse {
   const currentDate = dateHeader(wallMs);

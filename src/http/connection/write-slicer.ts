@@ -10,7 +10,9 @@ import type { Writable } from "node:stream";
  * stream does not slow down others.
  */
 const CONNECTION_MAX_BYTES = 128 * 1024;
-/** Each stream can always write this much. */
+/**
+ * The size of the smallest slice. Each stream may write this much, however busy its connection is.
+ */
 const SLICE_MIN_BYTES = 2048;
 /** The encoding that Node passes with a buffer. */
 const BYTES = "buffer" as BufferEncoding;

@@ -73,7 +73,7 @@ async function getRule(request: HttpRequest): Promise<HttpResponse> {
   return respond(ruleBody(value.BindingRule), indexHeaders(meta));
 }
 
-/** A token in the request has no effect. */
+/** Exchanges a bearer token for an ACL token. An ACL token in the request has no effect. */
 async function login(request: HttpRequest): Promise<HttpResponse> {
   const Auth = await readLogin(request);
   const { Datacenter } = writeOptions(request);

@@ -31,7 +31,7 @@ export function aclOperation(operation: Omit<Operation, "query"> & Partial<Opera
   };
 }
 
-/** Declares a blocking query. */
+/** Declares an ACL operation that is a blocking query. */
 export const aclQuery: typeof aclOperation = (operation) =>
   aclOperation({ query: READ_PARAMETERS, responseHeaders: "index", ...operation });
 
@@ -46,8 +46,8 @@ export const auditToken: Audit = ({ pathParameter, body, result: { AccessorID } 
 };
 
 /**
- * Consul 1.8 reports missing tokens and policies with 403, and other missing records with 404 and
- * without a text.
+ * Returns the error for an ACL record that does not exist. Consul 1.8 reports missing tokens and
+ * policies with 403, and other missing records with 404 and without a text.
  */
 export function aclNotFound(
   request: HttpRequest,

@@ -123,8 +123,8 @@ async function respondWithExpandedToken(
 }
 
 /**
- * Without a token in the request, Consul returns the agent's default token with its secret.
- * Rollcall does not.
+ * Responds with the token that the request carries. For a request without a token, Consul returns
+ * the agent's default token with its secret. Rollcall does not.
  */
 const getOwnToken = (request: HttpRequest): Promise<HttpResponse> =>
   respondWithToken(request, { TokenID: givenTokenOf(request), TokenIDType: "secret" });

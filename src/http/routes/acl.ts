@@ -218,7 +218,7 @@ async function previewTemplate(request: HttpRequest): Promise<HttpResponse> {
   return respond(policyBody(policy));
 }
 
-/** These handlers ask no server. */
+/** The permission `acl:read`, which the agent checks itself for the handlers that ask no server. */
 const ACL_READ: Permission = () => ({ resource: "acl", name: "", access: "read" });
 
 const REMOVED_WRITE = { ...removed("PUT"), audit: auditKind("token") };

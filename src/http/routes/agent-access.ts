@@ -48,7 +48,10 @@ export async function readableService(request: HttpRequest): Promise<LocalServic
   return caller.authorizer.allows("service", found.service.Service, "read") ? found : undefined;
 }
 
-/** Also requires access to the sidecar, and to what the registration replaces. */
+/**
+ * Requires the permissions to register a service, including those for its sidecar and for whatever
+ * the registration replaces.
+ */
 export async function authorizeService(
   request: HttpRequest,
   service: ServiceDefinition,
@@ -82,7 +85,7 @@ function requireRegistration(
   for (const checkId of checkIds) requireCheckWrites(request, caller, checkId, id);
 }
 
-/** Also requires access to the check that the registration replaces. */
+/** Requires the permissions to register a check, including those for a check that it replaces. */
 export async function authorizeCheck(
   request: HttpRequest,
   { CheckID, Name, ServiceID }: CheckDefinition,
@@ -96,7 +99,10 @@ export async function authorizeCheck(
   requireCheckWrites(request, caller, CheckID || Name);
 }
 
-/** In Consul 1.8, an unknown service is an error only with access control. */
+/**
+ * Requires the permissions to change a registered service. In Consul 1.8, an unknown service is an
+ * error only with access control.
+ */
 export async function authorizeServiceChange(request: HttpRequest, id: string): Promise<void> {
   const { permissions, agent } = request.context;
   const caller = await callerOf(request);
@@ -107,7 +113,10 @@ export async function authorizeServiceChange(request: HttpRequest, id: string): 
   if (permissions !== undefined) requireServiceWrites(request, caller, id);
 }
 
-/** In Consul 1.8, an unknown check is an error only with access control. */
+/**
+ * Requires the permissions to change a registered check. In Consul 1.8, an unknown check is an
+ * error only with access control.
+ */
 export async function authorizeCheckChange(request: HttpRequest, id: string): Promise<void> {
   const { permissions, agent } = request.context;
   const caller = await callerOf(request);

@@ -31,7 +31,7 @@ import { canReadCheck, readableService } from "./agent-access.ts";
 import { agentService, AgentService } from "./agent-service.ts";
 
 const { Interval: _interval, Timeout: _timeout, ...checkFields } = HealthCheck.properties;
-/** These endpoints return checks with all fields, as Consul's Go client defines them. */
+/** A check with all the fields that Consul's Go client defines, as these endpoints return it. */
 const FullCheck = struct("FullCheck", {
   ...checkFields,
   Definition: described(
@@ -73,7 +73,7 @@ const oneBody = jsonBody(ServiceHealth);
 const allBody = jsonBody(SERVICES_HEALTH);
 const jsonText = jsonBody(text());
 
-/** From best to worst. */
+/** The statuses of an instance, from best to worst. */
 const STATUSES = ["passing", "warning", "critical", "maintenance"] as const;
 type AggregatedStatus = (typeof STATUSES)[number];
 const STATUS_CODES: Readonly<Record<AggregatedStatus, number>> = {
@@ -100,7 +100,8 @@ interface InstanceHealth {
 }
 
 /**
- * The status includes all checks, and the list those that the caller may read.
+ * Returns the health of one instance. Its status considers all checks, but its list has only the
+ * checks that the caller may read.
  *
  * @param checksOfNode which the health of each instance contains
  */
@@ -125,7 +126,10 @@ function healthOf(
   };
 }
 
-/** As in Consul, empty tags are null, and the type is not set. */
+/**
+ * Converts a check to the form that these endpoints return. As in Consul, empty tags are null, and
+ * the type is not set.
+ */
 function fullCheck(check: HealthCheck): Static<typeof FullCheck> {
   const { ServiceTags } = check;
   return {

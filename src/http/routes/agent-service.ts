@@ -168,7 +168,10 @@ async function listServices(request: HttpRequest): Promise<HttpResponse> {
   return respond(servicesBody(found), filteredHeaders(request, caller, isPartial));
 }
 
-/** With `hash`, a blocking query that waits until the definition has another hash. */
+/**
+ * Responds with the definition of a service. With `?hash`, the request first waits until the
+ * definition has another hash.
+ */
 async function getService(request: HttpRequest): Promise<HttpResponse> {
   const { MaxQueryTimeMs } = blockingOf(request);
   const { agent, platform } = request.context;

@@ -10,7 +10,10 @@ import { jsonBodyReader, type HttpRequest } from "../request.ts";
 import { EMPTY_RESPONSE, type HttpResponse } from "../response.ts";
 import { defineRoute, EMPTY_SUCCESS } from "../route.ts";
 
-/** By the names of the API. Those with `acl_` are from Consul before 1.4.3. */
+/**
+ * The agent's tokens, by their names in the API. The names with `acl_` are from Consul before
+ * 1.4.3.
+ */
 const SLOTS: ReadonlyMap<string, keyof TokenSlots> = new Map([
   ["default", "default"],
   ["agent", "agent"],

@@ -78,7 +78,10 @@ const Member = struct("Member", {
   }),
 });
 const MEMBERS = list(Member);
-/** Empty or zero: what Rollcall's builds do not contain. */
+/**
+ * The facts about the build that Consul reports. Those that Rollcall's builds do not have are
+ * empty.
+ */
 const BUILD = { SHA: "", BuildDate: BUILD_DATE, FIPS: "" };
 const Version = struct("VersionInfo", {
   SHA: text({
@@ -99,7 +102,7 @@ const versionBody = jsonBody(Version);
 const SELF = map(any());
 const membersBody = jsonBody(MEMBERS);
 
-/** The agent returns the fields in Consul's order. */
+/** Responds with the agent's description of itself, whose fields are in Consul's order. */
 function getSelf(request: HttpRequest): HttpResponse {
   return respond(plainJsonBody(request.context.agent.self()));
 }
@@ -257,7 +260,7 @@ export const agentRoutes = [
       handle: getSelf,
     },
   }),
-  /** In Consul since version 1.14. */
+  /** Consul has had this endpoint since version 1.14. */
   defineRoute("/v1/agent/version", TAG, {
     scope: "cluster",
     GET: {
@@ -271,7 +274,7 @@ export const agentRoutes = [
       },
     },
   }),
-  /** Consul does not have it. */
+  /** Consul does not have this endpoint. */
   defineRoute("/v1/agent/ready", TAG, {
     scope: "cluster",
     GET: {

@@ -10,7 +10,7 @@ import type { HttpRequest } from "../request.ts";
 import { bytesBody, respond, textBody, type HttpResponse } from "../response.ts";
 import { defineRoute } from "../route.ts";
 
-/** As in Go. */
+/** The default duration of each kind of recording in seconds, as in Go. */
 const DEFAULT_S = { profile: 30, trace: 1 } as const;
 const BINARY = "application/octet-stream";
 /** Flags whose values can be secrets. */

@@ -43,8 +43,8 @@ async function fire(request: HttpRequest): Promise<HttpResponse> {
 }
 
 /**
- * The index is derived from an event ID, and so not ordered: a blocking query waits while it is the
- * same.
+ * Responds with the recent user events. Their index is derived from an event ID, and so has no
+ * order: a blocking query waits as long as the index is the same.
  */
 async function listEvents(request: HttpRequest): Promise<HttpResponse> {
   const { agent, platform } = request.context;

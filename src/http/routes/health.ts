@@ -109,7 +109,10 @@ const FAIL_OPEN_WAIT_MS = 5000;
 const checksBody = cachedJsonBody(CHECKS, (value: Checks) =>
   value.HealthChecks.map(checkWithNonNullTags),
 );
-/** By the list, which the replies to several callers of a client agent share. */
+/**
+ * Encodes a list of instances, and caches the body for that list, because the replies to several
+ * callers of a client agent share it.
+ */
 const instancesBody = cachedJsonBody(INSTANCES, (nodes: Instances["Nodes"]) =>
   nodes.map(instanceWithNonNullLists),
 );

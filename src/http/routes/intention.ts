@@ -95,7 +95,10 @@ const readBody = jsonBodyReader(Intention, {
 export const readIntention = async (request: HttpRequest): Promise<Intention> =>
   toLocalIntention(await readBody(request));
 
-/** Consul's servers would drop the requirement. */
+/**
+ * Reads the intention of a request to the endpoints that use IDs. It refuses a JWT requirement,
+ * which Consul's servers would drop.
+ */
 async function readIntentionWithId(request: HttpRequest): Promise<Intention> {
   const intention = await readIntention(request);
   if (![intention, ...(intention.Permissions ?? [])].some(requiresJwt)) return intention;

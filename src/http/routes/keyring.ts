@@ -117,7 +117,7 @@ function isLocalOnly({ query }: HttpRequest): boolean {
   return value;
 }
 
-/** For an invalid key, Consul returns an error for each pool. */
+/** Refuses a key that is not base64. As in Consul, the response has an error for each pool. */
 function requireBase64({ config: { datacenter } }: HttpRequest, key: string): void {
   try {
     decodeBase64(key);

@@ -69,7 +69,10 @@ const RaftConfiguration = struct("RaftConfiguration", {
   ),
   Index: int({ description: "The index of the log entry that contains this configuration." }),
 });
-/** Consul does not have these fields. A current server omits them. */
+/**
+ * The fields that report what is wrong with a server. A healthy server omits them, and Consul does
+ * not have them.
+ */
 const CONDITION = {
   Condition: omitEmpty(
     text({
@@ -357,7 +360,7 @@ async function verifyReplicas(request: HttpRequest): Promise<HttpResponse> {
 
 const TAG = "Operator";
 
-/** In Consul since version 1.14. */
+/** The operation that transfers the leadership. Consul has had it since version 1.14. */
 const transfer: Operation = {
   summary: "Transfer the leadership to another server",
   permission: "by-server",
@@ -512,7 +515,7 @@ export const operatorRoutes = [
       handle: listReports,
     },
   }),
-  /** In Consul since version 2.1. */
+  /** Consul has had this endpoint since version 2.1. */
   defineRoute("/v1/operator/features", TAG, {
     scope: "cluster",
     priority: "liveness",
@@ -525,7 +528,7 @@ export const operatorRoutes = [
       handle: listFeatureGates,
     },
   }),
-  /** In Consul since version 1.9. */
+  /** Consul has had this endpoint since version 1.9. */
   defineRoute("/v1/operator/autopilot/state", TAG, {
     scope: "cluster",
     priority: "liveness",

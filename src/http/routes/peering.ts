@@ -68,7 +68,10 @@ const importedBody = jsonBody(list(ImportedService));
 
 const MISSING_NAME = "Must specify a name to fetch.";
 
-/** Only the leader knows the state of the streams. */
+/**
+ * Returns the query options without `stale`, because only the leader knows the state of the
+ * streams.
+ */
 function leaderOptions(request: HttpRequest): QueryOptions {
   const options = queryOptions(request);
   if (options.Consistency !== "stale") return options;

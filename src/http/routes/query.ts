@@ -197,8 +197,8 @@ function sourceIp(request: HttpRequest): string {
 }
 
 /**
- * Consul handles other methods differently for these paths: the Allow header of an error has no
- * OPTIONS.
+ * Responds to a method that a path does not support. Consul treats these paths differently from
+ * others: the `Allow` header of the error omits OPTIONS.
  */
 function otherMethods(method: string, path: string): HttpResponse {
   const allow = actionOf(path) === undefined ? "GET,PUT,DELETE" : "GET";

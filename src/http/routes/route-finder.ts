@@ -20,7 +20,10 @@ const NAME_PARAMETERS = new Set(["service", "check", "node", "gateway", "kindAnd
 const LEAF_PREFIX = "/v1/agent/connect/ca/leaf/";
 
 export class RouteFinder {
-  /** No other route may have a path below one of these. */
+  /**
+   * The frequently used routes, which are loaded at the start. No other route may have a path below
+   * one of these.
+   */
   readonly #frequent = new Router([
     ...catalogRoutes,
     ...healthRoutes,
@@ -28,7 +31,7 @@ export class RouteFinder {
     ...statusRoutes,
   ]);
   readonly #pages: readonly Route[];
-  /** Undefined until the first request for another route. */
+  /** All routes. Undefined until the first request that is not for a frequent route. */
   #all: Router | undefined;
   /**
    * The last search in `#frequent`. Each request calls `isRedirected` and `find` with the same

@@ -126,7 +126,7 @@ async function readLinks(
   return links.flat();
 }
 
-/** Also lists the services that have only proxies. */
+/** Returns a summary of each service, including the services that have only proxies. */
 function summarize(instances: Instances, links: readonly GatewayService[]): ServiceSummary[] {
   const byName = groupBy(instances, ({ Service }) => Service.Service);
   const proxiesOf = groupBy(
@@ -159,7 +159,10 @@ const summarizeImported = ({ ImportedNodes = [] }: ServiceDump): ServiceSummary[
     summarize(instances, []).map((summary) => ({ ...summary, PeerName })),
   );
 
-/** A node and its checks count once for each instance on it. */
+/**
+ * Returns the summaries as Consul 1.8 computes them: a node and its checks count once for each
+ * instance on that node.
+ */
 function summarizeLike18(instances: Instances): ServiceSummary[] {
   return [...groupBy(instances, ({ Service }) => Service.Service)]
     .toSorted(([a], [b]) => (a < b ? -1 : 1))

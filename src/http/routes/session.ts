@@ -37,7 +37,10 @@ const createdBody = jsonBody(CREATED);
 const destroyedBody = jsonBody(bool());
 
 const DEFAULT_LOCK_DELAY = 15 * SECOND;
-/** Lower lock delays are in seconds, as old clients send them. */
+/**
+ * The least lock delay that is taken as nanoseconds. A lower number means seconds, which old
+ * clients send.
+ */
 const LOCK_DELAY_MIN_NS = 1000;
 
 /** Placeholder for a missing node name, which differs from an empty one. */
@@ -96,7 +99,10 @@ function checksOf({ NodeChecks, Checks }: Session): Pick<Session, "NodeChecks" |
 const sessionIdOf = (request: HttpRequest): string =>
   requireSessionId(request, requireParameter(request, "Missing session"));
 
-/** In Consul 1.8, an ID that is not a UUID is an error, and not only unknown. */
+/**
+ * Returns the ID of a session. With the API of Consul 1.8, an ID that is not a UUID is an error,
+ * rather than an unknown session.
+ */
 export function requireSessionId(request: HttpRequest, id: string): string {
   const fault = request.follows("session IDs") ? undefined : validateUuidPrefix(id);
   if (fault !== undefined) throw refused(`failed session lookup: ${fault}`);

@@ -153,7 +153,7 @@ export class Subscriber implements Disposable {
 }
 
 export interface WatchResult {
-  /** Never 0. */
+  /** The index of the result, which is never 0. */
   readonly index: number;
   readonly items: Items;
   /** Returns the JSON of an item's key; default: the key is JSON. */
@@ -192,7 +192,10 @@ export class SharedWatch {
   /** The event of `#last`, for new subscribers. */
   #state: WatchEvent | undefined;
   #error: string | undefined;
-  /** If the result does not fit, the watch ends: its clients reconnect, and get the error. */
+  /**
+   * The memory account for the result. If the result does not fit, the watch ends: its clients
+   * reconnect, and get the error.
+   */
   readonly #account: Account;
   #timer: Disposable | undefined;
   /** Resolves after the first read, or rejects with its error. */

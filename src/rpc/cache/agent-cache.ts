@@ -65,7 +65,9 @@ export const ANY_AGE: CacheControl = { maxAgeMs: Infinity, staleIfErrorMs: 0 };
 
 export interface CacheResult<R = unknown> {
   readonly reply: R;
-  /** Undefined for a miss: the reply has arrived during this call. */
+  /**
+   * The age of the cached reply. Undefined for a miss, whose reply has arrived during this call.
+   */
   readonly ageMs: number | undefined;
 }
 
@@ -74,9 +76,12 @@ export interface AgentCacheOptions {
   readonly memory: MemoryBudget;
   readonly scheduler: Scheduler;
   readonly config: () => Pick<RuntimeConfig, "acl" | "cache">;
-  /** Must not add a token: the token of the arguments selects the entry. */
+  /**
+   * Sends the queries to the servers. It must not add a token, because the token in the arguments
+   * selects the cache entry.
+   */
   readonly delegate: Delegate;
-  /** Undefined if access control is disabled. */
+  /** Resolves the tokens of callers. Undefined if access control is disabled. */
   readonly permissions: PermissionSource | undefined;
   /** Called for each returned result that no server could confirm. */
   readonly onOutdated?: (ageMs: number) => void;
@@ -105,7 +110,7 @@ export interface CachedResult extends CachedQuery {
 interface Entry extends CachedResult {
   readonly firstUsedAt: Instant;
   usedAt: Instant;
-  /** Set while the blocking query is suspended. */
+  /** Resumes the entry's blocking query. It is set only while that query is suspended. */
   resume?: (() => void) | undefined;
 }
 
@@ -114,8 +119,8 @@ export class AgentCache implements Disposable {
   readonly #entries: SizedCache<Entry>;
   readonly #fetches = new Map<string, Promise<unknown>>();
   /**
-   * By `routeOf`: the queries that get saved results at once. The signal aborts when a server
-   * responds.
+   * The routes (`routeOf`) on which no server responds. Their queries get saved results at once.
+   * Each controller aborts when a server responds again.
    */
   readonly #outages = new Map<string, AbortController>();
   /** The tokens whose results with other permissions were discarded. */
@@ -155,7 +160,8 @@ export class AgentCache implements Disposable {
   }
 
   /**
-   * Like `read`, but waits for an index greater than `MinQueryIndex`, for at most `MaxQueryTimeMs`.
+   * Returns a cached result, as `read` does, but first waits for an index above `MinQueryIndex`,
+   * for at most `MaxQueryTimeMs`.
    *
    * @throws the signal's reason
    */
@@ -267,8 +273,8 @@ export class AgentCache implements Disposable {
   }
 
   /**
-   * While the servers do not respond, `acl.down_policy` decides whether the token keeps the
-   * permissions of the entry.
+   * Resolves the token of a query. While the servers do not respond, `acl.down_policy` decides
+   * whether the token keeps the permissions that the entry has recorded.
    */
   async #callerOf(query: CachedQuery, known: Entry | undefined): Promise<Entry["caller"]> {
     const { permissions, config } = this.#options;
@@ -467,8 +473,8 @@ export class AgentCache implements Disposable {
   }
 
   /**
-   * The results of a server count too: they keep records in memory that its state store has
-   * replaced.
+   * Estimates the memory of an entry. On a server, results count too, because they keep records in
+   * memory that the state store has replaced.
    */
   #sizeOf({ args }: Entry, reply: unknown): number {
     return ENTRY_BYTES + memoryUpTo([reply, args], this.maxBytes);

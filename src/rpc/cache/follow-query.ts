@@ -7,7 +7,10 @@ export interface FollowedQuery {
   readonly onError: (error: unknown) => void;
 }
 
-/** Resolves when `signal` aborts. */
+/**
+ * Runs a blocking query again and again, each time with the index of its last result. Resolves when
+ * `signal` aborts.
+ */
 export async function followQuery(
   clock: Clock,
   signal: AbortSignal,

@@ -11,8 +11,8 @@ const NO_LEADER_WAIT_MS = 5000;
 /** Minimum time between two queries that report no change. */
 const UNCHANGED_INTERVAL_MS = 1000;
 /**
- * With the default settings, a blocking query fails at most this long after its server has stopped
- * receiving changes.
+ * The longest time from when a server stops receiving changes until its blocking queries fail, with
+ * the default settings.
  */
 const FAILURE_DELAY_MAX_MS = 30_000;
 

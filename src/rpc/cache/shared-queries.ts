@@ -19,15 +19,18 @@ import {
 import { WATCH_CHECK, type Answer, type QueryOptions } from "../methods/query.ts";
 import { METHODS, type Delegate } from "../methods/table.ts";
 
-/** Consul's default for queries without a timeout. */
+/** The wait time of a blocking query that sets none, as in Consul. */
 const DEFAULT_WAIT_MS = 300_000;
 /**
- * As on servers: timeouts are extended by up to this fraction, so that many queries do not end at
- * once.
+ * The largest fraction by which a timeout is extended at random, so that many queries do not end at
+ * once. Servers use the same fraction.
  */
 const JITTER_FRACTION = 1 / 16;
 
-/** Without a reason, `abort` would create an error with its stack for each query. */
+/**
+ * The reason with which a query without callers is aborted. Without a given reason, `abort` would
+ * create an error with its stack for each query.
+ */
 const NO_CALLERS = new RollcallError("request/aborted");
 
 export interface SharingOptions {
@@ -77,7 +80,8 @@ interface Caller extends Job {
   answer: Answer<object> | undefined;
   error: unknown;
   /**
-   * Whether it has missed no change, so that the response to the blocking query is valid for it.
+   * Whether the caller has missed no change, so that the response to the shared blocking query is
+   * valid for it.
    */
   isUpToDate: boolean;
   /** Whether its timeout has passed. It then receives the current result. */
@@ -192,7 +196,10 @@ class SharedQuery {
     this.#options.scheduler.add(caller);
   }
 
-  /** The timeout of one caller has passed, but others may still wait. */
+  /**
+   * Starts the next blocking query if a caller still waits, after the timeout of another caller has
+   * ended the previous one.
+   */
   #blockForNext(): void {
     if (this.#isBlocking) return;
     for (const caller of this.#callers) {

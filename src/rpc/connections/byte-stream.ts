@@ -17,7 +17,10 @@ export interface StreamEvents {
   ended(): void;
   /** Everything has been sent, after a `write` that returned false. */
   drained(): void;
-  /** Both sides have ended, or the stream failed with an error. This is the last event. */
+  /**
+   * Reports that both sides have ended, or that the stream has failed with an error. This is the
+   * last event.
+   */
   closed(error: Error | undefined): void;
 }
 
@@ -31,7 +34,7 @@ export interface ByteStream {
    * Reports that this many received bytes were processed, so that the peer may send as many again.
    */
   release(bytes: number): void;
-  /** Ends this side. */
+  /** Tells the peer that this side sends no more data. */
   end(): void;
   /** Closes both directions. No event follows. */
   destroy(): void;

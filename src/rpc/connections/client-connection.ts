@@ -23,7 +23,8 @@ export interface CallOptions {
   /** The IP address of the agent for which a server forwards the call. */
   readonly origin?: string | undefined;
   /**
-   * For `Health.Feed`. Such a call waits for changes without a timeout, and `interrupt` ends it.
+   * Receives the events that the server pushes for `Health.Feed`. Such a call waits for changes
+   * without a timeout, and `interrupt` ends it.
    */
   readonly onPush?: OnPush | undefined;
 }
@@ -332,8 +333,8 @@ export class ClientConnection implements Disposable {
 }
 
 /**
- * A timeout before anything was sent is a call failure; a caller's own abort reason is thrown as it
- * is.
+ * Returns the error for a call whose connection failed. A timeout becomes a failure that says that
+ * nothing was sent. The caller's own abort reason stays as it is.
  */
 function connectError(reason: unknown): unknown {
   return outcomeOf(reason) === undefined ? reason : notSent(reason);
@@ -365,7 +366,7 @@ class Deadline implements Disposable {
 }
 
 const IDLE_STREAMS_MAX = 512;
-/** Never closed while idle; the same number as in Consul. */
+/** The number of idle streams that always stay open, as in Consul. */
 const IDLE_STREAMS_MIN = 32;
 const TRIM_INTERVAL_MS = 5000;
 

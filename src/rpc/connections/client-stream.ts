@@ -201,7 +201,7 @@ export class ClientStream implements StreamEvents {
     else this.#fail(new RollcallError("net/dial", "EOF"));
   }
 
-  /** The session sends the rest of a request by itself. */
+  /** Does nothing, because the session sends the rest of a request by itself. */
   drained(): void {
     return undefined;
   }

@@ -10,7 +10,10 @@ import { afterRunningFor, type Clock, type IpAddress, type Logger } from "../../
 import type { RpcTls } from "./rpc-tls.ts";
 import type { StreamKind } from "./rpc-server.ts";
 
-/** ONLY APPEND: wire format. */
+/**
+ * The first byte of a connection, which selects its protocol. ONLY APPEND: these values are part of
+ * the wire format.
+ */
 export const CONNECTION_TYPE = {
   plain: 0,
   raft: 1,
@@ -77,10 +80,11 @@ export interface ConnectionDispatcherOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly handshakeTimeoutMs: number;
-  /** Per IP address; 0 for no limit. */
+  /** The largest number of connections from one IP address. 0 means no limit. */
   readonly connectionsPerClientMax: number;
   /**
-   * Each handler owns the connection, without its first byte.
+   * Handles a connection that carries RPC calls. Like the other handlers, it owns the connection,
+   * whose first byte has been read.
    *
    * @param onRequest must be called for the first complete request, at least
    * @param from the IP address of the client
@@ -130,10 +134,10 @@ interface Client {
 
 export class ConnectionDispatcher implements Disposable {
   readonly #options: ConnectionDispatcherOptions;
-  /** By the stream of the listener. */
+  /** The open connections, by the stream that the listener has accepted. */
   readonly #connections = new Map<Duplex, Connection>();
   #replacing: Disposable | undefined;
-  /** By IP address. */
+  /** The clients that have connections, by IP address. */
   readonly #clients = new Map<string, Client>();
 
   constructor(options: ConnectionDispatcherOptions) {

@@ -20,7 +20,7 @@ export interface IncompleteReply {
   unreleasedBytes: number;
   /** Lets the server send as many bytes again. */
   readonly release: (bytes: number) => void;
-  /** Ends its call. */
+  /** Ends the call that waits for this reply with an error. */
   readonly fail: (error: LimitError) => void;
 }
 

@@ -16,7 +16,10 @@ import type { NewClientMethod } from "../methods/new-client.ts";
 import { METHODS, type RemoteMethods } from "../methods/table.ts";
 import { writeRpcRequestHeader } from "../wire/index.ts";
 
-/** Includes the connection, and the time for which a server waits for its leader. */
+/**
+ * The time limit of a call. It includes connecting, and the time for which a server waits for its
+ * leader.
+ */
 const TIMEOUT_MS = 30_000;
 
 export interface NewClientCallOptions {
@@ -69,7 +72,10 @@ function callOn<M extends NewClientMethod>(
   return stream.call(1n, writer.finish(), signal, (from) => decodeReply(encoding, from, args));
 }
 
-/** As in Consul, where the handshake is a part of the call. */
+/**
+ * Returns Consul's text for a failed call. As in Consul, the TLS handshake counts as a part of the
+ * call, not of the connection.
+ */
 function textOf(error: unknown): string {
   const text = messageOf(error).replace(/^rpc error making call: /, "");
   const isUnconnected = /^(?:dial|lookup) /.test(text);

@@ -10,7 +10,8 @@ const UNSENT_MAX_BYTES = 4 * 1024 * 1024;
 export const SMALL_REPLY_BYTES = 32_768;
 const SMALL_UNSENT_MAX_BYTES = 512 * 1024;
 /**
- * With a larger share of the pool `replies` in use, each connection has one large reply at a time.
+ * The share of the memory pool `replies` above which each connection may have only one large reply
+ * at a time.
  */
 const BUSY_SHARE = 0.25;
 /** Other connections do not report when they free memory. */

@@ -47,11 +47,11 @@ export interface RpcPoolOptions {
 }
 
 /**
- * With this number of calls on a connection, further blocking queries use another one. Otherwise,
- * they could take all streams that the server allows, and writes would fail.
+ * The number of calls on a connection from which further blocking queries use another connection.
+ * Otherwise, they could take all streams that the server allows, and writes would fail.
  */
 const SHARED_CALLS_MAX = 32;
-/** If there are more, the least recently used connection is closed. */
+/** The largest number of open connections. Beyond it, the least recently used one is closed. */
 const CONNECTIONS_MAX = 4096;
 /**
  * The goal for all client agents together, while they only wait for changes. With 5,000 agents, the
@@ -80,7 +80,7 @@ const ERROR_DELAY_MS = 2000;
 
 export class RpcPool implements AsyncDisposable {
   readonly #options: RpcPoolOptions;
-  /** By server and kind. */
+  /** The open connections, by their server and their kind. */
   readonly #connections = new SizedCache<PooledConnection>(CONNECTIONS_MAX, ({ connection }) =>
     connection[Symbol.dispose](),
   );

@@ -37,7 +37,7 @@ export type StreamKind = "plain" | "multiplexed" | "new-client";
 export class RpcServer implements Disposable {
   readonly #options: RpcServerOptions;
   readonly #limitLog: LimitLog;
-  /** With their sessions, if they are multiplexed. */
+  /** The open connections, each with its yamux session if it is multiplexed. */
   readonly #connections = new Map<Duplex, YamuxSession | undefined>();
   #drained: (() => void) | undefined;
   #isClosed = false;

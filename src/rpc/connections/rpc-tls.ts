@@ -32,7 +32,7 @@ export interface RpcTls {
     peer: IpAddress,
     protocols?: readonly string[],
   ): Promise<SecuredConnection | undefined>;
-  /** Like `accept`, for a client agent that has no certificate yet. */
+  /** Performs the TLS handshake with a client agent that has no certificate yet. */
   acceptNewClient(stream: Duplex, peer: IpAddress): Promise<Duplex | undefined>;
   /** The certificates that can sign those of the servers: PEM. */
   authorities(): readonly string[];
@@ -65,7 +65,7 @@ export interface RpcTls {
   onChange(side: "dialer" | "acceptor", listener: () => void): Disposable;
 }
 
-/** Connections without TLS. */
+/** Returns an `RpcTls` whose connections do not use TLS. */
 export const plaintextRpc = (network: Network): RpcTls => ({
   isRequired: false,
   logPlaintext: () => {},
@@ -84,11 +84,14 @@ export const plaintextRpc = (network: Network): RpcTls => ({
 const DIAL_TIMEOUT_MS = 10_000;
 
 /**
- * Which server a connection is for, by its name in its pool, and its type of `CONNECTION_TYPE`. A
- * mesh gateway needs both.
+ * The destination of a connection: the server's name in its pool, and a value of `CONNECTION_TYPE`.
+ * A mesh gateway needs both.
  */
 type Target = Readonly<{ name: string; type: number }>;
-/** Like `RpcTls.connect`. The caller begins with `prefaceOf`. */
+/**
+ * Opens a connection to a server, as `RpcTls.connect` does. The caller must first send the bytes of
+ * `prefaceOf`.
+ */
 export type DialServer = (
   ...args: [...Parameters<RpcTls["connect"]>, target?: Target]
 ) => Promise<Duplex>;

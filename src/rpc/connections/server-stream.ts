@@ -38,11 +38,17 @@ import {
   type RpcRequestHeader,
 } from "../wire/index.ts";
 
-/** Only a call of a known method can be larger, and none of a client without certificate. */
+/**
+ * The size up to which a request is read before its method is checked. Only a call of a known
+ * method can be larger, and no call of a client without a certificate.
+ */
 const UNIDENTIFIED_BYTES_MAX = 65_536;
 /** Reading a header of this size takes no noticeable time. */
 const USUAL_HEADER_BYTES = 256;
-/** Includes the arguments of a usual query. */
+/**
+ * The number of bytes that are decoded for a first look at a request. They include the arguments of
+ * a usual query.
+ */
 const PEEKED_BYTES = 2048;
 /** Memory of a decoded element at most: an empty map. */
 const ELEMENT_BYTES = 256;
@@ -95,7 +101,10 @@ export interface ServerStreamOptions {
   readonly budget: MemoryBudget;
   /** The IP address of the client. */
   readonly from: string;
-  /** False if the client's certificate shows that it is not a server of this datacenter. */
+  /**
+   * Whether the client may be a server of this datacenter. False if its certificate shows that it
+   * is not.
+   */
   readonly canBeServer: boolean;
   /** The memory accounts of the stream's connection. */
   readonly memory: StreamMemory;
@@ -160,7 +169,10 @@ export class ServerStream implements StreamEvents, PushStream {
     this.#reportMemory();
   }
 
-  /** A client that has ended its side does not wait for blocking queries. */
+  /**
+   * Handles the end of the client's side. Its blocking query is aborted, because such a client no
+   * longer waits for the result.
+   */
   ended(): void {
     this.#peerHasEnded = true;
     this.#abort();
@@ -456,7 +468,10 @@ export class ServerStream implements StreamEvents, PushStream {
     this.#reportMemory();
   }
 
-  /** The end of an unreadable request is unknown, so the stream must be closed. */
+  /**
+   * Responds with an error, and closes the stream, because the end of an unreadable request is
+   * unknown.
+   */
   #refuse(header: RpcRequestHeader, error: string): void {
     this.#write(header, error, nothing);
     this.#end();
@@ -517,8 +532,9 @@ export class ServerStream implements StreamEvents, PushStream {
   }
 
   /**
-   * A job, because clients can close a hundred thousand streams at once. It waits in the same queue
-   * as the call did, so that a client cannot start calls faster than they are aborted.
+   * Aborts the running call. This happens in a scheduled job, because clients can close a hundred
+   * thousand streams at once. The job waits in the same queue as the call did, so that a client
+   * cannot start calls faster than they are aborted.
    */
   #abort(): void {
     const aborting = this.#aborting;

@@ -37,7 +37,7 @@ import {
 import { CONNECTION_TYPE, prefaceOf } from "./connection-dispatcher.ts";
 
 export interface SnapshotOptions {
-  /** Empty: the server's own. */
+  /** The datacenter whose state is saved or restored. Empty means the server's own. */
   readonly datacenter: string;
   /**
    * "stale": saves the state of any server, which may be outdated. "default": that of the leader.
@@ -69,7 +69,10 @@ export interface Snapshots {
   restore(archive: AsyncIterable<Uint8Array>, options: SnapshotOptions): Promise<void>;
 }
 
-/** ONLY APPEND: wire format. */
+/**
+ * The operations, indexed by their number in a request. ONLY APPEND: the order is part of the wire
+ * format.
+ */
 const OPERATIONS = ["save", "restore"] as const;
 type Operation = (typeof OPERATIONS)[number];
 
@@ -79,7 +82,7 @@ const RESPONSE = struct({
   Error: text,
   Index: uint64,
   KnownLeader: bool,
-  /** Nanoseconds. */
+  /** The time since the server's last contact with the leader, in nanoseconds. */
   LastContact: int64,
 });
 export type SnapshotRequest = ValueOf<typeof REQUEST>;

@@ -34,26 +34,32 @@ import type { ServerList } from "../server-list.ts";
 /** A query with a shorter timeout may end before a new subscription has its first event. */
 const WAIT_MIN_MS = 1000;
 /**
- * As on servers: timeouts are extended by up to this fraction, so that many queries do not end at
- * once.
+ * The largest fraction by which a timeout is extended at random, so that many queries do not end at
+ * once. Servers use the same fraction.
  */
 const JITTER_FRACTION = 1 / 16;
 /** A subscription ends this long after its last query. */
 const IDLE_MS = 30_000;
 /**
- * For this long after a server has refused a subscription, its queries are sent as blocking
- * queries.
+ * The time after a server has refused a subscription during which its queries are sent as ordinary
+ * blocking queries.
  */
 const REFUSED_MS = 30_000;
 const REFUSALS_MAX = 4096;
 /** A subscription with its call, or a service without its instances. */
 const ENTRY_BYTES = 4096;
-/** For one list. The watchers of a service usually have few different queries. */
+/**
+ * The largest number of cached selections from one list of instances. The watchers of a service
+ * usually have few different queries.
+ */
 const SELECTIONS_MAX = 16;
 /** A selection refers to the arguments of its query. With longer ones, it is not kept. */
 const SELECTION_MAX_CHARS = 512;
 
-/** Without a reason, `abort` would create an error with its stack. */
+/**
+ * The reason with which an unused subscription is aborted. Without a given reason, `abort` would
+ * create an error with its stack.
+ */
 const NOT_NEEDED = new RollcallError("request/aborted");
 
 export interface FeedDelegateOptions {
@@ -68,14 +74,15 @@ export interface FeedDelegateOptions {
   }>;
   readonly servers: Pick<ServerList, "current" | "demote">;
   readonly pool: Pick<RpcPool, "call">;
-  /** Gets all other calls. */
+  /** The delegate that gets all calls that no feed answers. */
   readonly next: Delegate;
 }
 
 interface InstanceList {
   readonly items: readonly FeedItem[];
   /**
-   * By the arguments that select instances. Equal queries share one object, and so its encoding.
+   * The results of queries on this list, by the arguments that select instances. Equal queries
+   * share one object, and so its encoding.
    */
   readonly selections: Map<string, Instances>;
 }
@@ -84,7 +91,10 @@ interface FeedState {
   readonly index: number;
 }
 interface Service {
-  /** From the latest event of any subscription. The next subscription resumes from it. */
+  /**
+   * The instances after the latest event of any subscription to this service. The next subscription
+   * resumes from here.
+   */
   state: FeedState;
   /** The subscriptions that have received at least one event. */
   readonly subscriptions: Set<Subscription>;
@@ -101,11 +111,11 @@ type End = "interrupted" | "ended" | "refused";
 
 export class FeedDelegate implements Delegate, Disposable {
   readonly #options: FeedDelegateOptions;
-  /** By service and token. */
+  /** The running subscriptions, by service and token. */
   readonly #subscriptions = new Map<string, Subscription>();
   /**
-   * Only subscriptions that a server has accepted count here, so a caller without permissions
-   * evicts nothing.
+   * The last known state of each service. Only subscriptions that a server has accepted count here,
+   * so a caller without permissions evicts nothing.
    */
   readonly #services: SizedCache<Service>;
   readonly #refusals = new SizedCache<{ server: string; untilMs: number }>(REFUSALS_MAX);
@@ -289,7 +299,7 @@ function answerOf(
 /** One call of `Health.Feed`, and the queries that wait for its next event. */
 class Subscription {
   readonly server: RemoteServer;
-  /** Undefined until the first event. */
+  /** The instances after the latest event. Undefined until the first event. */
   state: FeedState | undefined;
   end: End | undefined;
   hasFilterNote = false;
@@ -361,7 +371,10 @@ class Subscription {
     });
   }
 
-  /** Until its first event, only the waiting queries account for the memory of a subscription. */
+  /**
+   * Stops the subscription once no query has used it for `IDLE_MS`. Before its first event it stops
+   * at once, because only the waiting queries account for its memory then.
+   */
   #stopWhenIdle(): void {
     const { clock } = this.#options;
     const leftMs = Math.ceil(this.usedAt + IDLE_MS - clock.now());

@@ -28,16 +28,16 @@ const FeedEvent = struct("FeedEvent", {
   /** The number of instances after the event. */
   Count: int(),
   /**
-   * If true, `Stamps` names the instances that stay. Otherwise the event follows the previous one,
-   * and `Stamps` names those that go.
+   * Whether this event resumes a feed. If so, `Stamps` names the instances that stay. Otherwise the
+   * event follows the previous one, and `Stamps` names the instances that are removed.
    */
   IsResumption: bool(),
   Stamps: list(text()),
-  /** Sorted by their position in the new list. */
+  /** The new and changed instances, sorted by their position in the new list. */
   Added: list(struct("FeedInstance", { Position: int(), Stamp: text(), Instance: bytes() })),
   /**
-   * Only in a resumption. Whether answers to queries that select by content must say that ACLs may
-   * have filtered them.
+   * Whether answers to queries that select by content must say that ACLs may have filtered them.
+   * Only a resumption sets this field.
    */
   HasFilterNote: bool(),
 });

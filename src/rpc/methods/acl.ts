@@ -81,7 +81,7 @@ export interface TokenListQuery extends QueryOptions {
   readonly Policy: string;
   readonly Role: string;
   readonly AuthMethod: string;
-  /** Of a service identity. */
+  /** Selects the tokens that have a service identity with this name. */
   readonly ServiceName?: string;
 }
 const TOKEN_LIST_FIELDS = {
@@ -103,7 +103,7 @@ export interface TokenBatch {
   /** Whether tokens are missing because the caller may not read them. */
   readonly Removed: boolean;
 }
-/** One of ID and name is empty. */
+/** A query for one policy, either by ID or by name. The other field is empty. */
 export interface PolicyQuery extends QueryOptions {
   readonly PolicyID: string;
   readonly PolicyName: string;
@@ -117,7 +117,7 @@ export interface RoleQuery extends QueryOptions {
 const writeArgs = <F extends Record<string, TSchema>>(name: string, fields: F) =>
   requestArgs(struct(name, { Datacenter: text(), ...fields }, { Token: text() }));
 
-/** The reply to a query for one record, which is null if there is none. */
+/** Returns the codec of a reply that has one record, or null if there is none. */
 function recordAnswer<N extends string, T extends TSchema>(
   name: N,
   record: T,
@@ -444,7 +444,7 @@ export const ACL = {
     args: writeArgs("ACLAuthMethodSetRequest", { AuthMethod: AclAuthMethod }),
     reply: unconvertedReply(msgpackCodec(AclAuthMethod)),
   }),
-  /** Also deletes the binding rules of the auth method, and the tokens of its logins. */
+  /** Deletes an auth method, together with its binding rules and the tokens of its logins. */
   "ACL.AuthMethodDelete": method<WriteArgs & { readonly AuthMethodName: string }, boolean>({
     ...DELETE,
     timer: "acl.authmethod.delete",

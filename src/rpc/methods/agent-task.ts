@@ -18,7 +18,7 @@ export interface AgentTaskReport {
   readonly Node: string;
   /** "" for the first request. */
   readonly DoneID: string;
-  /** "" after a success. */
+  /** Why the task has failed, or "" if it has succeeded. */
   readonly Error: string;
   readonly Token?: string;
 }

@@ -58,11 +58,11 @@ export interface NodeMetaQuery extends PeerQuery {
 }
 export interface ServiceQuery extends NodeMetaQuery {
   readonly ServiceName: string;
-  /** All must match, ignoring case. */
+  /** The tags that an instance must all have. Their case is ignored. */
   readonly ServiceTags: readonly string[];
   /**
-   * For Catalog.ServiceNodes: returns the services at this address, and ignores `ServiceName`.
-   * Compared as text.
+   * An address, compared as text. With it, `Catalog.ServiceNodes` returns the services at this
+   * address, and ignores `ServiceName`.
    */
   readonly ServiceAddress?: string;
   /** Whether proxies have the settings of config entries. In Consul since version 1.13. */
@@ -105,7 +105,7 @@ export function peerQueryArgs<F extends Fields>(fields: F): ArgsCodec<PeerQuery 
   };
 }
 
-/** The reply to a query of the catalog whose result is one list. */
+/** Returns the codec of a catalog reply whose result is one list. */
 export function recordsAnswer<N extends string, T extends TSchema>(name: N, items: T) {
   type Value = { readonly [K in N]: readonly Static<T>[] };
   return answer(
@@ -118,7 +118,7 @@ export function recordsAnswer<N extends string, T extends TSchema>(name: N, item
   );
 }
 
-/** `ServiceSpecificRequest`. */
+/** The fields of Consul's `ServiceSpecificRequest`. */
 export const SERVICE_QUERY = {
   ...NODE_META_QUERY,
   Connect: bool(),
@@ -315,7 +315,7 @@ export const CATALOG = {
 const isSelected = (args: PeerQuery, node: Node | null | undefined): boolean =>
   selectedBy(args, [node ?? {}]).length > 0;
 
-/** In Go, a service without tags has a nil list. */
+/** Replaces null by an empty list. Go sends nil for the tags of a service that has none. */
 function withoutNulls(
   services: Readonly<Record<string, readonly string[] | null>>,
 ): Readonly<Record<string, readonly string[]>> {

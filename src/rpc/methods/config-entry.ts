@@ -60,8 +60,8 @@ import {
 import { BLOCKING_READ, DELETE, WRITE } from "./traits.ts";
 
 /**
- * With `-cas`: only if the entry still has the `ModifyIndex` of `Entry`, or if there is none with
- * 0.
+ * A write of a config entry. An operation that ends in `-cas` succeeds only if the stored entry has
+ * the `ModifyIndex` of `Entry`, where 0 means that none is stored.
  */
 export interface ConfigEntryWrite<Op extends string> {
   readonly Datacenter: string;
@@ -198,7 +198,7 @@ export interface EntryQuery extends QueryOptions {
 }
 export interface DiscoveryChainQuery extends QueryOptions {
   readonly Name: string;
-  /** Empty: that of the request. */
+  /** The datacenter for which the chain is compiled. Empty means the datacenter of the request. */
   readonly EvaluateInDatacenter: string;
   readonly EvaluateInNamespace: string;
   /**
@@ -207,7 +207,7 @@ export interface DiscoveryChainQuery extends QueryOptions {
    */
   readonly EvaluateInPartition: unknown;
   readonly OverrideProtocol: string;
-  /** Nanoseconds. */
+  /** The connect timeout that replaces those of the config entries, in nanoseconds. */
   readonly OverrideConnectTimeout: number;
   readonly OverrideMeshGateway: Static<typeof MeshGatewayConfig>;
 }
@@ -295,7 +295,10 @@ export const CONFIG_ENTRY = {
   }),
   "ConfigEntry.ListAll": query<
     QueryOptions & {
-      /** In Consul since version 1.9. null: those that version 1.8 knows. */
+      /**
+       * The kinds of entries to list, or null for the kinds that Consul 1.8 knows. Consul has had
+       * this field since version 1.9.
+       */
       readonly Kinds: readonly string[] | null;
     },
     AllEntries

@@ -36,7 +36,7 @@ export const SIGN_ARGS = requestArgs(
 const CONFIGURATION_ARGS = requestArgs(
   struct("CARequest", CaRequest.properties, { Token: text() }),
 );
-/** Consul's servers reply with nil. */
+/** The codec of a reply without content, which Consul's servers send as nil. */
 const NIL_REPLY: ReplyCodec<void> = {
   codec: msgpackCodec(any()),
   toWire: () => null,

@@ -59,7 +59,7 @@ export const COORDINATE = {
     args: PLAIN_QUERY_ARGS,
     reply: COORDINATES,
   }),
-  /** One coordinate per segment of the node; none for an unknown node. */
+  /** Returns one coordinate for each network segment of a node, and none for an unknown node. */
   "Coordinate.Node": query<NodeQuery, Coordinates>({
     ...BLOCKING_READ,
     args: queryArgs({ Node: text() }),

@@ -64,7 +64,7 @@ export const FEDERATION_STATE = {
     args: PLAIN_QUERY_ARGS,
     reply: listAnswer("States", FederationState),
   }),
-  /** Omits datacenters without gateways. */
+  /** Returns the mesh gateways by datacenter. Datacenters without gateways are omitted. */
   "FederationState.ListMeshGateways": query<
     QueryOptions,
     { readonly DatacenterNodes: GatewaysByDatacenter }

@@ -149,7 +149,10 @@ const INSTANCES = answer(
   },
 );
 
-/** Consul ignores `Ingress` if one of the other two is set. */
+/**
+ * Returns our method for a request to Consul's `Health.ServiceNodes`. Consul ignores `Ingress` if
+ * `Connect` or `TagFilter` is set.
+ */
 function methodOf({ Ingress, Connect, TagFilter }: WireInstanceQuery) {
   if (Connect) return "Health.ConnectNodes";
   return Ingress && !TagFilter ? "Health.IngressNodes" : "Health.ServiceNodes";

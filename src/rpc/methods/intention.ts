@@ -104,7 +104,7 @@ const LOCAL_ENDS = {
   SourceNS: "default",
   SourcePartition: "",
 };
-/** All queries for intentions have the same arguments in Consul. */
+/** The arguments of all queries for intentions, which share one struct in Consul. */
 const QUERY_FIELDS = {
   Check: pointer(struct("IntentionQueryCheck", { ...ENDS, SourceType: text() })),
   Exact: extension(
@@ -259,8 +259,8 @@ export const INTENTION = {
     reply: intentionsAnswer(listFor),
   }),
   /**
-   * For each name the intentions that can apply, highest precedence first. Those of a destination
-   * include the sources of peers.
+   * Returns for each name the intentions that can apply, highest precedence first. The intentions
+   * of a destination include those with sources in peers.
    */
   "Intention.Match": query<IntentionMatch, Matches>({
     ...BLOCKING_READ,

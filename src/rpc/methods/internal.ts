@@ -77,7 +77,7 @@ const NODE_DUMP = answer(
 );
 
 export interface ServiceDump {
-  /** Empty if the query selects a peer. */
+  /** The instances of this cluster. Empty if the query selects a peer. */
   readonly Nodes: readonly CheckServiceNode[];
   /** The instances of the selected peer, or else of all peers; absent if there are none. */
   readonly ImportedNodes?: readonly CheckServiceNode[];
@@ -142,7 +142,8 @@ export const INTERNAL = {
   }),
   "Internal.NodeDump": nodeDump,
   /**
-   * Consul does not have this method. Without it, the client reads all records, and has no times.
+   * Summarizes the health of the whole catalog. Consul does not have this method: with its servers,
+   * the client reads all records, and the summary has no times.
    */
   "Internal.CatalogSummary": query<QueryOptions, CatalogSummary>({
     ...BLOCKING_READ,
@@ -154,7 +155,10 @@ export const INTERNAL = {
       return { value: summarizeCatalog(value.Dump), meta };
     },
   }),
-  /** Consul has this method since version 1.11. */
+  /**
+   * Counts the nodes, services and checks by their health. Consul has had this method since version
+   * 1.11.
+   */
   "Internal.CatalogOverview": query<QueryOptions, CatalogOverview>({
     ...BLOCKING_READ,
     args: PLAIN_QUERY_ARGS,
@@ -170,7 +174,7 @@ export const INTERNAL = {
     args: peerQueryArgs({ Node: text() }),
     reply: NODE_DUMP,
   }),
-  /** Every instance of every service. */
+  /** Returns every instance of every service. */
   "Internal.ServiceDump": query<PeerQuery, ServiceDump>({
     ...CATALOG_READ,
     args: convertedQueryArgs(SERVICE_DUMP_QUERY, {

@@ -48,7 +48,10 @@ export interface Encoding<A, R> {
   readonly reply: ReplyCodec<R, A>;
 }
 
-/** A method of `Delegate`. */
+/**
+ * The definition of a method that `Delegate` can call: its encoding, its traits, and its fallback
+ * for servers that lack it.
+ */
 export type Method<A, R> = Encoding<A, R> &
   MethodTraits<A> & {
     /** Whether its reply is an `Answer`, whose index a caller can wait for. */
@@ -244,15 +247,15 @@ export function answerCodec<F extends Fields>(fields: F): Codec<WireAnswer<F>> {
 }
 
 /**
- * The reply to a query, with fields that are converted, and with the metadata that all queries
- * have.
+ * Returns the codec of a query's reply. It converts the given fields, and adds the metadata that
+ * all queries have.
  */
 export function answer<F extends Fields, V extends object, A>(
   fields: F,
   convert: {
     toWire(value: V, wireArgs: never): Values<F>;
     fromWire(wire: Values<F>, args: A): V;
-    /** Set for results that cannot be watched. */
+    /** Makes the reply always report the index 0, for results that cannot be watched. */
     readonly index?: 0;
     /** Keeps an index of 0, which decoding otherwise replaces by 1. */
     readonly keepsZeroIndex?: true;
@@ -274,7 +277,8 @@ export function answer<F extends Fields, V extends object, A>(
 }
 
 /**
- * The reply to a query whose result is one list. `index` is 0 for results that cannot be watched.
+ * Returns the codec of a query's reply whose result is one list. Pass `index: 0` for a result that
+ * cannot be watched.
  */
 export function listAnswer<N extends string, T extends TSchema>(
   name: N,

@@ -21,7 +21,7 @@ export interface AutoConfigArgs {
   readonly Datacenter?: "";
 }
 
-/** Contains a protobuf message. */
+/** The codec of a protobuf message, which travels as msgpack bytes. */
 const MESSAGE = msgpackCodec(bytes());
 const NO_BYTES = new Uint8Array(0);
 

@@ -93,7 +93,7 @@ const SERVER_HEALTH = struct({
   ID: text,
   Name: text,
   Address: text,
-  /** Index into `MEMBER_STATUSES`. */
+  /** The server's gossip status, as an index into `MEMBER_STATUSES`. */
   SerfStatus: int64,
   Version: text,
   Leader: bool,
@@ -227,7 +227,10 @@ const RemovePeerRequest = messageStruct(
 );
 type RemovePeerRequest = Static<typeof RemovePeerRequest>;
 const REMOVE_PEER_ARGS = requestArgs(RemovePeerRequest);
-/** Each of Consul's two methods ignores the field that it is not named after. */
+/**
+ * Returns the codec for one of Consul's two methods that remove a peer. The method by ID ignores
+ * the address, and the method by address ignores the ID.
+ */
 const removePeerArgs = (ignored: "ID" | "Address"): ArgsCodec<RaftPeer> => ({
   ...REMOVE_PEER_ARGS,
   fromWire: (wire) => ({ ...(wire as RemovePeerRequest), [ignored]: "" }),
@@ -270,7 +273,7 @@ export const OPERATOR = {
       return states.map((one) => ({ ...one, Meta: Servers?.[one.ID]?.Server.Meta ?? {} }));
     },
   }),
-  /** Consul has this method since version 1.14. */
+  /** Counts the nodes, services and instances. Consul has had this method since version 1.14. */
   "Operator.Usage": query<QueryOptions, { readonly Usage: ServiceUsage }>({
     ...BLOCKING_READ,
     priority: "liveness",
@@ -286,7 +289,7 @@ export const OPERATOR = {
       return { value: { Usage: usageOf(value.Nodes.length, instances) }, meta: dump.meta };
     },
   }),
-  /** Consul does not have this method. */
+  /** Returns the state of each KV replication. Consul does not have this method. */
   "Operator.Replications": method<DatacenterArgs, readonly KvReplicationState[]>({
     ...ABOUT_CLUSTER,
     routing: "leader",
@@ -294,7 +297,7 @@ export const OPERATOR = {
     args: DATACENTER_ARGS,
     reply: listReply(KvReplicationState),
   }),
-  /** Consul does not have this method. */
+  /** Returns the status of the scheduled backups. Consul does not have this method. */
   "Operator.Backups": method<DatacenterArgs, BackupStatus>({
     ...ABOUT_CLUSTER,
     routing: "leader",
@@ -303,7 +306,7 @@ export const OPERATOR = {
     reply: unconvertedReply(msgpackCodec(BackupStatus)),
     fallback: () => Promise.resolve(NO_BACKUPS),
   }),
-  /** Consul does not have this method. */
+  /** Returns the size of the state, and its quota. Consul does not have this method. */
   "Operator.Storage": method<DatacenterArgs, StorageUsage>({
     ...ABOUT_CLUSTER,
     routing: "leader",
@@ -360,8 +363,8 @@ export const OPERATOR = {
     reply: RAFT_CONFIGURATION,
   }),
   /**
-   * If `ID` is empty, the server with the most complete log becomes leader. Consul has a gRPC
-   * method instead, since version 1.15.
+   * Transfers the leadership to the server with `ID`, or without an ID to the server with the most
+   * complete log. Consul has had a gRPC method instead since version 1.15.
    */
   "Operator.RaftTransferLeader": method<DatacenterArgs & { readonly ID: string }, void>({
     ...ABOUT_CLUSTER,
@@ -384,7 +387,10 @@ export const OPERATOR = {
       await server.callGrpc({ path: TRANSFER_LEADER.path, message, token: Token });
     },
   }),
-  /** One of `ID` and `Address` is empty. */
+  /**
+   * Removes a server from the Raft configuration, either by `ID` or by `Address`. The other field
+   * is empty.
+   */
   "Operator.RaftRemovePeer": method<RaftPeer, void>({
     ...ABOUT_CLUSTER,
     routing: "leader",

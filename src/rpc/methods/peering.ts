@@ -41,7 +41,7 @@ const { integer, message, messages, messageType, textMap, texts } = proto;
 
 export interface GrpcCounterpart<Request = object, Response = object> {
   readonly path: string;
-  /** Has the same fields as the arguments of the method. */
+  /** The type of the gRPC request, which has the same fields as the arguments of the method. */
   readonly request: MessageType<Request>;
   /** The further fields of the request that only Consul Enterprise accepts. */
   readonly scope: MessageType<Readonly<Record<string, string>>>;
@@ -190,7 +190,10 @@ export const PEERING = {
       response: messageType({ StreamSecret: proto.text(1) }),
     },
   ),
-  /** Only the leader knows the state of a stream. Its changes do not end a blocking query. */
+  /**
+   * Returns one peering. The leader answers, because only it knows the state of the stream. A
+   * change of that state does not end a blocking query.
+   */
   "Peering.Read": peeringQuery(
     "leader",
     { Name: text() },

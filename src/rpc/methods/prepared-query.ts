@@ -33,7 +33,7 @@ import { BLOCKING_READ, READ, WRITE } from "./traits.ts";
 
 export interface PreparedQueryExecution extends QueryOptions {
   readonly QueryIDOrName: string;
-  /** 0 or less: no limit. */
+  /** The largest number of instances to return. 0 or less means no limit. */
   readonly Limit: number;
   /** Returns instances that are reached over the mesh, even if the query does not require it. */
   readonly Connect: boolean;
@@ -47,13 +47,13 @@ export interface PreparedQueryExecution extends QueryOptions {
 /** Runs the query of another datacenter, which has too few instances itself. */
 export interface PreparedQueryRemoteExecution extends QueryOptions {
   readonly Query: PreparedQuery;
-  /** As in `PreparedQueryExecution`. */
+  /** The largest number of instances to return. 0 or less means no limit. */
   readonly Limit: number;
   readonly Connect: boolean;
 }
 export interface PreparedQueryResult {
   readonly Service: string;
-  /** In random order, or nearest first. */
+  /** The selected instances, in random order or nearest first. */
   readonly Nodes: readonly CheckServiceNode[];
   readonly DNS: PreparedQuery["DNS"];
   /** The datacenter of the instances; empty for those of a peer. */
@@ -152,7 +152,10 @@ export const PREPARED_QUERY = {
     }),
     reply: RESULT,
   }),
-  /** Only servers call it. Does not block. */
+  /**
+   * Runs a query for another datacenter that fails over to this one. Only servers call it, and it
+   * does not block.
+   */
   "PreparedQuery.ExecuteRemote": query<PreparedQueryRemoteExecution, PreparedQueryResult>({
     ...READ,
     args: queryArgs({ Connect: bool(), Limit: int(), Query: PreparedQuery }),

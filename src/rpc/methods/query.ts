@@ -17,7 +17,7 @@ import {
 
 /** Arguments of every query. Build from `DEFAULT_QUERY`. */
 export interface QueryOptions {
-  /** Empty: the agent's own. */
+  /** The datacenter that answers the query. Empty means the agent's own. */
   readonly Datacenter: string;
   readonly Token: string;
   /** Blocks until the index of the result is greater. 0 does not block. */
@@ -29,8 +29,8 @@ export interface QueryOptions {
   readonly MaxQueryTimeMs: number;
   readonly Consistency: "default" | "consistent" | "stale";
   /**
-   * With "stale": repeats the query in default mode if the result is older than this many
-   * milliseconds.
+   * The greatest age of a "stale" result, in milliseconds. For an older result, the query is
+   * repeated in the default mode.
    */
   readonly MaxStaleMs: number | undefined;
   /** A filter expression; empty matches everything. */
@@ -94,7 +94,10 @@ export interface NodeQuery extends PeerQuery {
 }
 
 export interface QueryMeta {
-  /** Never 0. Does not decrease while the result is unchanged. */
+  /**
+   * The index of the result, which a blocking query passes back as `MinQueryIndex`. It is never 0,
+   * and does not decrease while the result is unchanged.
+   */
   readonly Index: number;
   readonly KnownLeader: boolean;
   /** Milliseconds since the responding server was last known to have all committed changes. */
@@ -220,7 +223,8 @@ export function fromQuery(query: QueryOptions, datacenter: string): WireQuery {
 export const datacenterOr = (named: string, own: string): string => (named === "" ? own : named);
 
 /**
- * A source in another datacenter is ignored: coordinates are comparable within one datacenter only.
+ * Returns the node by whose distance a result is sorted. A source in another datacenter is ignored,
+ * because coordinates are comparable only within one datacenter.
  */
 export function toNear(wire: { readonly Datacenter: string; readonly Source: QuerySource }): {
   readonly Near?: string;

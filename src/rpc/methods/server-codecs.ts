@@ -89,8 +89,8 @@ const RESTRICTIONS: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * Without such a field of a later Consul, a request would apply to other records, or allow more.
- * Other fields are skipped.
+ * Refuses a field of a later Consul without which the request would apply to other records, or
+ * allow more. Other unknown fields are skipped.
  */
 function checkUnknownField(name: string, from: MsgpackReader): void {
   const restriction = RESTRICTIONS.get(name);

@@ -37,11 +37,11 @@ export interface EventFire extends QueryOptions {
 
 export interface KeyringRequest extends QueryOptions {
   readonly Operation: "list" | "install" | "use" | "remove";
-  /** base64; empty to list. */
+  /** The key to install, use or remove, in base64. Empty for the operation that lists keys. */
   readonly Key: string;
   /** Sent by a server of another datacenter: must not be forwarded again. */
   readonly Forwarded: boolean;
-  /** Excludes other datacenters. */
+  /** Whether to leave out other datacenters. */
   readonly LocalOnly: boolean;
   readonly RelayFactor: number;
 }
@@ -50,7 +50,7 @@ export interface KeyringResponse {
   readonly WAN: boolean;
   readonly Datacenter: string;
   readonly Segment: string;
-  /** By node. */
+  /** The message that each node sent with its response, by node name. */
   readonly Messages: Readonly<Record<string, string>> | null;
   /** Number of nodes that have a key. */
   readonly Keys: Readonly<Record<string, number>> | null;

@@ -39,7 +39,10 @@ export interface RenewedSessions extends Sessions {
   readonly Index: number;
 }
 
-/** Consul's agents set both fields to the ID; other clients may set only one. */
+/**
+ * The two fields for the ID of a session. Consul's agents set both, and other clients may set only
+ * one.
+ */
 const ID_FIELDS = { Session: text(), SessionID: text() };
 const idOf = ({ Session, SessionID }: Values<typeof ID_FIELDS>): string =>
   SessionID === "" ? Session : SessionID;

@@ -73,8 +73,8 @@ export const STATUS = {
     handle: (hooks) => hooks.raftStats(),
   }),
   /**
-   * Consul does not have this method. Like `Status.RaftStats` it needs no token: the reply is only
-   * an index.
+   * Returns the leader's read index to a follower. Consul does not have this method. Like
+   * `Status.RaftStats`, it needs no token, because the reply is only an index.
    */
   "Status.ReadIndex": serverMethod<ReadIndexArgs, number>({
     ...ABOUT_CLUSTER,

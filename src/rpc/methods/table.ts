@@ -160,7 +160,7 @@ export interface ServerCodec<A = unknown, R = unknown> extends CallTraits {
   ): unknown;
   /** Converts the result of `respond`, unless `reply` encodes it as it is. */
   readonly toWire?: ((result: unknown, args: unknown) => R) | undefined;
-  /** See `Method`. */
+  /** Whether the reply to these arguments omits the fields with zero values. See `Method`. */
   readonly omitsZerosFor?: ((args: unknown) => boolean) | undefined;
 }
 

@@ -3,7 +3,7 @@
  * of a method.
  */
 
-/** The bucket of `limits.request_limits`. */
+/** The limit of `limits.request_limits` against which a call counts. */
 export type Rate = "read" | "write" | "exempt";
 
 /** The traits of all methods, also of those that servers call on each other. */
@@ -70,9 +70,11 @@ export type MethodTraits<A> = CallTraits &
      * permissions for imported records.
      */
     readonly readsImports?: true;
-    /** `dns_config.use_cache` applies, and `cache.persist`. */
+    /**
+     * Marks a query that DNS caches with `dns_config.use_cache`, and that `cache.persist` saves.
+     */
     readonly isCachedForDns?: true;
-    /** `cache.persist` applies. */
+    /** Marks a query whose cached results `cache.persist` saves on disk. */
     readonly isSavedInCache?: true;
     /**
      * The result depends on a token in a record, which can be deleted while the agent cache has the

@@ -45,7 +45,7 @@ export const TXN = {
     },
     reply: unconvertedReply(msgpackCodec(TxnResponse)),
   }),
-  /** For operations that only read. Does not block. */
+  /** Runs a transaction whose operations only read. It is not a blocking query. */
   "Txn.Read": query<QueryOptions & { readonly Ops: readonly TxnOp[] }, TxnResponse>({
     ...READ,
     hasLargeArgs: true,

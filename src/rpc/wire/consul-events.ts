@@ -19,7 +19,7 @@ import {
 /** Sent by a new leader; the payload is its node name. */
 export const NEW_LEADER_EVENT = "consul:new-leader";
 const USER_EVENT_PREFIX = "consul:event:";
-/** Consul logs a warning for higher versions. */
+/** The version in the payload of our user events. Consul logs a warning for higher versions. */
 export const USER_EVENT_VERSION = 1;
 
 const USER_EVENT = struct({

@@ -14,7 +14,7 @@ export const RECONNECT_TIMEOUT_TAG = "rc_tm";
 
 export interface AgentTags {
   readonly Datacenter: string;
-  /** Empty for the default segment. */
+  /** The agent's network segment. Empty for the default segment. */
   readonly Segment: string;
   readonly NodeID: string;
   /** `1.16.4:`, followed by the first eight characters of the revision, if known. */
@@ -24,20 +24,23 @@ export interface AgentTags {
 }
 export interface ServerTags extends AgentTags {
   readonly Port: number;
-  /** 0 without a WAN pool. */
+  /** The server's port in the WAN pool, or 0 if it has no WAN pool. */
   readonly WanJoinPort: number;
-  /** Only if the server listens on them. */
+  /**
+   * The server's gRPC port. This field and the next are present only if the server listens on that
+   * port.
+   */
   readonly GrpcPort?: number;
   readonly GrpcTlsPort?: number;
   readonly RaftVersion: number;
   readonly Bootstrap: boolean;
   /** `bootstrap_expect`; 0 if it was not given. */
   readonly Expect: number;
-  /** Whether it is a read replica. Consul 1.8 knows only the tag `nonvoter`. */
+  /** Whether the server is a read replica. Consul 1.8 knows only the tag `nonvoter` for this. */
   readonly NonVoter: boolean;
   /** Whether clients must use TLS on its RPC port. */
   readonly UseTLS: boolean;
-  /** By feature, without the prefix `ft_`. */
+  /** The values of the feature tags, by their names without the prefix `ft_`. */
   readonly Features: Readonly<Record<string, number>>;
 }
 export interface ConsulServer extends ServerTags {
@@ -60,8 +63,8 @@ export function clientTags(agent: AgentTags): Tags {
 }
 
 /**
- * The tags are the same in both pools, except for `wan_join_port`, which is omitted in the WAN
- * pool.
+ * Returns the gossip tags of a server. They are the same in both pools, except that the WAN pool
+ * omits `wan_join_port`.
  */
 export function serverTags(server: ServerTags, pool: "lan" | "wan"): Tags {
   const { Port, WanJoinPort, RaftVersion, Bootstrap, Expect, NonVoter, UseTLS } = server;
@@ -162,7 +165,7 @@ function hasValidSegments(tags: Tags): boolean {
   });
 }
 
-/** Like Go's strconv.Atoi. */
+/** Parses a decimal integer, as Go's `strconv.Atoi` does. Returns undefined for any other text. */
 function integerOf(text: string | undefined): number | undefined {
   if (text === undefined || !/^[+-]?\d+$/.test(text)) return undefined;
   const value = Number(text);

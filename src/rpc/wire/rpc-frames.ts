@@ -64,7 +64,7 @@ export function writeRpcResponseHeader(into: MsgpackWriter, header: RpcResponseH
  */
 export const PUSH_HEADER: RpcResponseHeader = { Error: "", Seq: 0n, ServiceMethod: "" };
 
-/** For encoded messages, which are released when they are sent. */
+/** The memory for encoded messages, each of which is released when it has been sent. */
 export const rpcMessageArena = new ByteArena(8192);
 
 export interface RpcMessage<Header> {
@@ -129,7 +129,7 @@ export class RpcMessageReader<Header> {
     return this.#end - this.#start;
   }
 
-  /** Size of the buffer. */
+  /** The size of the reader's buffer, including its unused part. */
   get bufferBytes(): number {
     return this.#buffer.length;
   }
@@ -176,7 +176,10 @@ export class RpcMessageReader<Header> {
     return this.peek(maxBytes, (header) => header);
   }
 
-  /** As `peekHeader`, but `read` can continue with the body. */
+  /**
+   * Decodes the start of the next message without consuming it. `read` gets the header, and can
+   * continue with the body. Returns undefined if too few bytes have arrived.
+   */
   peek<T>(maxBytes: number, read: (header: Header, body: MsgpackReader) => T): T | undefined {
     try {
       const end = Math.min(this.#end, this.#start + maxBytes);
@@ -225,7 +228,7 @@ export function rpcResponseReader(): RpcMessageReader<RpcResponseHeader> {
 /** Memory for the binary fields of decoded messages. */
 const decodedBytes = new ByteArena();
 const NOTHING = Buffer.alloc(0);
-/** Each message has two values: the header, and the arguments or the reply. */
+/** The number of msgpack values in a message: the header, and the arguments or the reply. */
 const VALUES_PER_MESSAGE = 2;
 
 /** Progress of the search for the end of a message. */

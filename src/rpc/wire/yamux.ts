@@ -24,9 +24,9 @@ export const YAMUX_GO_AWAY = { normal: 0, protocolError: 1, internalError: 2 } a
 const TYPE_LAST = YAMUX_TYPE.goAway;
 
 export interface YamuxHeader {
-  /** One of `YAMUX_TYPE`. */
+  /** The type of the frame: a value of `YAMUX_TYPE`. */
   readonly type: number;
-  /** A combination of `YAMUX_FLAG`s. */
+  /** The flags of the frame: a combination of the bits in `YAMUX_FLAG`. */
   readonly flags: number;
   readonly streamId: number;
   readonly length: number;

@@ -23,7 +23,8 @@ const FRAMES_MAX = 256;
 /** Longer payloads are written as they are, shorter ones are copied into one chunk. */
 const COPIED_BYTES_MAX = 16_384;
 /**
- * This number of frames is written before the iteration ends, so that the peer can start its work.
+ * The number of frames at which they are written before the iteration of the event loop ends, so
+ * that the peer can start its work.
  */
 const EARLY_FRAMES = 6;
 const WRITE_TIMEOUT_MS = 10_000;
@@ -55,7 +56,10 @@ export class YamuxOutput {
   #outBytes = 0;
   #preface: Uint8Array | undefined;
   #flush: Disposable | undefined;
-  /** Set while the connection accepts no more data. */
+  /**
+   * The timer that limits how long a write may be stuck. It runs only while the connection accepts
+   * no more data.
+   */
   #writeTimeout: Disposable | undefined;
   readonly #waiting = new Set<YamuxStream>();
   #hasWrittenEarly = false;

@@ -104,14 +104,17 @@ export class YamuxSession implements Disposable {
 
   #keepalive: Disposable;
   #receivedAt: number;
-  /** Infinity once the peer has sent anything after the last ping. */
+  /**
+   * The time by which the peer must answer our ping. Infinity once the peer has sent anything after
+   * the last ping.
+   */
   #pingDeadline = Infinity;
   /** Whether this side has sent data or a ping since it last received anything. */
   #isUnanswered = false;
   /** The silence that the peer allows, once it has asked for signs of life. */
   #peerSilenceMs = 0;
   #nextSign: Disposable | undefined;
-  /** Modulo 2³². */
+  /** The number of bytes that the session has received, modulo 2³². */
   #receivedBytes = 0;
   #hasPeerGoAway = false;
   #hasSentGoAway = false;
@@ -261,7 +264,8 @@ export class YamuxSession implements Disposable {
   }
 
   /**
-   * A server that no longer receives anything continues to push, also on streams that the dialer
+   * Whether a frame shows that the peer still receives our frames. A pushed event does not, because
+   * a server that no longer receives anything continues to push, even on streams that the dialer
    * has closed.
    */
   #mayBeAnswer({ type, streamId }: YamuxHeader): boolean {

@@ -15,7 +15,10 @@ const UPDATE_FROM_BYTES = YAMUX_WINDOW_BYTES / 2;
 /** The part of a session that its streams use. */
 export interface FrameSender {
   send(type: number, flags: number, streamId: number, length: number, payload?: Uint8Array): void;
-  /** If false, only control frames may be sent until `pump` is called. */
+  /**
+   * Whether the session accepts data frames now. If not, only control frames may be sent until
+   * `pump` is called.
+   */
   hasRoom(): boolean;
   /** Calls `pump` when data may be sent again. */
   waitForRoom(stream: YamuxStream): void;
@@ -23,7 +26,7 @@ export interface FrameSender {
 }
 
 export class YamuxStream implements ByteStream {
-  /** 0 until the session opens it. */
+  /** The stream's ID in its session, or 0 until the session opens it. */
   id = 0;
   /** The peer has accepted the stream. */
   isAcknowledged: boolean;
@@ -48,7 +51,7 @@ export class YamuxStream implements ByteStream {
     return this.#events?.receivesPushes === true;
   }
 
-  /** Must be called once, before any data arrives. */
+  /** Sets the receiver of the stream's events. Must be called once, before any data arrives. */
   listen(events: StreamEvents): void {
     this.#events = events;
   }

@@ -60,7 +60,7 @@ const MEMBER = struct({
   Addr: bytes,
   Port: uint16,
   Tags: map(text),
-  /** Index into `MEMBER_STATUSES`. */
+  /** The member's status, as an index into `MEMBER_STATUSES`. */
   Status: uint8,
   ProtocolMin: uint8,
   ProtocolMax: uint8,
@@ -90,11 +90,11 @@ export const SERF_BODIES = {
     Addr: bytes,
     Port: uint16,
     SourceNode: text,
-    /** Each as read by `decodeFilter`. */
+    /** The filters that select the members that respond. `decodeFilter` reads each one. */
     Filters: nullable(list(bytes)),
     Flags: uint32,
     RelayFactor: uint8,
-    /** Nanoseconds after receipt. */
+    /** The time that a member has to respond after it receives the query, in nanoseconds. */
     Timeout: int64,
     Name: text,
     Payload: nullable(bytes),
@@ -110,7 +110,7 @@ export const SERF_BODIES = {
   conflictResponse: nullable(MEMBER),
   /** A raw key; empty for a list request. */
   keyRequest: struct({ Key: bytes }),
-  /** Keys in base64. */
+  /** A member's response to a keyring query. The keys are in base64. */
   keyResponse: struct({
     Result: bool,
     Message: text,

@@ -43,3 +43,7 @@ test("leaves out lines that are far from a change", () => {
     "x",
   ]);
 });
+
+test("shows a text with more than 2,000 changed lines as replaced", () => {
+  expect(show("a", `a${"\nb".repeat(2001)}`)).toBe(`-a+a${"+b".repeat(2001)}`);
+});

@@ -1,9 +1,13 @@
 /** Prints how a value differs from another, safely for a terminal. */
 import { isUtf8 } from "node:buffer";
 import { createHash } from "node:crypto";
+import { diffArrays } from "diff";
 
-/** A line that has moved further counts as removed and added. */
-const SEARCH_MAX_LINES = 200;
+/**
+ * A value with more removed and added lines is shown as replaced completely, because the time of
+ * the comparison grows with the square of their number.
+ */
+const CHANGED_LINES_MAX = 2000;
 const CONTEXT_LINES = 2;
 const HEXADECIMAL_MAX_BYTES = 256;
 
@@ -28,18 +32,7 @@ function binaryLinesOf(bytes: Buffer): readonly string[] {
 
 /** Marks removed lines with `-` and added ones with `+`. Each line ends with a line break. */
 export function formatDifference(before: readonly string[], after: readonly string[]): string {
-  const distance = (lines: readonly string[], from: number, line = ""): number =>
-    lines.slice(from, from + SEARCH_MAX_LINES).indexOf(line) + 1 || Infinity;
-  const marked: string[] = [];
-  for (let i = 0, j = 0; i < before.length || j < after.length;) {
-    const isRemoved = (): boolean => distance(after, j, before[i]) >= distance(before, i, after[j]);
-    if (before[i] === after[j]) {
-      marked.push(`  ${before[i++]}`);
-      j += 1;
-    } else if (j === after.length || (i < before.length && isRemoved())) {
-      marked.push(`- ${before[i++]}`);
-    } else marked.push(`+ ${after[j++]}`);
-  }
+  const marked = markLines(before, after);
   const isShown = marked.map((_, at) =>
     marked
       .slice(Math.max(0, at - CONTEXT_LINES), at + CONTEXT_LINES + 1)
@@ -50,4 +43,17 @@ export function formatDifference(before: readonly string[], after: readonly stri
       isShown[at] ? `  ${printable(line)}\n` : isShown[at - 1] ? "    ...\n" : "",
     )
     .join("");
+}
+
+/** Returns the lines of both values, each with `-`, `+` or a space in front of it. */
+function markLines(before: readonly string[], after: readonly string[]): readonly string[] {
+  const changes = diffArrays([...before], [...after], { maxEditLength: CHANGED_LINES_MAX });
+  if (changes === undefined) {
+    return [...before.map((line) => `- ${line}`), ...after.map((line) => `+ ${line}`)];
+  }
+
+  return changes.flatMap(({ added, removed, value: lines }) => {
+    const mark = added ? "+" : removed ? "-" : " ";
+    return lines.map((line) => `${mark} ${line}`);
+  });
 }

@@ -301,3 +301,14 @@ test("a difference removes and adds the lines that make one text of the other", 
     }),
   );
 });
+
+test.each([
+  { inserted: 250, removed: 0, added: 250 },
+  { inserted: 2001, removed: 3, added: 2004 },
+])("a difference of $inserted inserted lines has $removed removed lines", (expected) => {
+  const before = ["a", "b", "c"];
+  const inserted = Array.from({ length: expected.inserted }, () => "new");
+  const printed = formatDifference(before, [...inserted, ...before]);
+  expect(printed.match(/^ {2}-/gm) ?? []).toHaveLength(expected.removed);
+  expect(printed.match(/^ {2}\+/gm)).toHaveLength(expected.added);
+});

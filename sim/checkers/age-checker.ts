@@ -20,11 +20,14 @@ interface AgedAnswer {
 }
 
 const RPC_PORT = 8300;
-/** From the leader to a follower, and from there to a client agent. */
+/**
+ * The number of network hops that a write takes to an answer: from the leader to a follower, and
+ * from there to a client agent.
+ */
 const HOPS = 2;
 
 export class AgeChecker {
-  /** Answers that were checked. */
+  /** The number of answers that were checked. */
   count = 0;
   readonly #clock: { now(): number };
   readonly #writes: { readonly index: number; readonly atMs: number }[] = [];

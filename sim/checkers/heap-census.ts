@@ -84,7 +84,10 @@ class Heap {
     return isObject ? (strings[this.#read(node, "name")] ?? "") : "";
   }
 
-  /** A Map or Set keeps a marker for a deleted entry until it is rebuilt. */
+  /**
+   * Whether a node of the heap is the marker that a Map or Set keeps for a deleted entry until it
+   * is rebuilt.
+   */
   isDeletedEntry(node: number): boolean {
     return this.#data.strings[this.#read(node, "name")] === "system / Hole";
   }

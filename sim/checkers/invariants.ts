@@ -38,9 +38,9 @@ interface AppliedEntry {
 
 export class Invariants {
   readonly #leaders = new Map<number, string>();
-  /** By index and term. */
+  /** Each entry that was seen in any log, by its index and term. */
   readonly #entries = new Map<string, { readonly hash: number; readonly previousTerm: number }>();
-  /** By index. */
+  /** The entries that servers have applied, by index. */
   readonly #applied: (AppliedEntry | undefined)[] = [];
   readonly #fingerprints: (number | undefined)[] = [];
 

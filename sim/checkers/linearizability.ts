@@ -35,7 +35,7 @@ export type Verdict<Call, Result> =
   | Readonly<{ kind: "linearizable" }>
   /** `history`: the shortest prefix of a key's operations that is not linearizable. */
   | Readonly<{ kind: "not linearizable"; history: readonly Operation<Call, Result>[] }>
-  /** The search reached `stepsMax`. */
+  /** The search gave up, because it reached `stepsMax`. */
   | Readonly<{ kind: "unknown"; key: string }>;
 
 const STEPS_MAX = 2_000_000;
@@ -86,7 +86,7 @@ function shortestPrefix<Call, Result>(
 }
 
 interface Choice {
-  /** Index in the history. */
+  /** The position of the chosen operation in the history. */
   readonly position: number;
   readonly stateBefore: string;
 }

@@ -149,7 +149,10 @@ export class History {
     operation.result = result;
   }
 
-  /** The operation is visible from now on, whether or not its client gets a response. */
+  /**
+   * Records that a command was applied. Its operation is visible from now on, whether or not its
+   * client gets a response.
+   */
   tookEffect(data: Uint8Array, result: RegisterResult): void {
     const operation = this.#operations[Number(decodeCommand(data).id)];
     if (operation === undefined || Number.isFinite(operation.tookEffectAt)) return;

@@ -137,7 +137,9 @@ export class SimServer {
     return `${name} is ${condition.kind} at ${applied.index} of ${lastIndex}: ${condition.reason}`;
   }
 
-  /** As the heap monitor of an agent does. It outlasts restarts. */
+  /**
+   * Marks the server as stalled, as the heap monitor of an agent does. The mark outlasts restarts.
+   */
   setStall(reason: string | undefined): void {
     this.#stall = reason;
     this.raft?.setStall(reason);
@@ -286,7 +288,10 @@ export class SimServer {
     });
   }
 
-  /** A disk error may end the process, which is restarted. Any other error is a bug. */
+  /**
+   * Handles a failure of Raft. A disk error may end the process, which is then restarted. Any other
+   * error is a bug.
+   */
   #onFailed(error: Error): void {
     if (error instanceof RollcallError && error.code === "disk/failed") this.#options.onExit();
     else this.failure ??= error;

@@ -30,7 +30,7 @@ const DAMAGE_FAULTS = [
   "hung disk",
   "full heap",
 ] as const;
-/** See restore-nemesis.ts. */
+/** The kinds of faults that restore-nemesis.ts adds. */
 const RESTORE_FAULTS = [
   "restore",
   "interrupted restore",
@@ -67,9 +67,9 @@ export interface Swarm {
   readonly faultsMs: number;
   /** Whether clients also read on followers and nonvoters. */
   readonly hasFollowerReads?: boolean;
-  /** Set in runs with `RESTORE_FAULTS`. */
+  /** Whether the run has `RESTORE_FAULTS`. */
   readonly hasRestores?: boolean;
-  /** Set in runs with `DAMAGE_FAULTS` or `RESTORE_FAULTS`. */
+  /** Which servers may be damaged. Set only in runs with `DAMAGE_FAULTS` or `RESTORE_FAULTS`. */
   readonly damageScope?: DamageScope;
 }
 

@@ -76,8 +76,8 @@ export class RestoreNemesis extends ClusterNemesis {
   }
 
   /**
-   * The leader reaches only one server, which may be slow to store the backup, and is lost soon
-   * afterward.
+   * Starts a restore and interrupts it. The leader reaches only one server, which may be slow to
+   * store the backup, and the leader is lost soon afterward.
    */
   #interruptRestore(): void {
     const { leader, servers } = this.#cluster;

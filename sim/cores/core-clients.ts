@@ -102,7 +102,10 @@ export class CoreClients {
     if (pending !== undefined) this.#readable.push({ server, startCount, index, pending });
   }
 
-  /** The operation is visible from now on, whether or not its client gets a response. */
+  /**
+   * Records that an entry was applied. Its operation is visible from now on, whether or not its
+   * client gets a response.
+   */
   tookEffect({ type, data }: Entry, result: RegisterResult): void {
     if (type === "command") this.#history.tookEffect(data, result);
   }

@@ -64,8 +64,8 @@ const COMMON = ["lose", "repeat", "crash", "partition", "pause", "snapshot", "ch
 export function drawCoreSwarm(random: SimRandom): CoreSwarm {
   const main = pick(random, COMMON);
   /**
-   * One kind of fault is frequent; most others are omitted, so that each kind is also tested nearly
-   * alone.
+   * Draws the rate of one kind of fault. One kind is frequent, and most others are omitted, so that
+   * each kind is also tested nearly alone.
    */
   const maybe = (kind: string, most: number): number => {
     if (kind === main) return most * (0.5 + 0.5 * random.float());

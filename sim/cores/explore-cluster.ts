@@ -9,7 +9,7 @@ import type { Entry } from "../../src/raft/core/entry.ts";
 import { logOf, type ServerState } from "./explore-server.ts";
 import { Violation } from "../checkers/invariants.ts";
 
-/** Number of different characters. */
+/** The number of values that one character of an encoded state can stand for. */
 export const NUMBERS_MAX = 0x10000;
 
 export interface ClusterState {
@@ -89,10 +89,10 @@ export interface ServerFacts {
 
 /** Facts about all earlier states, which later ones must not contradict. */
 export interface History {
-  /** One character per term: its leader. */
+  /** The leader of each term, as one character per term. */
   readonly leaders: string;
   readonly committed: string;
-  /** One character per committed entry: the term in which it was committed. */
+  /** The term in which each entry was committed, as one character per entry. */
   readonly committedIn: string;
 }
 export const EMPTY_HISTORY: History = { leaders: "", committed: "", committedIn: "" };

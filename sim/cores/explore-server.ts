@@ -40,7 +40,7 @@ export interface ServerState {
   readonly core: RaftCore;
   /** Number of crashes. Responses to requests from before a crash are dropped. */
   readonly startCount: number;
-  /** Durable state. */
+  /** The term and the vote on the server's disk. */
   readonly hardState: HardState;
   readonly entries: readonly Entry[];
   /** Writes that are not durable yet. */

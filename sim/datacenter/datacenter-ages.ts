@@ -18,7 +18,10 @@ const MODES = ["stale", "cached", "cached&stale"];
 const INTERVAL_MS = 700;
 const REQUEST_TIMEOUT_MS = 3000;
 
-/** With `raft_multiplier = 1`. One heartbeat timeout, and the drift of clocks. */
+/**
+ * The time by which a stale answer may understate its age: one heartbeat timeout with
+ * `raft_multiplier = 1`, plus the drift of clocks.
+ */
 const STALE_TOLERANCE_MS = 1100;
 /**
  * A cache has the age 0 until its agent notices that the server is silent or has old data

@@ -55,7 +55,10 @@ export class KvHistory {
     operation.result = result;
   }
 
-  /** The operation is visible from now on, whether or not its client gets a response. */
+  /**
+   * Records that a command was applied. Its operation is visible from now on, whether or not its
+   * client gets a response.
+   */
   tookEffect({ index, command, result }: Applied): void {
     const mark = markOf(command);
     const operation = mark === undefined ? undefined : this.#byMark.get(mark);
@@ -151,7 +154,7 @@ export interface IndexedCall {
   readonly index: number;
 }
 
-/** As JSON, for comparisons. */
+/** The result of a KV operation, as JSON so that results can be compared. */
 export type KvResult = string;
 /** Result of an applied call without a response. */
 export const UNKNOWN_RESULT: KvResult = "?";

@@ -25,7 +25,7 @@ import { Violation } from "../checkers/invariants.ts";
 
 export const TTL_MS = 3000;
 const REQUEST_TIMEOUT_MS = 9000;
-/** After this timeout, the client tries another agent. */
+/** The time after which a client gives up a renewal, and tries another agent. */
 const RENEW_TIMEOUT_MS = 1000;
 const RENEW_MS = TTL_MS / 3;
 const ATTEMPTS = 12;
@@ -231,7 +231,7 @@ export class LockChecker {
   renewed(session: string, calledMs: number): void {
     this.#session(session).acknowledged.push(calledMs);
   }
-  /** The client releases the lock or destroys the session. */
+  /** Records that a client has released the lock or destroyed its session. */
   released(session: string): void {
     this.#session(session).isReleased = true;
     if (this.#holder === session) this.#holder = undefined;

@@ -26,7 +26,7 @@ export interface DatacenterMutant {
   readonly name: string;
   /** First seed to try; it detected the bug when it was recorded. */
   readonly seed: number;
-  /** Expected violation. */
+  /** Matches the violation by which the simulation must detect the bug. */
   readonly expected: RegExp;
   readonly mutation: DatacenterMutation;
   /** Options under which few seeds are enough. */
@@ -221,7 +221,10 @@ class StoreWithoutTreeWakeups extends ObservedStore {
 
 const POLL_MS = 500;
 
-/** Every server, not only the leader, reconciles the catalog with its own view of the LAN pool. */
+/**
+ * Creates the bug that every server, not only the leader, reconciles the catalog with its own view
+ * of the LAN pool.
+ */
 function reconcilesWithoutLeadership(context: MutationContext): ReturnType<DatacenterMutation> {
   return {
     newStore: () => {

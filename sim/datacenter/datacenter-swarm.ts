@@ -55,9 +55,9 @@ export interface DatacenterSwarm {
   readonly lockClientCount: number;
   readonly watcherCount: number;
   readonly lockDelayS: number;
-  /** Set in runs with `DAMAGE_FAULTS`, which also check the ages of answers. */
+  /** Whether the run has `DAMAGE_FAULTS`. Such runs also check the ages of answers. */
   readonly hasDamage?: boolean;
-  /** Read replicas, besides `serverCount`. */
+  /** The number of read replicas, which `serverCount` does not include. */
   readonly replicaCount?: number;
 }
 
@@ -115,8 +115,8 @@ export function drawDamageSwarm(random: SimRandom): DatacenterSwarm {
 }
 
 /**
- * Only locks, pauses and partitions, so that each run is short. Faults last longer than sessions
- * without renewals.
+ * The options of runs that test locks. They have only pauses and partitions, so that each run is
+ * short. Faults last longer than a session does without renewals.
  */
 export const LOCK_SWARM: Partial<DatacenterSwarm> = {
   serverCount: 3,

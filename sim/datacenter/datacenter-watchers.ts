@@ -35,8 +35,8 @@ const QUERIES = [
   "/v1/health/service/consul?",
 ] as const;
 /**
- * Only the short one ends without a change. Its response shows whether the server's state has
- * become older.
+ * The wait times from which a watcher draws. Only the short one ends without a change, and its
+ * response shows whether the server's state has become older.
  */
 const WAITS_S = [300, 300, 3] as const;
 const REQUEST_TIMEOUT_MS = 400_000;

@@ -24,7 +24,7 @@ interface LeaderTerm {
   readonly agent: SimAgent;
   readonly startCount: number;
   readonly sinceMs: number;
-  /** Infinity during the term. */
+  /** When the leadership ended, or Infinity while it lasts. */
   untilMs: number;
 }
 
@@ -85,7 +85,7 @@ export class Datacenter {
   get up(): readonly SimAgent[] {
     return this.agents.filter(({ isUp }) => isUp);
   }
-  /** The newest leader. */
+  /** The agent that became leader last, among those that still lead. */
   get leader(): SimAgent | undefined {
     return this.leaders.findLast(({ agent, untilMs }) => agent.isLeader && untilMs === Infinity)
       ?.agent;

@@ -44,7 +44,7 @@ interface Gap {
 export type HistoryCounts = Record<string, number>;
 
 /**
- * Adds to `counts`.
+ * Runs one seed, and adds its numbers to `counts`.
  *
  * @throws {Violation}
  */
@@ -69,9 +69,9 @@ class HistoryRun {
   readonly #acknowledged: Change[] = [];
   /** The value of the key, by the index of its write. */
   readonly #values = new Map<number, string>();
-  /** By server: the last acknowledged index before its last purge. */
+  /** For each server, the last index that was acknowledged before its history was last purged. */
   readonly #purged = new Map<string, number>();
-  /** Each function ends a fault. */
+  /** The functions that end the current faults, one for each fault. */
   readonly #repairs: (() => void | Promise<void>)[] = [];
   #writeCount = 0;
   #backup: string | undefined;

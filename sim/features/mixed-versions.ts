@@ -24,7 +24,7 @@ export interface VersionsResult {
   readonly violation: string | undefined;
   readonly simulatedMs: number;
   readonly elections: number;
-  /** Acknowledged writes. */
+  /** The number of acknowledged writes. */
   readonly operations: number;
 }
 
@@ -150,7 +150,10 @@ class VersionsScenario {
     }
   }
 
-  /** A server that is down, or is starting, gets the version at its next start. */
+  /**
+   * Restarts a server with the settings of another version. A server that is down, or is starting,
+   * gets them at its next start.
+   */
   #restartAs(server: SimAgent, settings: string): void {
     const { datacenter } = this;
     server.moreSettings = settings;

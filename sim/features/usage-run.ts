@@ -10,7 +10,10 @@ import { httpClient } from "../harness/http-client.ts";
 import { SimAgent } from "../harness/simulated-agent.ts";
 
 const ROOT = "11111111-2222-4333-8444-555555555555";
-/** With this budget, one flood is larger than the table of a server. */
+/**
+ * The settings of the agents. Their memory budget is so small that one flood overflows the usage
+ * table of a server.
+ */
 const SETTINGS = `ports { serf_wan = -1 dns = -1 } disable_coordinates = true retry_interval = "1s" limits { memory_max_bytes = 16777216 }
   acl { enabled = true default_policy = "allow" tokens { initial_management = "${ROOT}" } } gossip_lan { gossip_interval = "500ms" }
   performance { raft_multiplier = 1 leave_drain_time = "100ms" } autopilot { server_stabilization_time = "1ms" }`;
@@ -31,7 +34,7 @@ type Event = (typeof ORDERLY | typeof FAULTS)[number];
 export type UsageCounts = Record<string, number>;
 
 /**
- * Adds to `counts`.
+ * Runs one seed, and adds its numbers to `counts`.
  *
  * @throws {Violation}
  */
@@ -49,14 +52,17 @@ export async function runUsage(seed: number, counts: UsageCounts): Promise<void>
 
 class UsageRun {
   readonly world;
-  /** All that have ever run. */
+  /** All agents that have ever run, including the replaced ones. */
   readonly agents: SimAgent[] = [];
   #servers: SimAgent[] = [];
   readonly #seed: string;
   readonly #random: SimRandom;
   readonly #counts: UsageCounts;
   readonly #http;
-  /** By `Kind Name`: the last step with an answered call, and the last one with any call. */
+  /**
+   * The last step in which a call that used a record was answered, by `Kind Name`. The next map has
+   * the last step with any call.
+   */
   readonly #usedIn = new Map<string, number>();
   readonly #triedIn = new Map<string, number>();
   readonly #stepStartsMs: number[] = [];

@@ -39,7 +39,7 @@ const NODE_COUNT = 24;
 const WATCHER_COUNT = 4;
 const FAULTS_MS = 12_000;
 const SETTLE_MAX_MS = 120_000;
-/** As in docs/internals/guarantees.md. */
+/** The time within which a watcher must see a change, as docs/internals/guarantees.md promises. */
 const CURRENT_WITHIN_MS = 15_000;
 const TIMEOUT_MS = 5000;
 const RETRY_MS = 500;
@@ -73,7 +73,7 @@ const SELECTIONS: readonly (readonly [query: string, selects: (one: Instance) =>
 /** A token that may read all nodes uses a feed, unless its query is consistent. */
 const MODES = ["", "", "&consistent", "&stale", "&cached"];
 
-/** Each write to a record gives it another `ModifyIndex`. */
+/** Describes instances by the `ModifyIndex` of their records, which changes with each write. */
 const describe = (instances: readonly Instance[]): string =>
   instances
     .map(({ Node, Service, Checks }) => {
@@ -124,8 +124,8 @@ class WatchedInstancesRun {
   #nemesis: DatacenterNemesis | undefined;
   #violation: Violation | undefined;
   /**
-   * By the prefix of the denied nodes: the last index at which a server had these permissions for
-   * the reader.
+   * The last index at which a server had a given set of permissions for the reader, by the prefix
+   * of the nodes that they deny.
    */
   readonly #permittedUntil = new Map<string, number>();
   #policy = { ID: "" };
@@ -402,10 +402,12 @@ class WatchedInstancesRun {
   }
 }
 
-/** n10, n11, … */
+/** Returns the name of a node: n10, n11, and so on. */
 const nodeName = (at: number): string => `n${10 + at}`;
 
-/** Often changes only one of the node, the service and the checks. */
+/**
+ * Draws a random registration. It often changes only one of the node, the service and the checks.
+ */
 function drawRegistration(random: SimRandom, at: number): object {
   const usually = <T>(usual: T, other: T): T => (random.chance(0.75) ? usual : other);
   return {

@@ -16,7 +16,7 @@ import { httpClient, type SendHttp } from "../harness/http-client.ts";
 import { Violation } from "../checkers/invariants.ts";
 
 export const DATACENTER_COUNT = 5;
-/** One-way latency; round trips take 20 to 300 ms. */
+/** The least one-way latency between datacenters. Round trips take 20 to 300 ms. */
 const WAN_MIN_MS = 10;
 const WAN_MAX_MS = 150;
 const LAN_MS = 0.5;
@@ -61,7 +61,10 @@ export class Federation {
     await this.world.clock.settle();
   }
 
-  /** Every second datacenter has three servers; the others have one and can fail as a whole. */
+  /**
+   * Creates a datacenter. Every second one has three servers. The others have one server, and can
+   * fail as a whole.
+   */
   #site(name: string, number: number, seed: string): Site {
     const serverCount = number % 2 === 0 ? 3 : 1;
     const hosts = Array.from({ length: serverCount }, (_, i) => hostOf(number, i + 1));

@@ -73,7 +73,7 @@ const PRIMARY = `${SERVER} bootstrap_expect = 3 auto_encrypt { allow_tls = true 
   peering { enabled = true }
   auto_config { authorization { enabled = true static {
     jwt_validation_pub_keys = [${JSON.stringify(pemOf("rsa"))}] } } }`;
-/** By the first letter of a name. */
+/** The settings of each kind of agent, by the first letter of its name. */
 const SETTINGS: Readonly<Record<string, string>> = {
   s: PRIMARY,
   t: `${SERVER} datacenter = "dc2" bootstrap = true`,
@@ -89,8 +89,8 @@ export class LongRunAgents implements AsyncDisposable {
   readonly #rules: Partial<ServerRules>;
   readonly #authority;
   /**
-   * By agent for its blocking queries, and one for all other requests: a client keeps one
-   * connection to each agent.
+   * The HTTP clients: one for the blocking queries to each agent, and one for all other requests. A
+   * client keeps only one connection to each agent.
    */
   readonly #clients = new Map<string, SendHttp>();
   #hostCount = 0;

@@ -70,7 +70,10 @@ class LongRun {
   readonly #agents: LongRunAgents;
   /** The certificate of a service at each of these agents, as a proxy watches it. */
   readonly #leaves = new Map<string, Leaf>();
-  /** By kind of certificate: the one in use, and how many were in use. */
+  /**
+   * The certificate that is in use, for each kind of certificate. The next map counts how many were
+   * in use.
+   */
   readonly #newest = new Map<string, string>();
   readonly #counts = new Map<string, number>();
   /** The lifetime of the long timers. */

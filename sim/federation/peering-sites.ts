@@ -146,7 +146,10 @@ export async function startAgents(options: SiteOptions): Promise<Site> {
 const TLS_FILES = await loadTls(simPlatform({ seed: 1 }).disk, testConfig.tls);
 const decodeRegistration = jsonDecoder(RegisterRequest, { unknown: "refuse" });
 const decodeDeregistration = jsonDecoder(DeregisterRequest, { unknown: "refuse" });
-/** After the commands that create the certificate authority. */
+/**
+ * The first Raft index of a model server, which lies after the commands that create the certificate
+ * authority.
+ */
 const FIRST_INDEX = 100;
 
 /**
@@ -169,14 +172,17 @@ async function createAuthority(datacenter: string) {
 }
 type Authority = Awaited<ReturnType<typeof createAuthority>>;
 
-/** All seeds share them: signing would take a third of the time. */
+/**
+ * The certificate authorities, by datacenter. All seeds share them, because signing would take a
+ * third of the time.
+ */
 const authorities = new Map<string, Authority>();
 
 interface ModelServer {
   readonly host: string;
   readonly store: Store;
   appliedCount: number;
-  /** Undefined while the server is down. */
+  /** The parts that run in the server's process. Undefined while the server is down. */
   process?: { life: ProcessLifetime; peering: PeeringParts } | undefined;
 }
 
@@ -227,7 +233,10 @@ export class ModelSite implements Site {
     return this.#leader?.store;
   }
 
-  /** A process that crashes never responds. */
+  /**
+   * Sends a request to the site. Resolves to undefined after a timeout, because a process that
+   * crashes never responds.
+   */
   send(method: string, path: string, body: object = {}): Promise<string | undefined> {
     const timeout = sleep(this.#options.world, TIMEOUT_MS).then(() => undefined);
     return Promise.race([this.#handle(method, path, body), timeout]);

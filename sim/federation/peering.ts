@@ -36,7 +36,7 @@ const acceptorOf = (dialer: string): string =>
 export interface PeeringResult {
   readonly violation: string | undefined;
   readonly timeline: readonly string[];
-  /** Of all datacenters, at the end. */
+  /** The number of records that all datacenters together have imported at the end. */
   readonly importedCount: number;
 }
 

@@ -4,7 +4,7 @@
 export type Repetition = "once" | "always";
 
 export interface ApplyFault extends Disposable {
-  /** Whether it can still throw. */
+  /** Whether the fault can still throw an exception. */
   readonly isActive: boolean;
 }
 

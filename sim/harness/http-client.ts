@@ -8,7 +8,7 @@ const PORT = 8500;
 const HEADERS = { Connection: "keep-alive" };
 
 export interface HttpCall extends WireRequest {
-  /** Address of the agent. */
+  /** The IP address of the agent that gets the request. */
   readonly host: string;
   readonly timeoutMs: number;
 }

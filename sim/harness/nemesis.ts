@@ -29,7 +29,7 @@ export abstract class Nemesis<Kind extends string, Target extends FaultTarget> {
   protected readonly clock: FaultyWorld["clock"];
   protected readonly links: FaultyWorld["links"];
   protected readonly random: SimRandom;
-  /** Crashed, left or paused. */
+  /** The targets that have crashed, have left, or are paused. */
   protected readonly unavailable = new Set<Target>();
   protected isStopped = false;
   readonly #ends = new Set<() => void>();

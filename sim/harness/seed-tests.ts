@@ -10,7 +10,7 @@ import type { SeedRange } from "./seed-range.ts";
 
 /** Small enough for exact integers after additions. */
 const SEED_MAX = 2 ** 40;
-/** For a large range that `SEEDS` selects. */
+/** The timeout of a test for which `SEEDS` selects a large range. */
 const TIMEOUT_MS = 24 * 3_600_000;
 
 interface SeedCounts {

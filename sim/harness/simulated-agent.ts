@@ -34,8 +34,8 @@ export interface SimAgentOptions {
   readonly rulesOf: (agent: SimAgent, lifetime: ProcessLifetime) => Partial<ServerRules>;
   readonly onEvent: (agent: SimAgent, event: AgentEvent) => void;
   /**
-   * For long runs: changes the timers of the process, and sets a `raft_multiplier` beyond what the
-   * configuration allows.
+   * Settings for long runs: a change to the timers of the process, and a `raft_multiplier` beyond
+   * what the configuration allows.
    */
   readonly stretch?: { readonly clockOf: (clock: Clock) => Clock; readonly raftMultiplier: number };
 }
@@ -52,7 +52,7 @@ export class SimAgent {
   peers: readonly string[] = [];
   /** HCL configuration for the next starts, after that of the options. */
   moreSettings = "";
-  /** Number of starts. */
+  /** The number of times that the agent was started. */
   startCount = 0;
   isLeader = false;
   /** Simulation time of the last fault that affected this agent. */
@@ -60,7 +60,10 @@ export class SimAgent {
   /** Whether the agent left gracefully and is not restarted yet. */
   hasLeft = false;
   exitMessage: string | undefined;
-  /** By member: when this process last considered it failed; Infinity while it does. */
+  /**
+   * When this process last considered each member failed, by its name. It is Infinity while the
+   * process still does.
+   */
   readonly failedUntilMs = new Map<string, number>();
   /** The state store of a server, since its last start. */
   store: Store | undefined;
@@ -87,7 +90,7 @@ export class SimAgent {
   get isUp(): boolean {
     return this.#agent !== undefined;
   }
-  /** Undefined for a client agent. */
+  /** The condition of the server. Undefined for a client agent. */
   get condition(): Condition | undefined {
     return this.#consensus?.condition;
   }

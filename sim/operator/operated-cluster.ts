@@ -9,7 +9,10 @@ import { httpClient, type SendHttp } from "../harness/http-client.ts";
 import { SimAgent } from "../harness/simulated-agent.ts";
 
 export type MachineRole = "voter" | "read replica" | "client";
-/** After a power cut, the address of the machine does not even refuse connections. */
+/**
+ * A way to stop an agent. After a power cut, the address of its machine does not even refuse
+ * connections.
+ */
 export type StopMethod = "SIGTERM" | "SIGKILL" | "power cut";
 
 /** The settings and the disk of a machine. The operator changes them while its agent is stopped. */

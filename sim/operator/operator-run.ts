@@ -17,7 +17,10 @@ import { PROCEDURES } from "./procedures.ts";
 /** The random options of a run. */
 interface OperatorSwarm {
   readonly serverCount: number;
-  /** With `first`, only the first server has `bootstrap_expect`, with the value 1. */
+  /**
+   * How the cluster is bootstrapped. With `first`, only the first server has `bootstrap_expect`,
+   * with the value 1.
+   */
   readonly bootstrap: "together" | "first";
   readonly procedureCount: number;
   readonly raftMultiplier: number;

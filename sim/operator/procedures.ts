@@ -5,7 +5,7 @@ import { TOLERANT_COUNT, type Operator } from "./operator.ts";
 
 interface Procedure {
   readonly name: string;
-  /** Default: the procedure is always possible. */
+  /** Whether the procedure can be applied now. By default, it always can. */
   readonly isPossible?: (operator: Operator) => boolean;
   readonly run: (operator: Operator) => Promise<void>;
 }

@@ -40,7 +40,7 @@ export interface AgentAuthority extends KeyPair {
 export interface Holder {
   readonly name: string;
   readonly usesTls: boolean;
-  /** Undefined without a certificate. */
+  /** The holder's certificate and key. Undefined if it has no certificate. */
   readonly pair: KeyPair | undefined;
   readonly authority: AgentAuthority | undefined;
   readonly expiresAtWallMs: number;
@@ -160,7 +160,8 @@ function sendPreface(stream: Duplex): Duplex {
 }
 
 /**
- * The server closes connections that do not answer its pings. It sends nothing but headers here.
+ * Answers the yamux pings among the received bytes, because the server closes connections that do
+ * not. The server sends nothing but frame headers here.
  */
 function answerPings(stream: Duplex, bytes: Buffer): void {
   for (let at = 0; at + YAMUX_HEADER_BYTES <= bytes.length; at += YAMUX_HEADER_BYTES) {

@@ -26,7 +26,7 @@ import "../../src/server/ca/index.ts";
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
-/** Consul's default for issued certificates. */
+/** The lifetime of an issued certificate, which is Consul's default. */
 const ISSUED_MS = 72 * HOUR_MS;
 const FILE_DAYS = 365;
 
@@ -71,10 +71,12 @@ const AGENTS = [
 ] as const;
 
 export interface CertificatesResult {
-  /** With the events before it. */
+  /**
+   * The description of the violation, with the events before it. Undefined if the run found none.
+   */
   readonly violation: string | undefined;
   readonly simulatedMs: number;
-  /** Acknowledged writes. */
+  /** The number of acknowledged writes. */
   readonly operations: number;
   readonly elections: number;
   /** Responses to holders of certificates, and connections that were refused. */

@@ -35,14 +35,14 @@ const REQUESTS_MAX = 6;
 const NO_BYTES = new Uint8Array(0);
 
 const DEFINITIONS = { ...METHODS, ...OPERATOR_ALIASES, ...UNSUPPORTED_METHODS };
-/** All methods that a server responds to. */
+/** The names of all methods that a server responds to. */
 const METHOD_NAMES = Object.entries(DEFINITIONS)
   .filter(([name, one]) => name === "ConfigEntry.Apply" || !("wireName" in one && one.wireName))
   .map(([name]) => name);
 
 /**
- * Every text in a write. Without ACLs every client can change all records, so the peer changes only
- * its own.
+ * The only texts that the peer's writes contain. Without ACLs every client can change all records,
+ * so the peer keeps to records of its own.
  */
 const OWN_TEXTS = ["x0", "x1", "x2", "x3/a"] as const;
 
@@ -57,7 +57,7 @@ export interface ConnectionsOptions {
 export class HostileConnections {
   readonly #options: ConnectionsOptions;
   readonly #random: SimRandom;
-  /** Texts for reads. */
+  /** The texts from which the arguments of reads are drawn. */
   readonly #texts: readonly string[];
 
   constructor(options: ConnectionsOptions) {
@@ -102,7 +102,10 @@ export class HostileConnections {
     return Buffer.concat([header, drawn]);
   }
 
-  /** One call on each of several streams. Some streams end before the call does. */
+  /**
+   * Returns yamux frames with one call on each of several streams. Some streams end before their
+   * call does.
+   */
   #streams(): readonly Uint8Array[] {
     const random = this.#random;
     return Array.from({ length: random.between(1, REQUESTS_MAX) }, (_, index) => {
@@ -124,7 +127,10 @@ export class HostileConnections {
     return frame(header, type === YAMUX_TYPE.data ? data.length : drawUint32(random, 1), data);
   }
 
-  /** Never a valid request: snapshots are compressed on threads, which are not deterministic. */
+  /**
+   * Returns a snapshot request. It is never valid, because snapshots are compressed on threads,
+   * which are not deterministic.
+   */
   #snapshot(): Uint8Array {
     const random = this.#random;
     const Op = pick(random, [0, 1, 2, 2 ** 53 - 1]);
@@ -145,7 +151,10 @@ export class HostileConnections {
     return drawNumber(this.#random, this.#options.lastIndex());
   }
 
-  /** A Raft request in this peer's own name or without one, never in that of a server. */
+  /**
+   * Returns a Raft request in this peer's own name or without a name, but never in the name of a
+   * server.
+   */
   #raft(): Uint8Array {
     const random = this.#random;
     const { self, targets } = this.#options;

@@ -221,7 +221,7 @@ export class GossipMessages {
     return { kind: "alive", body: { Incarnation, ...node, Vsn: this.#vsn() } };
   }
 
-  /** A coordinate, mostly an impossible one. */
+  /** Returns the payload of an ack: usually a network coordinate, and mostly an impossible one. */
   ackPayload(): Uint8Array | null {
     const random = this.#random;
     const value = (): number =>

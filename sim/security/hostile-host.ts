@@ -19,7 +19,7 @@ const REPETITIONS_MAX = 20;
 /** A flood has more messages than any queue of an agent holds. */
 const FLOOD_PACKETS = 60;
 const FLOOD_PARTS = 100;
-/** Longer than the latency. */
+/** The time for which the peer waits until a message has arrived. It is longer than the latency. */
 const ARRIVAL_MS = 5;
 
 export interface HostileHostOptions {

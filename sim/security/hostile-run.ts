@@ -36,7 +36,8 @@ export interface HostileResult {
 }
 
 /**
- * What a peer inside of the pool can do, as in SECURITY.md, with the agents' log messages about it.
+ * The kinds of damage that a peer inside the pool can do, as SECURITY.md lists them, each with the
+ * log message by which agents report it.
  */
 export const DAMAGES = {
   "add members that do not exist": /^serf: EventMemberJoin: (?![sc]\d )/,
@@ -74,12 +75,18 @@ const WRITE_LIMIT_MS = 60_000;
 const FLOOD_RATIO = 0.01;
 /** Longer than an agent waits for a ping, so that no two floods add up. */
 const FLOOD_PAUSE_MS = 1000;
-/** Above what the agents need for themselves, and for all that one peer can keep pending. */
+/**
+ * The largest number of pending timers. It is above what the agents need for themselves and for all
+ * that one peer can keep pending.
+ */
 const TIMERS_MAX = 5000;
 
 export interface HostileOptions {
   readonly seed: number;
-  /** Default: outside of the gossip pool for even seeds, inside for odd ones. */
+  /**
+   * Where the peer is. By default, it is outside the gossip pool for even seeds, and inside for odd
+   * ones.
+   */
   readonly position?: Position;
 }
 
@@ -111,7 +118,7 @@ class HostileRun {
   readonly #stores = new Map<string, Store>();
   readonly #startedMs: number;
   readonly #damages = new Set<Damage>();
-  /** Acknowledged writes. */
+  /** The keys and values whose writes were acknowledged. */
   readonly #written = new Map<string, string>();
   /**
    * Servers that know no leader. The store of one that was removed from the Raft configuration can

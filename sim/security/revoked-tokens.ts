@@ -22,7 +22,7 @@ const ROOT = "11111111-2222-4333-8444-555555555555";
 const TTL_MS = 2000;
 /** Time for connections and replication to recover after a fault. */
 const RECOVERY_MS = 4000;
-/** Consul's minimum. */
+/** The shortest lifetime of a token that Consul allows. */
 const LIFETIME_MIN_MS = 60_000;
 /**
  * Autopilot would remove a partitioned server, which then knows of no deletion until it is a member

@@ -20,7 +20,7 @@ interface Recording {
 
 export class AccessRecorder {
   readonly #now: () => number;
-  /** By accessor. */
+  /** The current recordings, by the accessor ID of their token. */
   readonly #recordings = new Map<string, Recording>();
 
   /** @param now returns milliseconds on a monotonic clock */

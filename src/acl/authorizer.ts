@@ -36,7 +36,7 @@ export interface Decision {
   readonly rule?: {
     /** Name of the policy. */
     readonly policy: string;
-    /** For example `key_prefix "a/" { policy = "read" }`. */
+    /** The rule in HCL, such as `key_prefix "a/" { policy = "read" }`. */
     readonly text: string;
   };
 }
@@ -75,7 +75,7 @@ export interface ResolvedToken {
   readonly accessor: string;
   /** Tokens with equal permissions have the same object. */
   readonly authorizer: Authorizer;
-  /** Set if the token has no permissions only because no server responds. */
+  /** Marks a token that has no permissions only because no server responds. */
   readonly isUnresolved?: true;
   /**
    * Equal for equal permissions, also after a restart. Set, with the expiry, for a token that a
@@ -92,7 +92,7 @@ export function createAuthorizer(
   return new RuleAuthorizer(tablesOf(policies), defaultPolicy);
 }
 
-/** By the resources that they may read. */
+/** The authorizers for imported records, by the list of the resources that they may read. */
 const importReaders = new Map<string, Authorizer>();
 
 /** Returns the permissions of a token for imported records, as rules that apply to all names. */

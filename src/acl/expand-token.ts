@@ -71,7 +71,10 @@ export function templatedPolicyRecord(
   return toRecord(templatedPolicy(template, name), origin, datacenters);
 }
 
-/** Consul's ID is the rules in hexadecimal, followed by the FNV-128a hash of no bytes. */
+/**
+ * The FNV-128a hash of no bytes. Consul's ID of a synthetic policy is its rules in hexadecimal,
+ * followed by this hash.
+ */
 const EMPTY_HASH = "6c62272e07bb014262b821756295c58d";
 
 function toRecord(

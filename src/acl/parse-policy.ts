@@ -23,7 +23,10 @@ import {
   type RuleLevel,
 } from "./policy-rules.ts";
 
-/** In the legacy syntax, which only legacy tokens use, `key "a"` is a rule for the prefix "a". */
+/**
+ * The syntax of a policy. In the legacy syntax, which only legacy tokens use, `key "a"` is a rule
+ * for the prefix "a".
+ */
 export type RuleSyntax = "current" | "legacy";
 
 /** How to read the rules of a resource, and how Consul's error texts show them. */

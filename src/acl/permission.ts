@@ -78,7 +78,10 @@ export function requireReadOfAll(caller: ResolvedToken, resource: AclResource): 
   }
 }
 
-/** The text is that of Consul 1.16. Clients match its first two words. */
+/**
+ * Returns the error for a missing permission, with the text of Consul 1.16. Clients match on its
+ * first two words.
+ */
 function deniedError(
   caller: ResolvedToken,
   resource: AclResource,

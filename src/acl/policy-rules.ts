@@ -18,7 +18,7 @@ export type ClusterResource = (typeof CLUSTER_RESOURCES)[number];
 export type NamedResource = (typeof NAMED_RESOURCES)[number];
 /** `intention` has no rules of its own: service rules decide. */
 export type AclResource = ClusterResource | NamedResource | "intention";
-/** Only keys distinguish `list` from `read`. */
+/** The access that a request needs. Only keys distinguish `list` from `read`. */
 export type AclAccess = "read" | "list" | "write";
 export type RuleLevel = "deny" | AclAccess;
 
@@ -31,7 +31,7 @@ export interface NameRule {
   readonly match: "exact" | "prefix";
   readonly name: string;
   readonly level: RuleLevel;
-  /** Only in service rules. */
+  /** The access to the intentions of the service. Only service rules have this field. */
   readonly intentions?: RuleLevel;
 }
 export type Rule = ClusterRule | NameRule;
@@ -40,7 +40,7 @@ export interface PolicyRules {
   readonly rules: readonly Rule[];
 }
 
-/** In a string of HCL, `${` starts an interpolation, in which nothing is escaped. */
+/** Quotes a name for HCL. It escapes `${`, which would start an interpolation. */
 const hclQuote = (name: string): string => goLiteral(name).replaceAll("${", "\\u0024{");
 
 /** Formats a rule as HCL in one line. */

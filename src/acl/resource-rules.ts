@@ -31,7 +31,10 @@ export class RuleTable {
     this.ignoresCase = ignoresCase;
   }
 
-  /** Of several rules for the same name, deny decides, otherwise the highest level. */
+  /**
+   * Adds a rule. Of several rules for the same name, a denial wins, and otherwise the highest
+   * level.
+   */
   add(match: "exact" | "prefix", givenName: string, rule: SourcedRule): void {
     const name = this.ignoresCase ? foldCase(givenName) : givenName;
     const old = this[match].get(name);
@@ -59,8 +62,8 @@ export class ResourceRules {
   readonly #defaultRank: number;
   readonly #ignoresCase: boolean;
   /**
-   * Only so many characters of a name are folded. All rules have shorter names, even if the end is
-   * half of a surrogate pair.
+   * The number of characters at the start of a name whose case is folded. The rest cannot matter:
+   * all rules have shorter names, even if the cut splits a surrogate pair.
    */
   readonly #decisiveChars: number;
   #readableIntervals: readonly KeyInterval[] | undefined;
@@ -116,7 +119,10 @@ export class ResourceRules {
     return strongest;
   }
 
-  /** All readable names of a case-sensitive resource, sorted. */
+  /**
+   * The sorted intervals that contain all readable names. Only for a resource whose names are
+   * case-sensitive.
+   */
   get readableIntervals(): readonly KeyInterval[] {
     return (this.#readableIntervals ??= selectIntervals(
       [...[...this.#exact.keys()].map(intervalOfKey), ...this.#prefixes.map(intervalOfPrefix)],
@@ -149,7 +155,10 @@ function findParents(sorted: readonly string[]): Int32Array {
   return parents;
 }
 
-/** Only keys have the level `list`. For other resources it means `read`. */
+/**
+ * Returns the rank that a rule needs to allow an access. Only keys have the level `list`, which
+ * means `read` for other resources.
+ */
 export function requiredRank(resource: string, access: AclAccess): number {
   return access === "list" && resource !== "key" ? RANKS.read : RANKS[access];
 }

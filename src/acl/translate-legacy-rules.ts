@@ -22,8 +22,9 @@ export function translateLegacyRules(rules: string): string {
 }
 
 /**
- * Unlike Consul, also renames keywords in upper case, such as `Key`: they would become rules for
- * exact names.
+ * Returns the keyword that replaces a legacy one, such as `key_prefix` for `key`. Unlike Consul, it
+ * also renames keywords in upper case, such as `Key`, which would otherwise become rules for exact
+ * names.
  */
 function currentKeyword(key: string): string {
   const keyword = key.replaceAll('"', "").toLowerCase();

@@ -55,7 +55,10 @@ interface CertificateNames {
   readonly isGateway: boolean;
 }
 
-/** Each function returns the values that one kind of write has chosen; `false` stands for none. */
+/**
+ * One kind of choice, with the permission that it needs. Each function returns the values that one
+ * kind of write has chosen, where `false` stands for none.
+ */
 interface Row<Value> {
   /** The caller needs `write` on it. */
   readonly needs: AclResource;
@@ -66,7 +69,7 @@ interface Row<Value> {
 
 const isOfOneService = ({ Kind }: ConfigEntry): boolean => Kind.startsWith("service-");
 
-/** Each write needs the permission, on the name that it has chosen. */
+/** The choices of names. A write needs the row's permission on each name that it has chosen. */
 const NAMES: Readonly<Record<string, Row<string>>> = {
   "the name of a service": {
     needs: "service",

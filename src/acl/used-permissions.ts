@@ -172,7 +172,10 @@ class NamedPermissions {
   }
 }
 
-/** Without `intentions`, a rule permits to read them. */
+/**
+ * Returns the rank of a rule's access to intentions. A rule without `intentions` permits reading
+ * them.
+ */
 const intentionRank = ({ intentions = "read" }: NameRule): number => RANKS[intentions];
 
 /** Whether a rule grants everything that another one for the same names grants. */

@@ -57,7 +57,10 @@ function required(argument: Value | undefined): Value {
   return argument;
 }
 
-/** Go counts the bytes of a string. They equal its characters in addresses. */
+/**
+ * Returns a value that has a length: a string or a list. Go counts the bytes of a string, which in
+ * addresses equal its characters.
+ */
 function asSequence(value: Value): string | readonly Value[] {
   if (typeof value === "string" || isList(value)) return value;
   throw templateError(`expected a list or a string, got ${describeKind(value)}`);

@@ -29,8 +29,8 @@ import {
 export interface Expansion {
   readonly text: string;
   /**
-   * Set if the template or one of its actions printed nothing. Names it, and the addresses that the
-   * machine has.
+   * A warning if the template or one of its actions printed nothing. It names that part, and the
+   * addresses that the machine has.
    */
   readonly warning: string | undefined;
 }
@@ -127,7 +127,8 @@ const LIST_FUNCTIONS: TemplateFunctions = {
 };
 
 /**
- * The functions with a plural name do not only return more: they also filter and sort differently.
+ * Defines the template functions that return addresses of this machine. Those with a plural name do
+ * not only return more: they also filter and sort differently.
  */
 function defineHostFunctions(
   all: Addresses,

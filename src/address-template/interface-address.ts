@@ -54,7 +54,7 @@ export class InterfaceAddress implements Struct {
     return { ...Interface.fields, Interface, SockAddr, Type, String: this.text };
   }
 
-  /** Go's `net.Interface`. */
+  /** The network interface, with the fields of Go's `net.Interface`. */
   get #interface(): Struct {
     const { index, mtu, hardwareAddress } = this.link;
     const flags = this.readAttribute("flags");

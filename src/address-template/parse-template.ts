@@ -12,7 +12,10 @@ type Term =
   | Readonly<{ kind: "variable"; name: string }>
   | Readonly<{ kind: "function"; name: string }>
   | Readonly<{ kind: "pipeline"; pipeline: Pipeline }>;
-/** `$x.Interface.Name` has two fields. */
+/**
+ * A term with the fields that are selected from it. For example, `$x.Interface.Name` has two
+ * fields.
+ */
 export type Operand = Term & Readonly<{ fields: readonly string[] }>;
 export type Command = readonly [Operand, ...Operand[]];
 

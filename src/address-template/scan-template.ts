@@ -3,10 +3,13 @@ import { goQuote, INT64_MAX } from "../go/index.ts";
 import { templateError } from "./template-value.ts";
 
 export type Token = Readonly<{
-  /** As written: `GetPrivateIP`, `$x`, `.Name`, `.`, `:=`, `"eth0"`. */
+  /**
+   * The token as it is written in the template, such as `GetPrivateIP`, `$x`, `.Name`, `.`, `:=` or
+   * `"eth0"`.
+   */
   source: string;
   followsSpace: boolean;
-  /** Only of a string, number or character. */
+  /** The value of a string, number or character. Other tokens have none. */
   constant?: string | bigint;
 }>;
 

@@ -17,8 +17,8 @@ import { selectEntry, templateError } from "./template-value.ts";
 
 export type Addresses = readonly InterfaceAddress[];
 /**
- * Each address with the result of a test. Alternatives (`a|b`) test an address once each, so it can
- * occur several times.
+ * A list of addresses, each with the result of a test. Alternatives (`a|b`) test an address once
+ * each, so it can occur several times.
  */
 type Verdicts = readonly (readonly [InterfaceAddress, boolean])[];
 type Selector = (argument: string, addresses: Addresses) => Verdicts;

@@ -3,7 +3,7 @@ import { ipText, parseCidr, parseIp, type IpBytes } from "../go/index.ts";
 import { templateError } from "./template-value.ts";
 
 export interface Subnet {
-  /** Not only the network: the host bits are kept. */
+  /** The address as a number. It keeps its host bits, so it is not only the network. */
   readonly address: bigint;
   readonly addressBits: 32 | 128;
   readonly prefixBits: number;

@@ -3,9 +3,9 @@ import { invalidConfig, type RollcallError } from "../errors/index.ts";
 
 /** A struct of Go, or another type with a method `String`. */
 export interface Struct {
-  /** The result of `String`. */
+  /** The text that Go's method `String` returns for the value. */
   readonly text: string;
-  /** Also has the methods without arguments. */
+  /** The fields by name, including the results of the methods without arguments. */
   readonly fields: Readonly<Record<string, Value>>;
 }
 export type Value = string | bigint | boolean | Struct | readonly Value[];

@@ -38,7 +38,10 @@ export function timeoutMsOf(definition: CheckDefinition, defaultMs = DEFAULT_TIM
   return definition.Timeout > 0 ? definition.Timeout / MILLISECOND : defaultMs;
 }
 
-/** For `alpn`: a server that also supports HTTP/1.1 uses HTTP/2 only if it is negotiated. */
+/**
+ * The ALPN protocols that select HTTP/2. A server that also supports HTTP/1.1 uses HTTP/2 only if
+ * it is negotiated.
+ */
 export const HTTP2_ONLY = ["h2"] as const;
 
 export function tlsOptionsOf(

@@ -13,10 +13,13 @@ import type { CheckContext, CheckResult, RunningCheck } from "./check-context.ts
 import { capturedTail, textOf } from "./output.ts";
 import { statusOfExitCode } from "./script.ts";
 
-/** Consul has no limit; this one only prevents a stuck check. */
+/**
+ * The time limit of a Docker check that sets none. Consul has no limit, and ours only prevents a
+ * stuck check.
+ */
 const DEFAULT_DOCKER_TIMEOUT_MS = 300_000;
 export const DEFAULT_DOCKER_HOST = "unix:///var/run/docker.sock";
-/** For responses other than the command's output. */
+/** The size limit for Docker's responses other than the command's output. */
 const RESPONSE_MAX_BYTES = 64 * 1024;
 
 export function startDocker(context: CheckContext): RunningCheck {

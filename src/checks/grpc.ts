@@ -82,7 +82,10 @@ function connectionError(problem: string): Error {
   return new GrpcError("unavailable", `connection error: desc = ${description}`);
 }
 
-/** An empty `service` stands for the whole server; protobuf omits the field. */
+/**
+ * Encodes a `HealthCheckRequest`. An empty `service` stands for the whole server, and protobuf
+ * omits the field then.
+ */
 export function encodeHealthRequest(service: string): Uint8Array {
   return writeFields(service === "" ? [] : [[1, Buffer.from(service)]]);
 }

@@ -44,7 +44,7 @@ export function startH2ping(context: CheckContext): RunningCheck {
   });
 }
 
-/** Always destroys `stream`. */
+/** Sends an HTTP/2 PING, and waits for its acknowledgment. Always destroys `stream`. */
 async function ping(stream: Duplex, signal: AbortSignal): Promise<void> {
   const session = await openSession(stream);
   let onAbort = (): void => {};

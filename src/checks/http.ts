@@ -31,7 +31,7 @@ import type { CheckContext, CheckResult, RunningCheck } from "./check-context.ts
 import { textOf } from "./output.ts";
 
 const REDIRECTS_MAX = 10;
-/** For a `Location` header, and for the URL that results from it. */
+/** The length limit of a `Location` header, and of the URL that results from it. */
 const REDIRECT_MAX_CHARS = 16_384;
 const LONG_REDIRECT = `the URL of the redirect has more than ${REDIRECT_MAX_CHARS} characters`;
 const TIMEOUT = "context deadline exceeded (Client.Timeout exceeded while awaiting headers)";
@@ -40,7 +40,7 @@ const DEFAULT_HEADERS: HeaderLists = {
   "user-agent": ["Consul Health Check"],
   accept: ["text/plain, text/*, */*"],
 };
-/** Set by the client; ignored in the definition. */
+/** The headers that the HTTP client sets itself. They are ignored in the definition of a check. */
 const RESERVED_HEADERS = new Set([
   "host",
   "connection",
@@ -49,8 +49,9 @@ const RESERVED_HEADERS = new Set([
   "trailer",
 ]);
 /**
- * Not sent to another site after a redirect. Go's client removes only `Authorization` and `Cookie`,
- * but tokens such as `X-Consul-Token` are credentials too. `Referer` can contain a `?token=`.
+ * Matches the headers that are not sent to another site after a redirect. Go's client removes only
+ * `Authorization` and `Cookie`, but tokens such as `X-Consul-Token` are credentials too. `Referer`
+ * can contain a `?token=`.
  */
 const SENSITIVE_HEADER = /auth|cookie|credential|key|passw|secret|session|token|^referer$/;
 

@@ -2,7 +2,10 @@
 import type { Duplex } from "node:stream";
 import { readFairly, readThrough, type Scheduler } from "../platform/index.ts";
 
-/** More than the longest gRPC message that a check accepts, and the next chunk. */
+/**
+ * The number of bytes that a target may send. It exceeds the longest gRPC message that a check
+ * accepts, plus the next chunk.
+ */
 const RECEIVED_MAX_BYTES = 160 * 1024;
 
 /**

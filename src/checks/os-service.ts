@@ -20,7 +20,7 @@ interface ServiceManager {
   readonly warning: ReadonlySet<string>;
 }
 
-/** By Go's name of the operating system. */
+/** The service manager of each operating system, by Go's name for that system. */
 const MANAGERS: Readonly<Record<string, ServiceManager>> = {
   linux: {
     command: (service) => ["systemctl", "is-active", "--", service],

@@ -15,14 +15,19 @@ export const MIN_DEREGISTER_AFTER_MS = 60_000;
 
 export interface ReapableCheck {
   readonly checkId: string;
-  /** Empty for a check of the node, which never deregisters anything. */
+  /**
+   * The ID of the check's service. Empty for a check of the node, which never deregisters anything.
+   */
   readonly serviceId: string;
   /**
    * The first of the latest consecutive critical results; undefined if the last result was not
    * critical.
    */
   readonly criticalSince: Instant | undefined;
-  /** 0 means never. */
+  /**
+   * The time for which the check must be critical before its service is deregistered. 0 means
+   * never.
+   */
   readonly deregisterAfterMs: number;
 }
 

@@ -24,7 +24,7 @@ export function definition(fields: Partial<CheckDefinition>): CheckDefinition {
 
 export interface CheckUnderTest extends Disposable {
   readonly check: RunningCheck;
-  /** `passing: output`, oldest first. */
+  /** The results that the check has reported, oldest first, in the form `passing: output`. */
   readonly reports: readonly string[];
   /** `WARN message key=value`, oldest first. */
   readonly log: readonly string[];

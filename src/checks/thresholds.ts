@@ -9,7 +9,10 @@ import type { CheckDefinition, CheckStatus } from "../model/index.ts";
 
 export interface Thresholds {
   readonly successBeforePassing: number;
-  /** At most `failuresBeforeCritical`; if equal, the check goes to critical without a warning. */
+  /**
+   * The number of consecutive failures that make the check a warning. It is at most
+   * `failuresBeforeCritical`. If the two are equal, the check becomes critical without a warning.
+   */
   readonly failuresBeforeWarning: number;
   readonly failuresBeforeCritical: number;
 }

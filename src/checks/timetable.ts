@@ -78,7 +78,7 @@ export class Timetable {
 
 export interface Schedule {
   readonly timetable: Timetable;
-  /** See `RunLimit`. Default: "". */
+  /** The group within which `RunLimit` limits concurrent runs. The default is "". */
   readonly group?: string | undefined;
   readonly intervalMs: number;
   readonly firstDelayMs: number;

@@ -23,9 +23,10 @@ export function startTtl(context: CheckContext): RunningCheck {
   let timer = expireAfter(firstMs);
 
   /**
-   * A timer that fires late shows that the agent was paused, and could not receive a report. The
-   * application then gets that time once more, at most one TTL. The steps of `afterRunningFor`
-   * would wake an agent with many TTL checks all the time.
+   * Starts the timer that makes the check critical. If it fires late, the agent was paused, and
+   * could not receive a report. The application then gets that time once more, at most one TTL.
+   * `afterRunningFor` is not used, because its steps would wake an agent with many TTL checks all
+   * the time.
    */
   function expireAfter(durationMs: number): Disposable {
     const dueAt = clock.now() + durationMs;

@@ -29,7 +29,7 @@ export async function startProgram(host: CliHost, request: ChildRequest): Promis
   }
 }
 
-/** Go's messages by errno code. */
+/** Go's messages for a program that cannot be started, by errno code. */
 const START_ERRORS: Readonly<Record<string, string>> = {
   E2BIG: "argument list too long",
   EACCES: "permission denied",

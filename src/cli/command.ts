@@ -48,8 +48,8 @@ export interface CliHost {
    */
   readonly onSignal: (name: SignalName, fire: () => void) => Disposable;
   /**
-   * From now on, output does not wait for the program that reads it, and is discarded after that
-   * program has closed it. By default the process waits, and exits then.
+   * Stops output from waiting for the program that reads it. Output is also discarded once that
+   * program has closed the pipe. By default, the process waits, and exits if the pipe is closed.
    */
   readonly ignoreReader: () => void;
   /** Exits immediately, without waiting for pending work. */
@@ -95,9 +95,9 @@ export interface ChildRequest {
 }
 export interface Child {
   readonly pid: number;
-  /** Has no effect after the child has exited. */
+  /** Sends a signal to the child. Has no effect after the child has exited. */
   kill(signal: SignalName | "SIGKILL"): void;
-  /** Never rejects. */
+  /** Resolves when the child has ended. It never rejects. */
   readonly ended: Promise<ChildEnd>;
   /** Writes to an "open" standard input. Text is dropped if the child reads too slowly. */
   write(text: string): void;
@@ -159,8 +159,8 @@ export async function prefixErrors<T>(prefix: string, work: Promise<T>): Promise
 }
 
 /**
- * Like `prefixErrors`, for a stream. The reader of the stream then cannot take its errors for
- * errors in the content.
+ * Puts a prefix before the errors of a stream, so that its reader cannot mistake them for errors in
+ * the content.
  */
 export async function* prefixStreamErrors<T>(
   prefix: string,

@@ -42,7 +42,7 @@ function requireFlag(flags: CommandFlags, name: "kind" | "name"): string {
 }
 
 /**
- * Reads HCL or JSON.
+ * Reads a config entry in HCL or JSON from a file, or from standard input for `-`.
  *
  * @throws {Failure}
  */

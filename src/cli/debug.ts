@@ -195,7 +195,7 @@ async function recordIntervals({ context, api, plan, record, stop }: Recording):
   await Promise.all(recordings);
 }
 
-/** Returns `2026-11-23T13-22-40Z`. */
+/** Returns a time for a file name, such as `2026-11-23T13-22-40Z`. */
 const formatFileTime = (wallMs: number): string => secondsTimestamp(wallMs).replaceAll(":", "-");
 
 const decodeLogging = jsonDecoder(

@@ -132,7 +132,7 @@ Usage: rollcall exec [options] [-|command...]
   },
 };
 
-/** If the keys cannot be deleted, the end of the session deletes them. */
+/** Ignores a failure to delete the job's keys, because the end of the session deletes them too. */
 function ignoreFailure(error: unknown): void {
   if (!(error instanceof RollcallError)) throw error;
 }
@@ -154,7 +154,10 @@ async function readJob(
   return usesShell ? { ...job, Command: command } : { ...job, Args: [...args] };
 }
 
-/** A session in another datacenter belongs to a server there. */
+/**
+ * Returns the fields of the job's session. A session in another datacenter belongs to a server
+ * there.
+ */
 async function describeSession(
   api: ApiClient,
   self: AgentSelf | undefined,

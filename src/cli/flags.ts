@@ -47,7 +47,10 @@ export class CommandFlags {
   list(name: string): readonly string[] {
     return this.#flags.list(name);
   }
-  /** The last value of a key applies. */
+  /**
+   * Returns the `key=value` pairs of a repeated flag. If a key occurs twice, its last value
+   * applies.
+   */
   pairs(name: string): ReadonlyMap<string, string> {
     return this.#flags.pairs(name);
   }

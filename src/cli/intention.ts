@@ -273,7 +273,7 @@ Usage: rollcall intention get [options] ID
   },
 };
 
-/** From the day 0 of Unix time. */
+/** The days of the week, starting with that of January 1, 1970. */
 const WEEKDAYS = ["Thursday", "Friday", "Saturday", "Sunday", "Monday", "Tuesday", "Wednesday"];
 const MONTHS = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 const DAY_SECONDS = 86_400;

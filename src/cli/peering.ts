@@ -165,7 +165,7 @@ Usage: rollcall peering read [options] -name=<peer>
   },
 };
 
-/** Has the format of Go's `Time.String`. */
+/** Formats a time as Go's `Time.String` does. */
 const timeText = (time: PeeringInfo["DeletedAt"]): string =>
   time === null ? "<nil>" : formatTime(time).replace("T", " ").replace("Z", " +0000 UTC");
 

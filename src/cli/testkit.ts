@@ -47,13 +47,13 @@ export function createTestHost(
 export interface ScriptedRun {
   readonly args: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
-  /** Contents as latin1 text. */
+  /** The files on the simulated disk, by path, with their contents as latin1 text. */
   readonly files?: Readonly<Record<string, string>>;
   readonly stdin?: string;
   readonly isCalledAsConsul?: boolean;
   /** Called with each text on stderr. */
   readonly onStderr?: (text: string, platform: SimPlatform) => void;
-  /** One per request. Further requests get status 500. */
+  /** The agent's responses, one for each request. Further requests get the status 500. */
   readonly responses?: readonly ScriptedResponse[];
 }
 interface ScriptedResponse {
@@ -153,7 +153,7 @@ export interface FakeProgram {
   readonly env: Readonly<Record<string, string>>;
   readonly stdin: string;
   readonly startedAtMs: number;
-  /** The received signals. */
+  /** The signals that the program has received. */
   readonly signals: { readonly name: string; readonly atMs: number }[];
   end(end: ChildEnd): void;
 }
@@ -175,16 +175,22 @@ export interface CommandFixture extends AsyncDisposable {
   readonly delegate: Delegate;
   /** Virtual milliseconds since the start. */
   nowMs(): number;
-  /** If set, called for each RPC. The returned error makes the RPC fail. */
+  /**
+   * A function that is called for each RPC, if it is set. An error that it returns makes the RPC
+   * fail.
+   */
   fault: ((method: MethodName) => Error | "no response" | undefined) | undefined;
-  /** The received RPCs. */
+  /** The RPCs that the server has received. */
   readonly calls: { readonly method: MethodName; readonly atMs: number }[];
   run(...args: readonly string[]): RunningCommand;
   /** Settles pending work until the condition is true. Virtual time does not pass. */
   waitFor(condition: () => boolean): Promise<void>;
 }
 
-/** Only a server with the mesh stores intentions as config entries. */
+/**
+ * Starts an agent and a server for tests of commands. Only with `hasMesh` does the server store
+ * intentions as config entries.
+ */
 export async function startCommandFixture({ hasMesh = false } = {}): Promise<CommandFixture> {
   const platform = simPlatform({ seed: "scene" });
   const { clock } = platform;

@@ -204,7 +204,9 @@ export interface Invocation {
   readonly stdin: string;
   /** Whether its requests are not recorded. */
   readonly isDirect: boolean;
-  /** It is interrupted when its output matches. */
+  /**
+   * A pattern for the command's output. The command is interrupted as soon as its output matches.
+   */
   readonly until: RegExp | undefined;
 }
 

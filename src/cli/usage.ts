@@ -127,7 +127,10 @@ function formatGraph(report: UsageReport): string[] {
   return [...tableOf(["From", "Looks up", "Last use", "Days used"], rows), ...footerOf(report)];
 }
 
-/** The language of Graphviz. Services are ellipses, and nodes are boxes. */
+/**
+ * Formats a report as a graph in the language of Graphviz. Services are ellipses, and nodes are
+ * boxes.
+ */
 function formatDot(report: UsageReport): string[] {
   const quote = (text: string): string => JSON.stringify(printable(text));
   const lines = (report.Edges ?? []).flatMap(({ FromKind, From, To }) => {
@@ -149,7 +152,7 @@ interface UsageCommand {
   /** The words after `rollcall usage`. A second word stands for the argument. */
   readonly call: string;
   readonly help: string;
-  /** Default: the first word of the call. */
+  /** The part of the HTTP path after `/v1/usage/`. The default is the first word of `call`. */
   readonly path?: string;
   /** The flags with these names become parameters of the request. */
   readonly filters?: readonly CommandFlag[];

@@ -1,6 +1,8 @@
 /** Operations on maps and records that Node 20 does not have. */
 
-/** Like `Map.groupBy`: the groups are in the order of their first items. */
+/**
+ * Groups items by a key, as `Map.groupBy` does. The groups are in the order of their first items.
+ */
 export function groupBy<T, K>(items: Iterable<T>, keyOf: (item: T) => K): Map<K, [T, ...T[]]> {
   const groups = new Map<K, [T, ...T[]]>();
   for (const item of items) {

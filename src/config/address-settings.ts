@@ -7,8 +7,8 @@ import { isIp } from "./ip.ts";
 import type { Settings } from "./settings.ts";
 
 /**
- * With `LIST_KEYS`, all keys in which Consul 1.16 expands templates. It does so only when it loads
- * its configuration.
+ * The keys with one text in which Consul 1.16 expands templates. `LIST_KEYS` has those with a list.
+ * Consul expands them only when it loads its configuration.
  */
 const TEXT_KEYS = [
   "bind_addr",

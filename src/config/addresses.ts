@@ -102,7 +102,10 @@ export async function deriveAddresses(
   };
 }
 
-/** An invalid address counts as empty, like in Consul. The error adds the cause. */
+/**
+ * Returns the one address of `bind_addr`. As in Consul, an invalid address counts as empty, but our
+ * error adds the cause.
+ */
 function bindAddress(expand: AddressSettings): string {
   const [address, ...more] = expand.addresses("bind_addr", "ip or socket");
   if (address === undefined) {

@@ -16,7 +16,7 @@ import { verifiedText, withChecksum, type Disk } from "../platform/index.ts";
 
 const FORMAT = 2;
 
-/** All later releases keep these fields. */
+/** The content of the file `data-format`. All later releases must keep these fields. */
 interface StoredFormat {
   readonly format: number;
   /** The release that has given the directory this format. */
@@ -24,13 +24,13 @@ interface StoredFormat {
 }
 
 /**
- * Without an extension: a data directory can also be a `-config-dir`, whose `.json` files are
- * loaded.
+ * Returns the path of the file. Its name has no extension, because a data directory can also be a
+ * `-config-dir`, whose `.json` files are loaded.
  */
 const pathOf = (dataDir: string): string => join(dataDir, "data-format");
 
 /**
- * Changes nothing.
+ * Checks that this program can use a data directory. Changes nothing on the disk.
  *
  * @returns whether the directory has the current format
  * @throws {RollcallError} `config/invalid` if the files are too new or too old for this program, or

@@ -26,7 +26,10 @@ export function deriveAcl(settings: Settings, errors: string[]): AclConfig {
       .split(" ")
       .map((key) => settings.text(key))
       .find((value) => value !== "") ?? "";
-  /** Consul does not check these values either if ACLs are disabled. */
+  /**
+   * Returns a setting that must be one of `choices`. As in Consul, an invalid value is an error
+   * only if ACLs are enabled.
+   */
   const choice = <T extends string>(key: string, choices: readonly T[]): T => {
     const value = settings.text(key);
     const chosen = choices.find((one) => one === value);

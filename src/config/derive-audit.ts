@@ -15,7 +15,10 @@ type Sink = RuntimeConfig["audit"]["sinks"][number];
 const FIXED = { type: "file", format: "json", delivery_guarantee: "best-effort", mode: "0600" };
 const KEYS = Object.keys(AUDIT_SINK_FIELDS);
 
-/** A sink that cannot be written is an error: its records would be lost. */
+/**
+ * Derives the settings of the audit log. A sink that cannot be written is an error, because its
+ * records would be lost.
+ */
 export function deriveAudit(settings: Settings, findings: Diagnostics): RuntimeConfig["audit"] {
   const enabled = settings.flag("audit.enabled");
   const configured = settings.get("audit.sink");
@@ -52,7 +55,7 @@ function deriveSink(name: string, value: Plain, { errors, warnings }: Diagnostic
   };
 }
 
-/** An HCL block is a list with one map. */
+/** Returns the map of a block, which HCL parses as a list with one map. */
 function blockOf(value: Plain): PlainMap {
   const [only] = Array.isArray(value) ? (value as readonly Plain[]) : [value];
   return isPlainMap(only) ? only : {};

@@ -216,7 +216,10 @@ function deriveBootstrap(
   return { server, bootstrap, bootstrapExpect: expect, isReadReplica };
 }
 
-/** By default clients leave on SIGTERM and SIGINT, and servers on neither. */
+/**
+ * Derives on which signals the agent leaves the cluster. By default, clients leave on SIGTERM and
+ * SIGINT, and servers on neither.
+ */
 function deriveLeaveBehavior(
   settings: Settings,
 ): Pick<RuntimeConfig, "leaveOnTerminate" | "skipLeaveOnInterrupt"> {
@@ -280,7 +283,7 @@ function deriveChecks(settings: Settings, findings: Diagnostics): CheckDefinitio
     .map((block) => checkDefinition(block, findings));
 }
 
-/** validations.ts checks the values. */
+/** Derives the KV replications from the `replicate` blocks. validations.ts checks their values. */
 function deriveReplications(settings: Settings): KvReplication[] {
   return settings
     .list("replicate")

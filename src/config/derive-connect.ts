@@ -52,8 +52,8 @@ function deriveCaConfig(
 }
 
 /**
- * Since version 1.14, the service mesh is enabled by default. Here, servers create their
- * certificate authority at the first request for its roots or for a certificate.
+ * Whether the service mesh is enabled only by default, as it is since Consul 1.14. Servers then
+ * create their certificate authority at the first request for its roots or for a certificate.
  */
 const isEnabledByDefault = (settings: Settings): boolean =>
   !settings.has("connect.enabled") && isCurrent(settings);

@@ -25,7 +25,10 @@ export function deriveTls(
   };
 }
 
-/** Only one of the features can be enabled. */
+/**
+ * Derives the settings of a certificate that the servers issue, from `auto_config` or from
+ * `auto_encrypt`. Only one of the two can be enabled.
+ */
 function deriveAutoCertificate(settings: Settings): TlsConfig["autoCertificate"] {
   const isAutoConfig = settings.flag("auto_config.enabled");
   return {
@@ -90,7 +93,10 @@ function settingsOf(settings: Settings, block: Block): TlsSettings {
   };
 }
 
-/** Also accepts Go's names, such as `CurveP256`. */
+/**
+ * Returns the key exchange groups of a `tls` block. Go's names, such as `CurveP256`, are accepted
+ * too.
+ */
 function ecdhCurvesOf(settings: Settings, block: Block): readonly string[] {
   const value =
     settings.get(`tls.${block}.tls_ecdh_curves`) ?? settings.get("tls.defaults.tls_ecdh_curves");

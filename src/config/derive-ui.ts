@@ -10,7 +10,10 @@ type MetricsProxy = RuntimeConfig["ui"]["metricsProxy"];
 const PROXY = "ui_config.metrics_proxy";
 const PROMETHEUS_PATHS = ["/api/v1/query", "/api/v1/query_range"];
 
-/** The keys below `ui_config` replace the older ones. */
+/**
+ * Derives the settings of the web UI. The keys below `ui_config` take precedence over the older
+ * ones.
+ */
 export function deriveUi(settings: Settings, findings: Diagnostics): RuntimeConfig["ui"] {
   const path = settings.text("ui_config.content_path") || settings.text("ui_content_path");
   const name = path.replaceAll(/^\/+|\/+$/g, "");

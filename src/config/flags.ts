@@ -51,7 +51,10 @@ export type FlagValue =
 /** The parsed flags. For a missing flag, getters return undefined or an empty list or map. */
 export class Flags {
   readonly #values: ReadonlyMap<string, FlagValue>;
-  /** True for `-h`, `-help` or `--help`, unless the table has this flag. */
+  /**
+   * Whether help was requested with `-h`, `-help` or `--help`, unless the table defines that flag
+   * itself.
+   */
   readonly help: boolean;
   /** The arguments after the flags. */
   readonly rest: readonly string[];
@@ -84,7 +87,7 @@ export class Flags {
     const value = this.#values.get(name);
     return typeof value === "bigint" ? value : undefined;
   }
-  /** Nanoseconds. */
+  /** Returns the value of a duration flag, in nanoseconds. */
   duration(name: string): number | undefined {
     return this.int(name);
   }
@@ -171,7 +174,10 @@ function readBool(spec: FlagSpec, given: string): boolean {
   throw invalidConfig(`invalid boolean value ${goQuote(given)} for -${spec.name}: ${reason}`);
 }
 
-/** Go's own flag types accept any base, agent flags only decimals. */
+/**
+ * Parses the value of an integer flag. Go's own flag types accept any base, but the agent's flags
+ * accept only decimals.
+ */
 function readInt(spec: FlagSpec, given: string): number {
   const { value, error } = spec.wording === "strconv" ? atoi(given) : parseInt64(given);
   if (value !== undefined) return Number(value);

@@ -1,14 +1,14 @@
 /** Classifies IP addresses and networks in text form. */
 import { networkContains, parseCidr, parseIp } from "../go/index.ts";
 
-/** Ignores a zone (`fe80::1%eth0`). */
+/** Parses an IP address, and ignores its zone, as in `fe80::1%eth0`. */
 const bytesOf = (text: string): Uint8Array | undefined => parseIp(text.replace(/%[^%]+$/, ""));
 
 export const isIp = (text: string): boolean => bytesOf(text) !== undefined;
 export const isIpv4 = (text: string): boolean => bytesOf(text)?.length === 4;
 export const isIpv6 = (text: string): boolean => bytesOf(text)?.length === 16;
 
-/** 0.0.0.0, :: or [::]: all addresses of the machine. */
+/** Whether a text is `0.0.0.0`, `::` or `[::]`, which stand for all addresses of the machine. */
 export const isAnyAddress = (text: string): boolean =>
   bytesOf(text)?.every((byte) => byte === 0) ?? text === "[::]";
 
@@ -26,7 +26,7 @@ const isInAny = (networks: readonly string[], text: string): boolean =>
 
 export const isLoopbackIp = (text: string): boolean => isInAny(["127.0.0.0/8", "::1/128"], text);
 
-/** Consul's definitions of private and public addresses for the default advertise address. */
+/** The networks that Consul counts as private when it selects the default advertise address. */
 const PRIVATE_IPV4 = [
   "10.0.0.0/8",
   "100.64.0.0/10",

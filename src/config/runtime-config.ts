@@ -5,7 +5,7 @@ export interface DnsConfig {
   readonly allowStale: boolean;
   readonly maxStaleMs: number;
   readonly useCache: boolean;
-  /** 0: no limit. */
+  /** The greatest age of a cached result that DNS may use. 0 means no limit. */
   readonly cacheMaxAgeMs: number;
   readonly nodeTtlS: number;
   /** Exact names, `prefix*` entries and `*`. */
@@ -22,7 +22,10 @@ export interface DnsConfig {
     readonly expireS: number;
     readonly minTtlS: number;
   };
-  /** Without recursors, queries for other domains are refused. */
+  /**
+   * The DNS servers that answer queries for other domains. Without recursors, such queries are
+   * refused.
+   */
   readonly recursion: {
     /** Upstream servers without duplicates, as `host`, `host:port` or `[host]:port`. */
     readonly recursors: readonly string[];
@@ -41,7 +44,7 @@ export interface PoolConfig {
   /** Retried until one of them responds. */
   readonly retryJoin: readonly string[];
   readonly retryIntervalMs: number;
-  /** 0: no limit. */
+  /** The largest number of attempts of `retry_join`. 0 means no limit. */
   readonly retryMax: number;
   /** Networks (CIDR) that members must be in. Empty: all networks. */
   readonly allowedCidrs: readonly string[];
@@ -75,14 +78,16 @@ export interface TlsSettings {
   readonly caPath: string;
   readonly certFile: string;
   readonly keyFile: string;
-  /** As configured: `tls12` or `TLSv1_2`. */
+  /**
+   * The oldest accepted version of TLS, in the spelling of the configuration: `tls12` or `TLSv1_2`.
+   */
   readonly minVersion: string;
   /** Names of Go's cipher suites. */
   readonly cipherSuites: readonly string[];
   readonly prefersServerCiphers: boolean;
   /** Permitted key exchanges, such as `P-256`. Empty: the default ones. */
   readonly ecdhCurves: readonly string[];
-  /** Clients need a certificate. */
+  /** Whether clients must present a certificate. */
   readonly verifyIncoming: boolean;
 }
 
@@ -156,15 +161,15 @@ export interface AclConfig {
 
 /** Secrets of the agent's own tokens. "": none. */
 export interface TokenSlots {
-  /** For requests without a token. */
+  /** The token for requests that carry none. */
   readonly default: string;
-  /** For the agent's own requests. */
+  /** The token for the agent's own requests. */
   readonly agent: string;
   /** Accepted by this agent only, also while no server responds. */
   readonly agentRecovery: string;
-  /** For reads from other datacenters. */
+  /** The token with which a server replicates from other datacenters. */
   readonly replication: string;
-  /** For services and checks of the configuration without a token of their own. */
+  /** The token for the services and checks in configuration files that have none of their own. */
   readonly configFileServiceRegistration: string;
   readonly dns: string;
 }
@@ -201,7 +206,9 @@ export interface RuntimeConfig {
   readonly datacenter: string;
   readonly primaryDatacenter: string;
   readonly nodeName: string;
-  /** Empty: read from `<dataDir>/node-id`, or created. */
+  /**
+   * The configured node ID. If it is empty, the ID is read from `<dataDir>/node-id`, or created.
+   */
   readonly nodeId: string;
   /** Whether a new node ID is random. Otherwise it is derived from the ID of the machine. */
   readonly disableHostNodeId: boolean;
@@ -225,11 +232,11 @@ export interface RuntimeConfig {
   readonly isGrpcTlsOnlyForPeers: boolean;
   readonly peeringEnabled: boolean;
   readonly dnsAddrs: readonly string[];
-  /** Where the node runs; both empty if unknown. */
+  /** The region and the zone in which the node runs. Both are empty if they are unknown. */
   readonly locality: { readonly region: string; readonly zone: string };
   /** Whether changed configuration files are reloaded without a request. */
   readonly autoReload: boolean;
-  /** -1: disabled. */
+  /** The ports of the agent. -1 disables a listener. */
   readonly ports: {
     readonly dns: number;
     readonly http: number;
@@ -314,7 +321,7 @@ export interface RuntimeConfig {
     readonly allowedHosts: readonly string[];
     readonly maxHeaderBytes: number;
     readonly disableUnprintableCharFilter: boolean;
-    /** Enables `?cached`. */
+    /** Whether requests with `?cached` may use the agent cache. */
     readonly useCache: boolean;
     /** The version of Consul whose HTTP API the agent follows. */
     readonly apiCompatibility: "1.8" | "current";
@@ -350,21 +357,21 @@ export interface RuntimeConfig {
   readonly logLevel: "TRACE" | "DEBUG" | "INFO" | "WARN" | "ERR";
   readonly logJson: boolean;
   readonly logFile: {
-    /** Empty: no file. */
+    /** The path of the log file. If it is empty, no file is written. */
     readonly path: string;
-    /** 0: no limit. */
+    /** The size at which the file is rotated. 0 means no limit. */
     readonly rotateBytes: number;
     readonly rotateDurationMs: number;
     /** Number of rotated files to keep. 0: all, -1: none. */
     readonly rotateMaxFiles: number;
   };
-  /** The audit log. */
+  /** The settings of the audit log. */
   readonly audit: {
     readonly enabled: boolean;
     /** `path` is that of `log_file`. */
     readonly sinks: readonly RuntimeConfig["logFile"][];
   };
-  /** The service mesh. */
+  /** The settings of the service mesh. */
   readonly connect: {
     /** Whether a server issues certificates for it. A client agent only reports the value. */
     readonly isEnabled: boolean;
@@ -395,11 +402,14 @@ export interface RuntimeConfig {
     readonly disableHostname: boolean;
     /** `+prefix` includes metrics, `-prefix` excludes them. The longest matching prefix wins. */
     readonly prefixFilter: readonly string[];
-    /** Includes metrics that match no filter. */
+    /** Whether the metrics that match no filter are reported. */
     readonly filterDefault: boolean;
-    /** 0: disables the Prometheus format. */
+    /**
+     * How long a metric stays in the Prometheus format after its last update. 0 disables that
+     * format.
+     */
     readonly prometheusRetentionMs: number;
-    /** `host:port`; empty: disabled. */
+    /** The `host:port` of a statsd server. If it is empty, nothing is sent. */
     readonly statsdAddress: string;
     readonly statsiteAddress: string;
     readonly dogstatsdAddress: string;
@@ -409,14 +419,16 @@ export interface RuntimeConfig {
   readonly disableCoordinates: boolean;
   /** Whether the registrations of proxies include settings from config entries. */
   readonly enableCentralServiceConfig: boolean;
-  /** "": as `acl.default_policy`. */
+  /**
+   * Whether connections without an intention are allowed. With "", `acl.default_policy` decides.
+   */
   readonly defaultIntentionPolicy: "" | "allow" | "deny";
   readonly enableDebug: boolean;
   readonly ui: {
     readonly isEnabled: boolean;
     /** Files of another UI; "": the built-in one. */
     readonly directory: string;
-    /** With a slash at both ends. */
+    /** The URL path below which the UI is served, with a slash at both ends. */
     readonly contentPath: string;
     /** URLs of dashboards by the kind of page, with placeholders such as `{{Service.Name}}`. */
     readonly dashboardUrls: Readonly<Record<string, string>>;
@@ -442,7 +454,7 @@ export interface RuntimeConfig {
     readonly intervalMs: number;
     /** Number of backups to keep from each server; 0: all. */
     readonly retain: number;
-    /** A directory, or "". */
+    /** The path of a directory, or "". */
     readonly path: string;
     /** The URL of a bucket (backup-location.ts), or "". */
     readonly s3: string;
@@ -454,7 +466,7 @@ export interface RuntimeConfig {
    * start.
    */
   readonly bootstrapEntries: readonly Readonly<Record<string, unknown>>[];
-  /** Not validated until the agent starts the watches. */
+  /** The entries of `watches`. They are not validated until the agent starts them. */
   readonly watches: readonly Readonly<Record<string, unknown>>[];
 }
 
@@ -479,6 +491,6 @@ export interface LoadedConfig {
   readonly debugConfig: () => Readonly<Record<string, unknown>>;
   /** The values of the keys that are set. */
   readonly given: ReadonlyMap<string, unknown>;
-  /** To be logged as WARN. */
+  /** The problems that do not prevent a start. The caller logs them as warnings. */
   readonly warnings: readonly string[];
 }

@@ -334,7 +334,10 @@ function findUnsupportedProxy({ services }: RuntimeConfig): string | undefined {
   return undefined;
 }
 
-/** The reply to a client has secrets, so servers need a certificate, and clients must verify it. */
+/**
+ * Checks the settings of a server that answers `auto_config`. Its reply to a client has secrets, so
+ * the server needs a certificate, and clients must verify it.
+ */
 function validateAutoConfigAuthorization(config: RuntimeConfig): string | undefined {
   const { server, datacenter, primaryDatacenter, acl, tls } = config;
   if (config.autoConfig.authorization === undefined) return undefined;

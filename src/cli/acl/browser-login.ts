@@ -20,7 +20,10 @@ const encodeStart = jsonEncoder(AclOidcAuthUrlParams);
 const decodeUrl = jsonDecoder(AclOidcAuthUrl, { unknown: "ignore" });
 const encodeCallback = jsonEncoder(AclOidcCallbackParams);
 
-/** Consul's address. `AllowedRedirectURIs` of the auth method has to contain it, with this path. */
+/**
+ * The address on which Consul's CLI waits for the browser. The auth method's `AllowedRedirectURIs`
+ * must contain it, with the path below.
+ */
 export const DEFAULT_CALLBACK_ADDRESS = "localhost:8550";
 const CALLBACK_PATH = "/oidc/callback";
 

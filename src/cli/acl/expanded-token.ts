@@ -86,7 +86,10 @@ export function formatExpandedToken(token: ExpandedToken, withMetadata: boolean)
 const tabbed = (lines: readonly string[]): readonly string[] =>
   lines.map((line) => (line === "" ? "" : `\t${line}`));
 
-/** Each permission ends with an empty line. */
+/**
+ * Returns the lines that describe the policies and identities of a token or role. Each of them ends
+ * with an empty line.
+ */
 function formatPermissions(
   links: Omit<PermissionLinks, "Roles">,
   policies: readonly Policy[],

@@ -98,7 +98,7 @@ function sendLogin(api: ApiClient, login: Parameters<typeof encodeLogin>[0]): Pr
   return prefixErrors("Error logging in", loggingIn.then(tokenKind.decode));
 }
 
-/** Only the owner can read the file. */
+/** Writes a secret to a file that only its owner can read. */
 async function writeSecret(path: string, secret: string, disk: Disk): Promise<void> {
   const folder = path.slice(0, Math.max(0, path.lastIndexOf("/")));
   if (folder !== "") await disk.makeDirectory(folder);

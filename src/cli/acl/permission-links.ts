@@ -9,7 +9,7 @@ import { indent } from "./record-output.ts";
 
 export interface PermissionLinks {
   readonly Policies: readonly AclLink[] | null;
-  /** Only tokens have them. */
+  /** The links to roles, which only tokens have. */
   readonly Roles: readonly AclLink[] | null;
   readonly ServiceIdentities: readonly AclServiceIdentity[] | null;
   readonly NodeIdentities: readonly AclNodeIdentity[] | null;
@@ -33,7 +33,7 @@ export function formatTemplatedPolicy(policy: AclTemplatedPolicy): string {
   return `${policy.TemplateName} (${variable}${formatDatacenters(policy.Datacenters)})`;
 }
 
-/** Roles have no roles. */
+/** The links of a token or of a role. `Roles` is optional, because a role has no roles. */
 type ShownLinks = Omit<PermissionLinks, "Roles"> & Partial<Pick<PermissionLinks, "Roles">>;
 
 /** Returns the sections `Policies:`, `Roles:`, … without the empty ones. */

@@ -14,7 +14,7 @@ import { defineKind } from "./record-kind.ts";
 import { formatField, formatMetadata, indent, toText } from "./record-output.ts";
 
 const MISSING = "Must specify either the -id or -name parameters";
-/** Consul's client always sends the datacenters. */
+/** A policy as Consul's client sends it, which is always with `Datacenters`. */
 export const Policy = struct("ACLPolicy", {
   ...AclPolicy.properties,
   Datacenters: list(text()),

@@ -56,7 +56,7 @@ export function printList<S extends TSchema>(
 
 const LABEL_COLUMNS = 14;
 
-/** Returns `Name: web`. */
+/** Returns a line such as `Name: web`, with the value aligned at a column. */
 export function formatField(
   label: string,
   value: string | number | boolean,

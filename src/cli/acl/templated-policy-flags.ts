@@ -34,7 +34,7 @@ export const appendTemplatedPolicyFlags = policyFlags("append-", " Existing ones
 /** Flags that remove the existing templated policies. */
 export const replaceTemplatedPolicyFlags = policyFlags("replace-", " Existing ones are removed.");
 
-/** All flags to which -var can belong. */
+/** The flags that name a templated policy, to any of which -var can belong. */
 const NAME_FLAGS = [NAME, `append-${NAME}`, `replace-${NAME}`];
 
 /** @param prefix `append-` or `replace-`, for the flags with these names */
@@ -83,7 +83,10 @@ export function readVariables(texts: readonly string[], flagName: string): Varia
   return variablesOf(pairs);
 }
 
-/** There is only one variable. Its name is accepted in any letter case, as in Consul. */
+/**
+ * Returns the variables of a templated policy. The only one is `name`, which is accepted in any
+ * letter case, as in Consul.
+ */
 function variablesOf(pairs: readonly (readonly [name: string, value: Plain])[]): Variables {
   let Name = "";
   for (const [name, value] of pairs) {

@@ -151,7 +151,8 @@ const LINK_FLAGS = [
 ];
 
 /**
- * Prints Consul's warnings.
+ * Checks the flags that change a token's links, and prints Consul's warnings about the deprecated
+ * ones.
  *
  * @throws {Failure} if flags both replace links and add to them
  */

@@ -31,7 +31,7 @@ import { openSyslog, type Syslog } from "./syslog.ts";
 /** Maximum time to stop the agent before the process exits. */
 const STOP_LIMIT_MS = 15_000;
 const PID_FILE_MODE = 0o644;
-/** As in Consul: log shippers read the file through its group. */
+/** The permissions of the log file, as in Consul. Log shippers read the file through its group. */
 const LOG_FILE_MODE = 0o640;
 const WILDCARDS = new Set(["0.0.0.0", "::"]);
 
@@ -227,7 +227,10 @@ async function joinConfigured(running: Agent, output: AgentOutput): Promise<void
   }
 }
 
-/** Unlike Consul, an agent does not wait for a join, which a single server never has. */
+/**
+ * Tells systemd that the agent is ready. Unlike Consul, the agent does not first wait for a join,
+ * which a single server never has.
+ */
 async function reportReady({ platform, notifySystemd }: CliHost, log: LineLogger): Promise<void> {
   const address = platform.host.env("NOTIFY_SOCKET") ?? "";
   if (address === "" || notifySystemd === undefined) return;

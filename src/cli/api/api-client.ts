@@ -15,7 +15,7 @@ import { prefixErrors, type CommandContext } from "../command.ts";
 import { connectionAdvice } from "./connection-advice.ts";
 import { HttpConnection, type HttpResponse } from "./http-connection.ts";
 
-/** Default of Go's HTTP client. */
+/** The time limit for connecting, which is the default of Go's HTTP client. */
 const DIAL_TIMEOUT_MS = 30_000;
 /** Close to the maximum length of a string in V8. */
 const BODY_MAX_BYTES = 500 * 1024 * 1024;
@@ -23,7 +23,7 @@ const REDIRECTS_MAX = 10;
 
 export interface ApiRequest {
   readonly method: "GET" | "PUT" | "POST" | "DELETE";
-  /** Unescaped: `/v1/kv/a b`. */
+  /** The path without percent-encoding, such as `/v1/kv/a b`. */
   readonly path: string;
   readonly query?: Query;
   readonly body?: Uint8Array | string | AsyncIterable<Uint8Array>;
@@ -116,7 +116,7 @@ export class ApiClient implements Disposable {
     throw unexpectedStatus(status, body);
   }
 
-  /** Like `fetch`, but returns undefined for status 404. */
+  /** Returns the body of a GET request, or undefined for the status 404. */
   async fetchIfFound(path: string, query: ApiRequest["query"] = []): Promise<string | undefined> {
     const { status, body } = await this.send({ method: "GET", path, query });
     if (status === 404) return undefined;
@@ -261,7 +261,7 @@ export function readSelfIfAllowed(api: ApiClient): Promise<string | undefined> {
 }
 
 /**
- * Needs `agent:read`.
+ * Returns the agent's datacenter and node name. The token needs `agent:read`.
  *
  * @throws {Failure} with `errorPrefix`
  */

@@ -22,7 +22,7 @@ export interface ApiConfig {
   readonly headers: Readonly<Record<string, string>>;
   /** Query parameters of every request, from `-datacenter`, `-namespace` and `-partition`. */
   readonly query: Query;
-  /** Adds `stale` to reads. */
+  /** Whether reads get the parameter `stale`, so that any server may answer them. */
   readonly stale: boolean;
 }
 

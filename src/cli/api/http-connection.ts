@@ -9,17 +9,20 @@ import { RollcallError } from "../../errors/index.ts";
 
 export interface HttpResponse {
   readonly status: number;
-  /** By name in lower case. Of several headers with one name, the last one counts. */
+  /**
+   * The headers, by their names in lower case. Of several headers with one name, the last one
+   * counts.
+   */
   readonly headers: ReadonlyMap<string, string>;
   /**
-   * Must be read to its end before the connection can be used again. Throws if the connection
-   * closes before.
+   * The body, which must be read to its end before the connection can be used again. Reading throws
+   * if the connection closes early.
    */
   readonly body: AsyncGenerator<Buffer, void>;
 }
 export interface HttpRequest {
   readonly method: string;
-  /** Path and query, escaped. */
+  /** The path and the query, percent-encoded. */
   readonly target: string;
   readonly headers: Readonly<Record<string, string | number>>;
   /** Slices are sent as chunks, so `headers` must have `Transfer-Encoding`. */

@@ -15,7 +15,10 @@ export interface GrpcAddress {
    * TLS.
    */
   readonly authorities?: string;
-  /** For an agent with `verify_incoming`: PEM. */
+  /**
+   * The certificate and the key that Envoy presents, as PEM. An agent with `verify_incoming`
+   * requires them.
+   */
   readonly client?: { readonly cert: string; readonly key: string };
 }
 
@@ -39,7 +42,8 @@ export interface BootstrapOptions {
   /** Address at which Envoy reports that it is ready. */
   readonly ready?: { readonly host: string; readonly port: number };
   /**
-   * What `envoy_prometheus_bind_addr` serves. A `backendPort` of 0: the metrics of Envoy itself.
+   * The metrics that `envoy_prometheus_bind_addr` serves. With a `backendPort` of 0, they are those
+   * of Envoy itself.
    */
   readonly prometheus: {
     readonly path: string;
@@ -47,7 +51,7 @@ export interface BootstrapOptions {
     readonly tls?: MetricsTls | undefined;
   };
   readonly omitsDeprecatedTags: boolean;
-  /** `Config` of the proxy. */
+  /** The field `Config` of the proxy's registration. */
   readonly config: Json;
   readonly env: (name: string) => string | undefined;
 }
@@ -235,7 +239,7 @@ const metricsSecrets = ({ cert, key, caFile, caPath }: MetricsTls): readonly Jso
 interface AdminRoute {
   readonly match: Json;
   readonly rewrite: string;
-  /** Default: the admin interface. */
+  /** The Envoy cluster to which the route leads. The default is the admin interface. */
   readonly cluster?: string;
   readonly hasTls?: boolean;
 }

@@ -6,7 +6,10 @@
 /** The name of an upstream's cluster. Each word stands for one part without dots. */
 const CLUSTER =
   "(?:custom_hash~)?(?:service_subset\\.)?service\\.namespace\\.(?:partition\\.)?datacenter\\.routing_type\\.trust_domain";
-/** Only clusters without a peer have a partition and a datacenter. */
+/**
+ * The pattern of the names of clusters without a peer. Only those have a partition and a
+ * datacenter.
+ */
 const LOCAL_CLUSTER = CLUSTER.replace("routing_type", "internal[^.]*");
 const PEERED_CLUSTER = "service\\.(?:namespace\\.)?peer\\.external\\.trust_domain";
 /** The prefix of the metrics of an upstream's listener. */
@@ -29,7 +32,10 @@ const CLUSTER_TAGS = [
 
 interface ExtractedTag {
   readonly tag_name: string;
-  /** Envoy removes the first group from the name, and uses the second as the value. */
+  /**
+   * A pattern for the name of a metric. Envoy removes its first group from the name, and uses the
+   * second as the tag's value.
+   */
   readonly regex: string;
 }
 

@@ -38,8 +38,9 @@ import { readProxySelection } from "./proxy-selection.ts";
  */
 const READ_CHECK = { everyMs: 100, forMs: 30_000 } as const;
 /**
- * With `immediate`, a replaced listener closes each HTTP connection after its next response. By
- * default, one can serve many more with the old filters.
+ * Envoy's flag for how a replaced listener ends its connections. With `immediate`, it closes each
+ * HTTP connection after its next response. By default, a connection can serve many more requests
+ * with the old filters.
  */
 const DRAIN_STRATEGY = "--drain-strategy";
 

@@ -3,7 +3,7 @@ import type { CommandContext } from "../command.ts";
 
 interface ProxySelection {
   readonly proxyId: string;
-  /** Empty if `proxyId` is set. */
+  /** The ID of the service whose sidecar is run. Empty if `proxyId` is set. */
   readonly sidecarFor: string;
 }
 

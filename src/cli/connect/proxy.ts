@@ -185,7 +185,7 @@ interface Configuration {
   readonly first: ProxySettings;
   readonly settings: AsyncIterable<ProxySettings>;
   readonly needsRegistration: boolean;
-  /** Lines for the banner. */
+  /** The labels and values that the proxy prints at its start. */
   readonly summary: readonly (readonly [label: string, value: string])[];
 }
 

@@ -64,7 +64,8 @@ export function redirectRules(redirection: Redirection): readonly Rule[] {
 }
 
 /**
- * With another port than 53, only queries to the server's own address are redirected, as in Consul.
+ * Returns the rules that redirect DNS queries. If the DNS server has another port than 53, only the
+ * queries to its own address are redirected, as in Consul.
  */
 function redirectDns({
   host,

@@ -192,8 +192,8 @@ async function readProxy(
 }
 
 /**
- * The other listeners of the proxy must stay reachable: those for metrics, exposed paths and
- * checks.
+ * Reads the ports of a proxy from its registration. They include its listeners for metrics, exposed
+ * paths and checks, which must stay reachable.
  */
 async function registeredPorts(context: CommandContext, id: string): Promise<Ports> {
   using api = await createApiClient(context);

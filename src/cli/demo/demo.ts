@@ -15,7 +15,7 @@ import { DemoScreen, typedName } from "./demo-screen.ts";
 const DEFAULT_PORTS = { http: 8500, dns: 8600, shop: 8700 };
 const PORT_MAX = 65_535;
 const PANEL_INTERVAL_MS = 500;
-/** So many lines of the agents' logs are printed after a failure. */
+/** The number of lines from the agents' logs that are printed after a failure. */
 const LOG_LINES_MAX = 10;
 /** The last two are Ctrl-C and Ctrl-D. */
 const QUIT_KEYS = new Set(["q", "\u0003", "\u0004"]);

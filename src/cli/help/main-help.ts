@@ -9,7 +9,10 @@ interface Task {
   readonly example: string;
 }
 
-/** Each command of the top level belongs to exactly one task, which a test checks. */
+/**
+ * The groups in which the help lists commands. Each top-level command belongs to exactly one, which
+ * a test checks.
+ */
 const TASKS: readonly Task[] = [
   {
     title: "Try Rollcall, or run an agent",

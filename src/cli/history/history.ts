@@ -33,7 +33,9 @@ const DEFAULT_ROWS = 100;
 const decodePage = jsonDecoder(HistoryPage, { unknown: "ignore" });
 const decodePurged = jsonDecoder(HistoryPurge, { unknown: "ignore" });
 
-/** They have the names of the parameters. */
+/**
+ * The flags that select changes. They have the same names as the query parameters of the HTTP API.
+ */
 const FILTERS = [
   flag("text", "author", "Only changes by the token with this accessor ID. Needs acl:read."),
   flag(

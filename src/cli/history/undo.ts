@@ -26,7 +26,7 @@ export const undoFlags = [
   flag("bool", "yes", "Skip the confirmation."),
 ];
 
-/** By the reason of an `UndoError`. */
+/** The advice that is appended to an `UndoError`, by its reason. */
 const ADVICE: Readonly<Record<string, string>> = {
   changed: " -skip-changed reverts the rest, if there is any.",
   gap: " If the gap is after the request, -ignore-gaps restores what is still deleted.",

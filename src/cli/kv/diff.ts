@@ -48,7 +48,7 @@ Usage: rollcall kv diff [options] PREFIX OTHER_PREFIX
 
 interface Side {
   readonly prefix: string;
-  /** Sorted by key. */
+  /** The entries under the prefix, sorted by key. */
   readonly entries: AsyncGenerator<DirEntry>;
 }
 

@@ -34,7 +34,7 @@ export interface WriteOptions {
   readonly cas?: bigint;
   readonly acquire?: string;
   readonly release?: string;
-  /** With `acquire`: how long to wait for the lock. Servers of Consul do not wait. */
+  /** How long a write with `acquire` waits for the lock. Consul's servers do not wait. */
   readonly waitMs?: number;
   readonly signal?: AbortSignal;
 }

@@ -12,7 +12,9 @@ import type { KeySession } from "./session.ts";
 export const LEASE_MS = 14_000;
 /** Time between SIGTERM and SIGKILL. */
 export const GRACE_MS = 5000;
-/** After the servers have renewed the session, no other one may get its lock for this time. */
+/**
+ * The time after the servers have renewed the session in which no other session may get its lock.
+ */
 export const EXCLUSIVE_MS = LEASE_MS + GRACE_MS + 1000;
 const RENEWAL_INTERVAL_MS = 2000;
 

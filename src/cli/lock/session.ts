@@ -25,11 +25,14 @@ export interface SessionFields {
   readonly Name?: string;
   /** Required in other datacenters. Default: the agent's node. */
   readonly Node?: string;
-  /** Empty: the session does not depend on the health of its node. */
+  /**
+   * The checks whose failure ends the session. With an empty list, the session does not depend on
+   * the health of its node.
+   */
   readonly Checks?: readonly string[];
   readonly Behavior?: "delete";
   readonly LockDelay?: string;
-  /** At least the default, 15 s. */
+  /** The TTL of the session. It is at least the default of 15 s. */
   readonly TTL?: string;
 }
 
@@ -63,7 +66,10 @@ export async function openSession(
   };
 }
 
-/** Also stops when the session no longer exists; `monitorLock` reports the loss of the lock. */
+/**
+ * Renews the session until the signal aborts, or the session no longer exists. `monitorLock`
+ * reports the loss of the lock in that case.
+ */
 async function renewUntilAborted(
   renew: KeySession["renew"],
   clock: Clock,

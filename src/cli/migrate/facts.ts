@@ -13,17 +13,17 @@ import type { SnapshotInventory } from "./snapshot-inventory.ts";
 
 export interface Facts {
   readonly snapshot: SnapshotInventory;
-  /** Undefined if only a snapshot file is checked. */
+  /** The facts about the running cluster. Undefined if only a snapshot file is checked. */
   readonly cluster: Cluster | undefined;
-  /** Undefined if no configuration files were given. */
+  /** The result of loading the configuration files. Undefined if none were given. */
   readonly config: CheckedConfig | undefined;
 }
 
-/** What an agent on this machine makes of the configuration files. */
+/** The configuration files as an agent on this machine would load them. */
 export interface CheckedConfig {
   readonly errors: readonly string[];
   readonly warnings: readonly string[];
-  /** Undefined if the files cannot be loaded. */
+  /** The resulting configuration. Undefined if the files cannot be loaded. */
   readonly settings: RuntimeConfig | undefined;
   /**
    * The memory limit of this process. An agent on this machine has the same limit, unless its

@@ -39,7 +39,10 @@ export const needsJwt = (entry: ServiceIntentions): boolean =>
 
 const customListeners = withConfig((config) => config["envoy_public_listener_json"]);
 
-/** Consul verifies no token at these proxies, so it denies each request that needs one. */
+/**
+ * Finds the JWT requirements at proxies where Consul verifies no token, and so denies each request
+ * that needs one.
+ */
 export function unverifiedJwts(facts: Facts): string[] {
   const isGlobal = entriesOf(facts, "proxy-defaults").some(
     ({ Config }) => Config?.["envoy_public_listener_json"],
@@ -65,7 +68,9 @@ const upperCaseProtocols = withConfig(
   ({ protocol }) => typeof protocol === "string" && protocol !== protocol.toLowerCase(),
 );
 
-/** With these settings, Consul can authorize connections in place of requests. */
+/**
+ * Finds the settings with which Consul can authorize whole connections in place of single requests.
+ */
 export const authorizedConnections: Find = (facts) =>
   isEmpty(authorizers(facts)) ? [] : all(upperCaseProtocols, customListeners)(facts);
 
@@ -91,7 +96,10 @@ export const overriddenByWildcards =
     );
   };
 
-/** Consul cannot see the caller behind a mesh gateway without this header. */
+/**
+ * Finds the HTTP intentions for peers in a mesh that removes the header `x-forwarded-client-cert`.
+ * Without that header, Consul cannot see the caller behind a mesh gateway.
+ */
 export function peersWithoutHeader(facts: Facts): string[] {
   if (!entriesOf(facts, "mesh").some(({ HTTP }) => HTTP?.SanitizeXForwardedClientCert)) return [];
   const { find } = facts.snapshot.state.configEntries;
@@ -118,7 +126,7 @@ export function checksFromProxies(facts: Facts): string[] {
   )(facts);
 }
 
-/** Envoy accepts these versions of TLS only on request. */
+/** Whether a version is TLS 1.0 or 1.1, which Envoy accepts only on request. */
 const isOldTls = (version = ""): boolean => /^TLSv1_[01]$/.test(version);
 
 export const oldTlsVersions = all(

@@ -34,7 +34,7 @@ const DEFAULT_POLICIES = ["deny", "allow"] as const;
 const byFoldedName = (names: Iterable<string>): ReadonlyMap<string, readonly string[]> =>
   groupBy(new Set(names), foldCase);
 
-/** Also has the services that only a sidecar represents. */
+/** Returns the names of all services, including those that only a sidecar represents. */
 const serviceNamesOf = (state: ReadView): readonly string[] =>
   state
     .services()

@@ -29,7 +29,7 @@ export interface ClusterAgent {
 
 export interface ClusterServer {
   readonly name: string;
-  /** Undefined for a server that only the Raft configuration has. */
+  /** The server as a member of the gossip pool. Undefined if only the Raft configuration has it. */
   readonly agent: ClusterAgent | undefined;
   readonly role: "leader" | "follower" | "nonvoter" | "replica" | "joining";
   /** Alive, in contact with the leader, and caught up, as Autopilot defines it. */
@@ -64,7 +64,7 @@ const GATE = { Name: text(), DesiredEnabled: bool(), EffectiveEnabled: bool() };
 const decodeGates = jsonDecoder(list(struct("FeatureGate", GATE)), IGNORE);
 const decodeNames = jsonDecoder(list(text()), IGNORE);
 
-/** Serf's numbers. */
+/** Serf's number for the status `alive`. */
 const ALIVE = 1;
 const FAILED = 4;
 /** The status of `/v1/operator/autopilot/health` while a server is unhealthy. */
@@ -150,8 +150,8 @@ export async function readCluster(api: ApiClient, aliveNodes: readonly string[])
 }
 
 /**
- * Consul 2.1 lists its disabled gates too. Rollcall lists none, and earlier versions lack the
- * endpoint.
+ * Reads which feature gates of Consul are enabled. Consul 2.1 lists its disabled gates too.
+ * Rollcall lists none, and earlier versions lack the endpoint.
  */
 async function readEnabledGates(api: ApiClient): Promise<Cluster["enabledGates"]> {
   const { status, body } = await api.send({ method: "GET", path: "/v1/operator/features" });
@@ -164,7 +164,7 @@ async function readEnabledGates(api: ApiClient): Promise<Cluster["enabledGates"]
 export const isReadReplica = ({ tags }: ClusterAgent): boolean =>
   "nonvoter" in tags || "read_replica" in tags;
 
-/** Returns `1.16.4` for `1.16.4+ent:abc`. */
+/** Returns the version number in a build tag: `1.16.4` for `1.16.4+ent:abc`. */
 export const versionIn = (build: string): string => /^[\d.]*/.exec(build)?.[0] ?? "";
 
 function agentOf(name: string, isAlive: boolean, tags: ClusterAgent["tags"]): ClusterAgent {

@@ -6,7 +6,7 @@ import type { Cluster, ClusterAgent } from "./read-cluster.ts";
 
 /** The output of `-format=json`. Without a cluster, the datacenter and the agents are empty. */
 export interface Report {
-  /** No finding is a blocker or a wait. */
+  /** Whether the migration can proceed, because no finding is a blocker or requires a wait. */
   readonly Ready: boolean;
   readonly Datacenter: string;
   readonly Servers: readonly (AgentRow & { readonly Role: string; readonly Healthy: boolean })[];

@@ -39,14 +39,17 @@ import {
 import { versionIn } from "./read-cluster.ts";
 
 export class SnapshotInventory {
-  /** As a server loads it, without the records of unknown types. Empty if that fails. */
+  /**
+   * The state as a server would load it, without the records of unknown types. Empty if loading
+   * fails.
+   */
   state: ReadView = new Store().view();
   /** The estimated memory of the state, which counts for the storage quota. */
   sizeBytes = 0;
   /** Numbers and sizes of records, by Consul's name of their type. */
   readonly counts = new Map<string, number>();
   readonly bytes = new Map<string, number>();
-  /** By the number of the type, with the names of the fields. */
+  /** The count and the field names of the records of each unknown type, by the type's number. */
   readonly unknownTypes = new Map<number, { count: number; readonly fields: Set<string> }>();
   /** The kind and name of entries whose kind is unknown. */
   readonly unknownEntries: string[] = [];

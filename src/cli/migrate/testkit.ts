@@ -54,7 +54,7 @@ export interface Changes {
   readonly tags?: Readonly<Record<string, Row>>;
   /** Further fields of the peers. */
   readonly peers?: Readonly<Record<string, Row>>;
-  /** Servers that have left. */
+  /** The names of the servers that have left. */
   readonly left?: readonly string[];
   readonly health?: { readonly status: number; readonly body: string };
   readonly members?: readonly Member[];

@@ -67,7 +67,7 @@ Usage: rollcall operator autopilot state [options]
   },
 };
 
-/** By format; each gets the body of the response. */
+/** The function that formats the body of the response, for each value of -format. */
 const FORMATS: Readonly<Record<string, (body: string) => string>> = {
   pretty: (body) => describeState(decodeState(body)),
   json: (body) => JSON.stringify(JSON.parse(body), undefined, 4),

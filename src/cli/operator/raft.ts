@@ -20,7 +20,8 @@ const decodePeers = jsonDecoder(struct("RaftConfiguration", { Servers: list(Raft
 });
 
 /**
- * The servers report their indexes at different times, so that of a follower can be the higher one.
+ * Describes how far a follower is behind the leader. The servers report their indexes at different
+ * times, so a follower that seems to be ahead has the lag 0.
  */
 function formatLag(leaderIndex: number, index: number): string {
   const count = Math.max(0, leaderIndex - index);

@@ -74,7 +74,10 @@ function billableTotals(datacenters: readonly Datacenter[]): string {
 const align = (lines: readonly (readonly string[])[]): string =>
   alignTabs(lines.map((cells) => cells.join("\t")).join("\n"));
 
-/** With `isGlobal`, the table has a column for the datacenter and a row for the total. */
+/**
+ * Formats a table with its title. With `isGlobal`, it has a column for the datacenter and a row for
+ * the total.
+ */
 function table({ title, header, rows, total }: Rows, isGlobal: boolean): string {
   const lines = isGlobal
     ? [["Datacenter", ...header], ...rows, total.map(() => ""), total]
@@ -84,7 +87,7 @@ function table({ title, header, rows, total }: Rows, isGlobal: boolean): string 
 interface Rows {
   readonly title: string;
   readonly header: readonly string[];
-  /** Each starts with the name of its datacenter. */
+  /** The rows of the table. Each starts with the name of its datacenter. */
   readonly rows: readonly (readonly string[])[];
   readonly total: readonly string[];
 }

@@ -42,8 +42,9 @@ export const printable = (text: string): string => text.replaceAll(/[\p{Cc}\p{Cf
 const TAB_PADDING = 6;
 
 /**
- * A cell is text that ends with a tab; the text after a line's last tab is not a cell. Cells in the
- * same position of adjacent lines form a column.
+ * Replaces tabs by spaces so that the cells of each column line up. A cell is text that ends with a
+ * tab; the text after a line's last tab is not a cell. Cells in the same position of adjacent lines
+ * form a column.
  */
 export function alignTabs(text: string): string {
   const lines = text.split("\n").map((line) => line.split("\t"));

@@ -22,7 +22,9 @@ export interface ClusterDirectory {
   readonly authority: KeyPair;
   /** The directory of the configuration on each machine. */
   readonly configDir: string;
-  /** Sorted by name, with `server-2` before `server-10`. */
+  /**
+   * The certificates that were issued so far, sorted by name, with `server-2` before `server-10`.
+   */
   readonly issued: readonly IssuedCertificate[];
 }
 
@@ -137,7 +139,7 @@ async function readRequest(disk: Disk, path: string): Promise<IssuedCertificate[
   };
 }
 
-/** Omits invalid certificates. */
+/** Parses all certificates in a PEM text, and omits the invalid ones. */
 const parseCertificates = (pem: string): readonly X509Certificate[] =>
   (pem.match(PEM_CERTIFICATE) ?? []).flatMap((block) => {
     try {

@@ -122,7 +122,7 @@ export const createGossipKey = ({ random }: Pick<Platform, "random">): string =>
   encodeBase64(random.bytes(GOSSIP_KEY_BYTES));
 
 /**
- * Only the owner can read the files.
+ * Writes files that only their owner can read into a new directory.
  *
  * @throws {Failure} unless the directory is new or empty
  */

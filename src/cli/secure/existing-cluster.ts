@@ -141,7 +141,7 @@ interface Step {
   readonly step: number;
   readonly describe: string;
   readonly configDir: string;
-  /** Undefined if gossip is already encrypted. */
+  /** The new key for gossip. Undefined if gossip is already encrypted. */
   readonly gossipKey: string | undefined;
 }
 

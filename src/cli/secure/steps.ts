@@ -2,14 +2,14 @@
 import type { ClusterOptions } from "./cluster-files.ts";
 import type { ExistingCluster } from "./existing-cluster.ts";
 
-/** The directory of packaging/rollcall.service. */
+/** The configuration directory that packaging/rollcall.service uses. */
 export const DEFAULT_CONFIG_DIR = "/etc/rollcall.d";
 
 export interface Paths {
-  /** As given on the command line. */
+  /** The directory into which the files were written, as it was given on the command line. */
   readonly output: string;
   readonly outputDir: string;
-  /** On the machines of the agents. */
+  /** The configuration directory on the machines of the agents. */
   readonly configDir: string;
 }
 
@@ -111,7 +111,10 @@ interface NewServerFiles {
   readonly configDir: string;
   /** The directory of the server whose configuration was copied. */
   readonly templateDir: string;
-  /** False for the directories of `secure init -existing`. */
+  /**
+   * Whether the files include a configuration. Those from a directory of `secure init -existing` do
+   * not.
+   */
   readonly hasConfig: boolean;
   readonly isTemplateBootstrapping: boolean;
   /** The script that creates the server's token; undefined if it has none. */

@@ -75,7 +75,7 @@ class SizeTable {
     this.totalBytes += sizeBytes;
   }
 
-  /** The largest first. */
+  /** The rows of the table, the largest first. */
   get rows(): readonly { readonly Name: string; readonly Sum: number; readonly Count: number }[] {
     return [...this.#rows.values()].toSorted((a, b) => b.Sum - a.Sum || (a.Name < b.Name ? -1 : 1));
   }

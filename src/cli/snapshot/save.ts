@@ -81,7 +81,7 @@ async function namePartsOf(api: ApiClient, parts: readonly string[]): Promise<re
   return values;
 }
 
-/** Returns `backup-1.16.4-dc1.snap` for `backup.snap`. */
+/** Inserts values into a file name. For example, `backup.snap` becomes `backup-1.16.4-dc1.snap`. */
 function insertBeforeExtension(file: string, values: readonly string[]): string {
   const extension = /\.[^./]*$/.exec(file)?.[0] ?? "";
   return [file.slice(0, file.length - extension.length), ...values].join("-") + extension;

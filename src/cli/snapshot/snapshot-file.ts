@@ -35,7 +35,7 @@ export function openSnapshotFile({ args, platform }: CommandContext): Promise<Di
 }
 
 /**
- * Returns the metadata.
+ * Reads a whole archive to verify it, and returns its metadata.
  *
  * @throws {RollcallError} if the archive is incomplete or a checksum is wrong
  */

@@ -54,7 +54,10 @@ export async function readFacts(context: CommandContext, timeoutMs: number): Pro
     return Promise.race([late, reading]);
   }
   const leader = read<string>("status/leader");
-  /** Without a leader, the agent would hold such a request for seconds before it fails. */
+  /**
+   * Reads a fact only if there is a leader. Without one, the agent would delay the request for
+   * seconds before it fails.
+   */
   async function readFromLeader<T>(path: string): Promise<Fact<T>> {
     const { value, error } = await leader;
     return value ? read<T>(path) : { error: error ?? "Only a leader knows this" };

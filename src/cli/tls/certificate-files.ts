@@ -3,7 +3,7 @@ import type { KeyPair } from "../../connect/ca/index.ts";
 import type { Disk } from "../../platform/index.ts";
 import { Failure, type CommandContext } from "../command.ts";
 
-/** Both files of a key pair: `<prefix>.pem` and `<prefix>-key.pem`. */
+/** The paths of the two files of a key pair: `<prefix>.pem` and `<prefix>-key.pem`. */
 export interface KeyPairFiles {
   readonly certificate: string;
   readonly privateKey: string;
@@ -30,7 +30,7 @@ export async function existingFile(
   return undefined;
 }
 
-/** Only the owner can read the key. */
+/** Writes a certificate and its private key. Only the owner can read the key. */
 export async function writeKeyPair(disk: Disk, files: KeyPairFiles, pair: KeyPair): Promise<void> {
   const directory = /^.*(?=\/)/s.exec(files.certificate)?.[0] ?? "";
   if (directory !== "") await disk.makeDirectory(directory);

@@ -98,12 +98,12 @@ const Stats = struct("Stats", { stats: list(struct("SimpleMetric", { value: int(
 export interface Chain {
   /** The listener's name without its address, such as `db` or `outbound_listener`. */
   readonly listener: string;
-  /** Empty: all addresses. */
+  /** The destination addresses that the filter chain matches. Empty means all addresses. */
   readonly addresses: readonly string[];
   readonly isHttp: boolean;
   /** Name of the routes that Envoy receives separately; "" if the listener contains the routes. */
   readonly routeName: string;
-  /** Undefined if Envoy lacks these routes. */
+  /** The clusters to which the chain leads. Undefined if Envoy lacks its routes. */
   readonly clusters: readonly string[] | undefined;
 }
 export interface EnvoyConfig {
@@ -115,7 +115,10 @@ export interface EnvoyConfig {
 
 const JSON_FORMAT = [["format", "json"]] as const;
 
-/** Its methods throw a RollcallError if Envoy does not respond as expected. */
+/**
+ * A client of Envoy's admin interface. Its methods throw a RollcallError if Envoy does not respond
+ * as expected.
+ */
 export class EnvoyAdmin implements Disposable {
   readonly #client: ApiClient;
 

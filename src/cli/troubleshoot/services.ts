@@ -8,7 +8,7 @@ import { flag } from "../flags.ts";
 
 const decode = jsonDecoder(Troubleshooting, { unknown: "ignore" });
 
-/** 1 is an error. */
+/** The exit code for each result. The code 1 is left for errors. */
 const EXIT_CODES = { passed: 0, failed: 2, partial: 2, unknown: 3 } as const;
 
 export const troubleshootServices: Command = {

@@ -38,9 +38,11 @@ export const TYPES = {
   uint32: "uint32",
   uint64: "uint64",
   float: "float64",
-  /** 0 and below disable a listener and become -1. A port above 65535 is an error. */
+  /**
+   * A port number. 0 and below disable a listener, and become -1. A number above 65535 is an error.
+   */
   port: "int",
-  /** A Go duration: "1h30m". */
+  /** A duration in Go's syntax, such as "1h30m". */
   duration: "string",
   texts: listOf("string"),
   /** A list of names, or one text with commas between them. */
@@ -65,17 +67,25 @@ type Effect =
   | Readonly<{ kind: "derived" }>
   /** The agent cannot honor it, so it does not start unless the key has its default. */
   | Readonly<{ kind: "refused"; reason: string }>
-  /** Has no effect, which is harmless for `reason`. Using the key logs a warning. */
+  /**
+   * A key that has no effect, which is harmless for the given `reason`. Using it logs a warning.
+   */
   | Readonly<{ kind: "unsupported"; reason: string }>
-  /** Has no effect, as in Consul's community edition. Using the key logs Consul's warning. */
+  /**
+   * A key of Consul Enterprise. As in the community edition, it has no effect, and using it logs
+   * Consul's warning.
+   */
   | Readonly<{ kind: "enterprise" }>
-  /** Has no effect, and needs none for `reason`. */
+  /** A key that has no effect, and needs none for the given `reason`. */
   | Readonly<{ kind: "ignored"; reason: string }>;
 
 export interface KeyRow {
   readonly key: string;
   readonly type: KeyType;
-  /** Undefined: Go's zero value, which is "" for a duration. */
+  /**
+   * The value that applies if the key is not set. Undefined stands for Go's zero value, which is ""
+   * for a duration.
+   */
   readonly default: Plain | undefined;
   readonly effect: Effect;
   /** The description in the reference, as Markdown. Only keys with an effect have one. */

@@ -19,17 +19,20 @@ export type Route = HttpRoute | TcpRoute;
 type Listener = NonNullable<ApiGateway["Listeners"]>[number];
 type SdsConfig = NonNullable<GatewayTlsConfig["SDS"]>;
 
-/** All listeners with the same port. They have the same protocol and host name. */
+/**
+ * All listeners of a gateway that have the same port, merged into one. They have the same protocol
+ * and host name.
+ */
 export interface ApiListener extends Pick<
   Listener,
   "Port" | "Protocol" | "Hostname" | "MaxRequestHeadersKB"
 > {
-  /** Sorted by name. Exactly one for TCP. */
+  /** The routes that are bound to the listener, sorted by name. A TCP listener has exactly one. */
   readonly routes: readonly Route[];
   readonly tls: GatewayTlsConfig;
   /**
-   * Without these and without `sds`, a listener with TLS presents the gateway's certificate of the
-   * mesh.
+   * The certificates that the listener presents. With none of these and no `sds`, a listener with
+   * TLS presents the gateway's certificate of the mesh.
    */
   readonly certificates: readonly CertificateEntry[];
   /** Certificates from other servers: those of the listeners, then those of the services. */

@@ -25,7 +25,10 @@ type Condition = NonNullable<Status["Conditions"]>[number];
 type Time = Condition["LastTransitionTime"];
 type Listener = NonNullable<ApiGateway["Listeners"]>[number];
 
-/** Each write has the `ModifyIndex` of the stored entry, or 0. */
+/**
+ * A write that brings a status or a bound gateway up to date. Its entry has the `ModifyIndex` of
+ * the stored one, or 0.
+ */
 export type BindingWrite =
   | Readonly<{ op: "status"; entry: ApiGateway | Route; status: Status }>
   | Readonly<{ op: "upsert-cas" | "delete"; entry: BoundApiGateway }>;
@@ -124,7 +127,7 @@ function start(entries: ConfigEntries, gateway: ApiGateway): Binding {
   return { gateway, isAccepted, listeners, services: new Map() };
 }
 
-/** As in Consul, only the last service decides. */
+/** Returns the condition `Accepted` of a route. As in Consul, only its last service decides. */
 function acceptanceOf(entries: ConfigEntries, route: Route): Condition {
   const service = servicesOf(route).at(-1)?.Name;
   if (service === undefined) {
@@ -147,8 +150,8 @@ function acceptanceOf(entries: ConfigEntries, route: Route): Condition {
 }
 
 /**
- * An HTTP route can lead to a service with `http2` or `grpc` if one of its gateways has such a
- * listener.
+ * Whether a route may lead to a service with this protocol. An HTTP route can lead to `http2` or
+ * `grpc` if one of its gateways has such a listener.
  */
 function hasProtocol(entries: ConfigEntries, route: Route, protocol: string): boolean {
   if (route.Kind === "tcp-route") return protocol === "tcp";
@@ -250,7 +253,7 @@ function statusWrites(
   return [{ op: "status", entry, status: { Conditions } }];
 }
 
-/** Like that of Consul, the entry has no hash. */
+/** Returns the `bound-api-gateway` entry of a binding. As in Consul, the entry has no hash. */
 const boundEntryOf = ({ gateway, listeners, services }: Binding): BoundApiGateway => ({
   Kind: "bound-api-gateway",
   Name: gateway.Name,

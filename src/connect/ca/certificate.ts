@@ -73,7 +73,7 @@ export interface CertificateContent {
 }
 
 export interface Issuer {
-  /** Undefined for a certificate that signs itself. */
+  /** The issuer's certificate. Undefined if the new certificate signs itself. */
   readonly certificate: X509Certificate | undefined;
   readonly privateKey: KeyObject;
 }
@@ -169,7 +169,7 @@ export const hexOf = (bytes: Uint8Array): string =>
 
 export interface AuthorityLimits {
   readonly notAfterMs: number;
-  /** Undefined if the authority can sign for all names. */
+  /** The DNS domains for which the authority may sign. Undefined if it may sign for all names. */
   readonly permittedDomains: readonly string[] | undefined;
 }
 

@@ -164,7 +164,8 @@ export function crossSignRoot(root: X509Certificate, previous: Signer, issue: Is
 }
 
 /**
- * A certificate does not outlive its authority.
+ * Returns the serial number and the validity of a certificate that is issued now. The certificate
+ * does not outlive its authority.
  *
  * @throws {RollcallError} `request/refused` if the authority has expired
  */
@@ -189,7 +190,7 @@ function bytesOf(serialNumber: number): Uint8Array {
 
 /** The fields of a root's record that are derived from its certificate. */
 export interface RootDetails extends AuthorityDetails {
-  /** SHA-1 of the certificate. */
+  /** The ID of the root: the SHA-1 hash of its certificate. */
   readonly id: string;
   readonly serialNumber: bigint;
   readonly key: KeySettings;

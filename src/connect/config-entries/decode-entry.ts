@@ -24,7 +24,10 @@ import {
   type TSchema,
 } from "../../model/index.ts";
 
-/** Less than log entries permit: no server could read a deeper entry. */
+/**
+ * The deepest nesting of an entry. It is less than log entries permit, because no server could read
+ * a deeper entry.
+ */
 const DEPTH_MAX = 200;
 
 const zeroFactoryOf = oncePer(zeroFactory);
@@ -172,7 +175,7 @@ class Decoder {
     );
   }
 
-  /** A single value becomes a list. */
+  /** Decodes a list. A single value becomes a list with one item. */
   #list(items: FieldSchema, value: JsonValue, path: string): unknown {
     const values = Array.isArray(value) ? (value as readonly JsonValue[]) : [value];
     return values.map((item, i) => this.decode(items, item, `${path}[${i}]`));

@@ -7,7 +7,7 @@ import type {
 } from "../../model/index.ts";
 import { compileDiscoveryChain, findLikeConsul, type FindEntry } from "../discovery-chain/index.ts";
 
-/** The stored entries. */
+/** Read access to the stored config entries. */
 export interface ConfigEntries {
   readonly find: FindEntry;
   list<K extends ConfigEntryKind>(kind: K): readonly ConfigEntryOf<K>[];

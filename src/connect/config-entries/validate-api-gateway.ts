@@ -45,7 +45,10 @@ export function apiListenerTls(gateway: ApiGateway, { TLS }: Listener): GatewayT
   return gateway.TLS === null ? own : { ...listenerTls(gateway.TLS, own), SDS };
 }
 
-/** Each label starts and ends with a letter or digit. */
+/**
+ * Whether a name is valid for a listener: each of its labels starts and ends with a letter or
+ * digit.
+ */
 const isListenerName = (name: string): boolean =>
   name.split(".").every((label) => /^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/.test(label));
 
@@ -134,7 +137,7 @@ export const validateCertificateFiles = (entry: CertificateEntry): string | unde
     ? "Certificate and PrivateKey must be the paths of files on the gateway's machine"
     : undefined;
 
-/** Envoy refuses shorter keys. */
+/** The length of the shortest RSA key that Envoy accepts. */
 const RSA_MIN_BITS = 2048;
 const hasPem = (text: string): boolean =>
   text.includes("-----BEGIN ") && text.includes("-----END ");

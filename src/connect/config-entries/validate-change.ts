@@ -194,7 +194,7 @@ function requireJwtProviders(
   );
 }
 
-/** What Consul checks again after a change. */
+/** The records that depend on a changed entry, and that Consul therefore validates again. */
 interface Dependents {
   readonly services: readonly string[];
   readonly gateways: readonly IngressGateway[];

@@ -62,7 +62,7 @@ export function validateDefaults(entry: ServiceDefaults): string | undefined {
   return errors.length === 0 ? undefined : formatErrorList(errors);
 }
 
-/** Envoy's limit. */
+/** The largest value of `MaxRequestHeadersKB` that Envoy accepts. */
 export const REQUEST_HEADERS_MAX_KB = 8192;
 
 function destinationErrors({ Addresses, Port }: DestinationConfig): readonly string[] {
@@ -90,14 +90,17 @@ export function validateProxyMode({
   return port >= 0 && port <= 65_535 ? undefined : `Invalid OutboundListenerPort: ${port}`;
 }
 
-/** As in Consul's community edition, the policy has no effect. */
+/**
+ * Checks the mode of a failover policy. As in Consul's community edition, the policy has no effect.
+ */
 export const validateFailoverPolicy = ({ FailoverPolicy }: ProxyDefaults): string | undefined =>
   ["", "sequential", "order-by-locality"].includes(FailoverPolicy?.Mode ?? "")
     ? undefined
     : "Failover-policy mode must be one of '', 'sequential', or 'order-by-locality'";
 
 /**
- * Like Consul, accepts any character: only the lengths of the name and of its labels are checked.
+ * Whether a host is a valid domain name. As in Consul, any character is accepted: only the lengths
+ * of the name and of its labels are checked.
  */
 export function isDomainName(host: string): boolean {
   const name = host.replace(/\.$/, "");
@@ -152,7 +155,9 @@ export function limitErrors({
 
 const FORMAT_DEPTH_MAX = 16;
 
-/** With invalid `AccessLogs`, every Envoy would refuse its listeners. */
+/**
+ * Checks the settings of access logs. With invalid ones, every Envoy would refuse its listeners.
+ */
 export function validateAccessLogs({ AccessLogs }: ProxyDefaults): string | undefined {
   const { Type, Path, JSONFormat, TextFormat } = AccessLogs;
   if (!["", "stdout", "stderr", "file"].includes(Type)) return `invalid access log type: ${Type}`;

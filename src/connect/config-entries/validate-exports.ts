@@ -88,7 +88,10 @@ export function* requireValidExports(
   }
 }
 
-/** The requests of a peer must stay in this datacenter. */
+/**
+ * Refuses to export a service whose resolvers lead out of this datacenter, because the requests of
+ * a peer must stay in it.
+ */
 export function requireExportable(find: FindEntry, service: string): void {
   for (const name of relatedServices(find, service)) {
     const { Redirect, Failover } = find("service-resolver", name) ?? {};
@@ -105,7 +108,8 @@ export function requireExportable(find: FindEntry, service: string): void {
 }
 
 /**
- * A peer knows the identities behind a TCP service, so that its chain must not get new ones.
+ * Refuses a change that gives the chain of an exported TCP service new targets, because a peer
+ * knows the identities behind such a service.
  *
  * @param find the entries before the change
  */

@@ -42,7 +42,10 @@ export const serviceTls = (
 ): GatewayTlsConfig | undefined =>
   TLS?.SDS?.CertResource ? { ...listener, SDS: mergeSds(listener.SDS, TLS.SDS) } : undefined;
 
-/** A certificate needs a cluster of its own level, or of an outer one. */
+/**
+ * Checks the SDS settings of a listener and its services. Each certificate needs a cluster, which
+ * its own level or an outer one names.
+ */
 function validateSds(gateway: Sds, { Port, TLS, Services }: Listener): string | undefined {
   const needsCluster = "TLS.SDS.ClusterName is required if CertResource is set";
   const needsResource = "TLS.SDS.CertResource is required if ClusterName is set";

@@ -6,7 +6,7 @@ import type { HeaderChanges, HeaderModifiers } from "../../model/index.ts";
 import { HEADERS_MAX } from "../discovery-chain/index.ts";
 import { validateFormat } from "./validate-format.ts";
 
-/** Envoy's limit. */
+/** The length of the longest header name or value that Envoy accepts. */
 const LENGTH_MAX_BYTES = 16_384;
 
 /** RFC 9110 §5.1. Excludes pseudo-headers such as `:path`. */

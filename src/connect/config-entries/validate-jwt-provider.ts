@@ -44,7 +44,7 @@ function validateKeySet({ Local, Remote }: KeySet): string | undefined {
   }
 }
 
-/** Consul also accepts a path without a host. */
+/** Checks the URI of a remote key set. As in Consul, a path without a host is accepted too. */
 function validateUri(uri: string): string | undefined {
   if (uri === "") return "Remote JWKS URI is required";
   if (uri.startsWith("/") || URL.canParse(uri)) return undefined;

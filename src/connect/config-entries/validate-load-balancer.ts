@@ -7,7 +7,7 @@ import { isHashBased } from "../discovery-chain/index.ts";
 
 const POLICIES = new Set(["", "random", "round_robin", "least_request", "ring_hash", "maglev"]);
 const FIELDS = new Set(["header", "cookie", "query_parameter"]);
-/** Envoy refuses a cluster with a larger ring. */
+/** The size of the largest hash ring. Envoy refuses a cluster with a larger one. */
 const RING_SIZE_MAX = 8 * 1024 * 1024;
 const DEFAULT_MINIMUM_RING_SIZE = 1024;
 

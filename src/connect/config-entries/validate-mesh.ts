@@ -6,7 +6,10 @@ import { ECDH_CURVES, type Mesh } from "../../model/index.ts";
 
 type TlsConfig = NonNullable<NonNullable<Mesh["TLS"]>["Incoming"]>;
 
-/** By age. `TLS_AUTO` leaves the choice to the proxy. */
+/**
+ * The versions of TLS, oldest first. `TLS_AUTO` is accepted too, and leaves the choice to the
+ * proxy.
+ */
 const VERSIONS = ["TLSv1_0", "TLSv1_1", "TLSv1_2", "TLSv1_3"];
 const AUTO = "TLS_AUTO";
 
@@ -28,7 +31,7 @@ export const ENVOY_CIPHER_SUITES: Readonly<Record<string, string>> = {
   TLS_RSA_WITH_AES_256_CBC_SHA: "AES256-SHA",
 };
 
-/** The values of Envoy. */
+/** The values that Envoy accepts for each setting of request normalization. */
 const NORMALIZATION_ACTIONS = {
   PathWithEscapedSlashesAction: [
     "IMPLEMENTATION_SPECIFIC_DEFAULT",

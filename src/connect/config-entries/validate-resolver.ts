@@ -56,7 +56,8 @@ function validateRedirect(entry: ServiceResolver): string | undefined {
 }
 
 /**
- * A peer exports a service as a whole, from one datacenter.
+ * Returns an error text if a target combines a peer with a subset, partition or datacenter. A peer
+ * exports a service as a whole, from one datacenter.
  *
  * @param path precedes the names of fields in the error
  */

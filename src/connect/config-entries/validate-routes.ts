@@ -73,7 +73,10 @@ const validateService = ({
 }: NonNullable<TcpRoute["Services"]>[number]): string | undefined =>
   TLS?.SDS?.CertResource === "" ? "TLS.SDS needs CertResource" : validateLimits(Limits);
 
-/** Consul does not check them, and Envoy would refuse all routes of the listener. */
+/**
+ * Checks the filters of a rule. Consul does not, but Envoy would refuse all routes of the listener
+ * because of one invalid filter.
+ */
 function validateFilters({ Filters, ResponseFilters }: Filtered): string | undefined {
   const { Headers, URLRewrite, RetryFilter } = Filters;
   const condition = RetryFilter?.RetryOn?.find((name) => !RETRY_CONDITIONS.has(name));

@@ -41,7 +41,7 @@ const UNCOMPRESSED_POINT = 4;
 const OID = {
   commonName: Uint8Array.of(0x55, 4, 3),
   alternativeName: Uint8Array.of(0x55, 0x1d, 17),
-  /** 1.2.840.113549.1.9.14 (RFC 2985 §5.4.2). */
+  /** The attribute that requests extensions: 1.2.840.113549.1.9.14 (RFC 2985 §5.4.2). */
   extensionRequest: Uint8Array.of(0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 1, 9, 14),
 } as const;
 

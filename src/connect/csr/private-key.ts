@@ -32,7 +32,7 @@ type Format = Readonly<{
   isSupported: (fields: readonly DerValue[]) => boolean;
 }>;
 
-/** By the start of their PEM labels. */
+/** The supported formats of private keys, by the start of their PEM labels. */
 const FORMATS: Readonly<Record<string, Format>> = {
   "RSA ": { type: "pkcs1", isSupported: hasShortIntegers },
   "EC ": { type: "sec1", isSupported: hasNoOwnCurve },
@@ -67,7 +67,10 @@ function hasShortIntegers(fields: readonly DerValue[]): boolean {
   return fields.length === 9 && fields.every(isShort);
 }
 
-/** RFC 5915 §3. */
+/**
+ * Whether an elliptic curve key (RFC 5915 §3) has a short secret, and names its curve instead of
+ * defining one.
+ */
 function hasNoOwnCurve([, secret, ...optional]: readonly DerValue[]): boolean {
   if (bytesOf(secret, TAG.octetString).length > INTEGER_MAX_BYTES) return false;
   return optional.every(
@@ -75,7 +78,7 @@ function hasNoOwnCurve([, secret, ...optional]: readonly DerValue[]): boolean {
   );
 }
 
-/** RFC 5958 §2. */
+/** Whether a PKCS #8 structure (RFC 5958 §2) contains a supported RSA or elliptic curve key. */
 function wrapsSupportedKey([, algorithm, key]: readonly DerValue[]): boolean {
   const id = Buffer.from(bytesOf(algorithm, TAG.sequence)).toString("hex");
   const fields = fieldsOf(bytesOf(key, TAG.octetString));

@@ -10,7 +10,7 @@ export interface ServiceId {
   readonly datacenter: string;
   readonly service: string;
 }
-/** A client agent. */
+/** The SPIFFE ID of a client agent. */
 export interface AgentId {
   readonly kind: "agent";
   readonly trustDomain: string;

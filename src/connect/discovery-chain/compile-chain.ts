@@ -73,8 +73,8 @@ class ChainCompiler {
   readonly #nodes = new Map<string, DiscoveryNode>();
   readonly #targets = new Map<string, DiscoveryTarget>();
   /**
-   * By the ID of the destination where the search began: thousands of routes can lead through the
-   * same redirects.
+   * The results of following redirects, by the ID of the destination where the search began. They
+   * are cached because thousands of routes can lead through the same redirects.
    */
   readonly #resolved = new Map<string, Resolved>();
   /** Protocol of all services of the chain. */
@@ -186,7 +186,11 @@ class ChainCompiler {
     return key;
   }
 
-  /** The protocol of a service with a splitter is ignored: only that of its destinations counts. */
+  /**
+   * Compiles the splitter of a destination, or else its resolver, and returns the name of that
+   * node. The protocol of a service with a splitter is ignored: only that of its destinations
+   * counts.
+   */
   #splitterOrResolver(destination: Destination): string {
     const splitter = this.#unlessDisabled(this.#find("service-splitter", destination.Service));
     return splitter === undefined
@@ -274,8 +278,8 @@ class ChainCompiler {
   }
 
   /**
-   * Like Consul, applies the entries of a local service to that of a peer only if the chain refers
-   * to the local one too.
+   * Finds a config entry for a destination. As in Consul, the entries of a local service apply to a
+   * peer's service of that name only if the chain refers to the local one too.
    */
   #findFor<K extends "service-resolver" | "service-defaults">(
     kind: K,

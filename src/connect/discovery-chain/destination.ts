@@ -20,7 +20,7 @@ export type Destination = Pick<
 const joinParts = (...parts: readonly string[]): string =>
   parts.filter((part) => part !== "").join(".");
 
-/** Without a partition, it is the ID of Consul 1.8. */
+/** Returns the ID of a destination's target. Without a partition, it has the form of Consul 1.8. */
 export const targetId = ({
   Service,
   ServiceSubset,
@@ -80,7 +80,7 @@ export function nextDestination(
 /** Settings of a proxy that replace those of config entries in its discovery chains. */
 export interface ChainOverrides {
   readonly protocol?: string;
-  /** Nanoseconds. */
+  /** The connect timeout that replaces those of the config entries, in nanoseconds. */
   readonly connectTimeout?: number;
   readonly meshGatewayMode?: string;
 }

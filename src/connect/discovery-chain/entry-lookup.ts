@@ -16,7 +16,9 @@ export type FindEntry = <K extends ConfigEntryKind>(
 export const GLOBAL = "global";
 
 const HTTP_PROTOCOLS: ReadonlySet<string> = new Set(["http", "http2", "grpc"]);
-/** Only such requests can be routed and split. */
+/**
+ * Whether a protocol is based on HTTP. Only the requests of such protocols can be routed and split.
+ */
 export const isHttpLike = (protocol: string): boolean => HTTP_PROTOCOLS.has(protocol);
 
 /**

@@ -87,7 +87,7 @@ function loadBalancerOf(nodes: NodesByKey, splits: DiscoveryNode["Splits"]): Loa
 
 type Split = NonNullable<DiscoveryNode["Splits"]>[number];
 
-/** Envoy's limit for one route or split. */
+/** The largest number of header changes that Envoy accepts for one route or split. */
 export const HEADERS_MAX = 1000;
 
 /**

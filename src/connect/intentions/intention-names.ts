@@ -30,7 +30,7 @@ export const validateServiceName = (name: string): string | undefined =>
     ? `Name must be the name of a service, without a namespace or partition: ${goQuote(name)}`
     : undefined;
 
-/** Like `parseServiceName`, but the service can belong to a peer. */
+/** Parses the name of an intention's source, which can be a service of a peer. */
 export function parseSourceName(given: string): Pick<Intention, "SourcePeer" | "SourceName"> {
   const [, SourcePeer = "", name = given] = /^peer:([^/]+)\/(.+)$/s.exec(given) ?? [];
   return { SourcePeer, SourceName: parseServiceName(name) };

@@ -107,8 +107,8 @@ export function* migratedEntriesOf(intentions: readonly Intention[]): Generator<
 }
 
 /**
- * An entry cannot have both IDs and permissions. One with permissions loses its IDs, and gets the
- * metadata of all its sources.
+ * Returns the entry for the legacy intentions of one destination. An entry cannot have both IDs and
+ * permissions, so one with permissions loses its IDs, and gets the metadata of all its sources.
  */
 function migratedEntry(Name: string, intentions: readonly Intention[]): ServiceIntentions {
   const entry = { ...ZERO_SERVICE_INTENTIONS, Name };

@@ -10,7 +10,7 @@ import {
   type IntentionSide,
 } from "../../model/index.ts";
 
-/** Matches every service. */
+/** The name in an intention that matches every service. */
 export const WILDCARD = "*";
 
 /**
@@ -43,7 +43,10 @@ export function intentionMatcher(
       .toSorted(byPrecedence);
 }
 
-/** As in Consul, intentions with the same precedence are sorted by their names. */
+/**
+ * Orders intentions by precedence, highest first. As in Consul, those with the same precedence are
+ * sorted by their names.
+ */
 export function byPrecedence(a: Intention, b: Intention): number {
   return (
     b.Precedence - a.Precedence ||

@@ -15,7 +15,7 @@ import {
 } from "../../model/index.ts";
 import { normalizeIntentions, validateEntry, type WriteStyle } from "./validate-intentions.ts";
 
-/** The stored entries. */
+/** Read access to the stored `service-intentions` entries. */
 export interface IntentionEntries {
   entry(destination: string): ServiceIntentions | undefined;
   entryWithId(id: string): ServiceIntentions | undefined;

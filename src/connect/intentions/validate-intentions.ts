@@ -22,7 +22,7 @@ import {
   validatePermissions,
 } from "./validate-permissions.ts";
 
-/** Only writes by ID keep the legacy fields. */
+/** How a write identifies its intention. Only writes by ID keep the legacy fields. */
 export type WriteStyle = "by ID" | "by name";
 
 /** Sorts the sources by precedence, and completes them. */

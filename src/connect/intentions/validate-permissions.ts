@@ -52,7 +52,10 @@ export function validatePermissions(
   return undefined;
 }
 
-/** Also used for the routes of services. Returns Consul's text for the first error. */
+/**
+ * Returns Consul's text for the first error in a condition on HTTP requests. The routes of services
+ * use it too.
+ */
 export function validateHttpMatch(match: HttpMatch): string | undefined {
   const { PathExact, PathPrefix, PathRegex, Header, QueryParam, Methods } = match;
   if (countSet(PathExact, PathPrefix, PathRegex) > 1) {

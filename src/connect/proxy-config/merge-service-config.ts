@@ -54,8 +54,9 @@ export function mergeServiceConfig(proxy: NodeService, config: ServiceConfig): N
 }
 
 /**
- * Like `mergeServiceConfig`, for a program that configures the proxy itself. Adds the settings that
- * agents do not apply, and for a transparent proxy the upstreams that only config entries name.
+ * Merges config entries into a registration, for a program that configures the proxy itself. Unlike
+ * `mergeServiceConfig`, it adds the settings that agents do not apply, and for a transparent proxy
+ * the upstreams that only config entries name.
  */
 export function mergeCompletely(proxy: NodeService, config: ServiceConfig): NodeService {
   const { Proxy } = mergeServiceConfig(proxy, config);

@@ -151,7 +151,9 @@ export const mergeTransparent = (
 
 type Settings = Readonly<Record<string, unknown>>;
 
-/** Without Go's zero values, which would replace the settings of other entries. */
+/**
+ * Removes the settings with Go's zero values, which would replace the settings of other entries.
+ */
 const withoutZeros = (settings: Settings): Settings =>
   Object.fromEntries(Object.entries(settings).filter(([, value]) => Boolean(value)));
 

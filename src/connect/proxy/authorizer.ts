@@ -16,7 +16,7 @@ export interface AuthorizerOptions {
   readonly api: AgentApi;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** The proxied service. */
+  /** The name of the service behind the proxy. */
   readonly service: string;
 }
 
@@ -42,7 +42,7 @@ interface Caller {
 
 export class Authorizer implements Disposable {
   readonly #options: AuthorizerOptions;
-  /** By the URI in their certificates. */
+  /** The services that have connected, by the URI in their certificates. */
   readonly #callers = new Map<string, Caller>();
   readonly #stopped = new AbortController();
   readonly #timer: Disposable;

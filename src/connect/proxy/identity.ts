@@ -20,7 +20,7 @@ const decodeRoots = jsonDecoder(
 
 export interface Identity {
   readonly trustDomain: string;
-  /** For new connections, in both directions. */
+  /** The TLS settings for new connections, both incoming and outgoing. */
   readonly tls: TlsContext;
 }
 

@@ -26,7 +26,7 @@ export interface ProxyOptions {
 }
 
 /**
- * Runs until `signal` aborts.
+ * Runs the proxy until `signal` aborts.
  *
  * @throws {RollcallError} if the first listeners cannot be opened; later failures are logged
  */
@@ -62,7 +62,7 @@ interface WantedListener {
 
 class Listeners implements AsyncDisposable {
   readonly #options: ProxyOptions;
-  /** By their settings as JSON. */
+  /** The open listeners, by their settings as JSON. */
   readonly #running = new Map<string, AsyncDisposable>();
   #authorizer: Authorizer | undefined;
   #identity: Identity | undefined;

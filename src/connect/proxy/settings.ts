@@ -15,7 +15,10 @@ import {
 export interface ProxySettings {
   /** Name of the service that the proxy represents. */
   readonly service: string;
-  /** Undefined: the service accepts no connections through this proxy. */
+  /**
+   * The settings of the listener for incoming connections. Undefined if the service accepts none
+   * through this proxy.
+   */
   readonly inbound: InboundSettings | undefined;
   readonly upstreams: readonly UpstreamSettings[];
 }
@@ -26,7 +29,7 @@ export interface Address {
 }
 export interface InboundSettings {
   readonly listen: Address;
-  /** The service itself. */
+  /** The address of the service behind the proxy. */
   readonly local: Address;
   readonly connectTimeoutMs: number;
   readonly handshakeTimeoutMs: number;

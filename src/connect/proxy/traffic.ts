@@ -7,7 +7,7 @@ export interface Traffic {
   connectionCount: number;
   openCount: number;
   deniedCount: number;
-  /** From the clients of the listener. */
+  /** The number of bytes that were received from the clients of the listener. */
   receivedBytes: number;
   sentBytes: number;
 }

@@ -67,7 +67,7 @@ const rejection = (signal: AbortSignal): Promise<never> =>
   });
 
 /**
- * Disposing closes its connections.
+ * Opens the listener for an upstream. Disposing the result closes its connections too.
  *
  * @throws {RollcallError} `net/bind`
  */
@@ -102,7 +102,7 @@ export async function listenUpstream(options: UpstreamOptions): Promise<AsyncDis
 
 class Upstream {
   readonly #options: UpstreamOptions;
-  /** By address. */
+  /** The current load of each instance, by its address. */
   readonly #loads = new Map<string, Load>();
   #instances: readonly Instance[] = [];
   /** Resolves when the instances are known for the first time. */

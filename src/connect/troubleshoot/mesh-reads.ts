@@ -11,7 +11,7 @@ import { unknown, type Finding, type Instances } from "./finding.ts";
 
 export interface ReadContext {
   readonly delegate: Delegate;
-  /** Has the token, and the datacenter of the source. */
+  /** The options of all reads, with the caller's token and the datacenter of the source. */
   readonly options: QueryOptions;
   readonly authorizer: Authorizer;
   readonly signal: AbortSignal;

@@ -19,7 +19,10 @@ import type { TargetCheck } from "./target-steps.ts";
 const LIST_ADVICE = `${COMMANDS.listMembers()} lists the problems of all agents.`;
 const UNTESTED_ADVICE = "No request was sent, so a firewall can still block the port of a proxy.";
 
-/** A leader with a wrong clock issues certificates that proxies refuse. */
+/**
+ * Reports an agent whose clock is wrong, because a leader with a wrong clock issues certificates
+ * that proxies refuse.
+ */
 export function checkClocks({ memberTags }: StepContext): Finding | undefined {
   for (const [name, { [CLOCK_TAG]: offset }] of memberTags ?? []) {
     if (offset === undefined) continue;

@@ -20,7 +20,7 @@ import type { MeshReads } from "./mesh-reads.ts";
 export interface Question {
   readonly source: string;
   readonly destination: string;
-  /** Of the destination; "": as the upstream of the source says. */
+  /** The peer of the destination. With "", the upstream of the source decides. */
   readonly peer: string;
 }
 
@@ -76,8 +76,8 @@ export async function readSidecars(
 }
 
 /**
- * Without a peer in the question, a local upstream comes first. A transparent proxy reaches the
- * local service without one.
+ * Returns the proxy's upstream for the destination. If the question names no peer, a local upstream
+ * comes first. A transparent proxy reaches a local service without any upstream.
  */
 export function upstreamOf(
   { Proxy }: NodeService,

@@ -12,7 +12,7 @@ const TYPES = {
   stderr: `${LOGGERS}.stream.v3.StderrAccessLog`,
   file: `${LOGGERS}.file.v3.FileAccessLog`,
 } as const;
-/** As in Consul. */
+/** The fields of an access log whose format is not configured, as in Consul. */
 const DEFAULT_FORMAT = {
   start_time: "%START_TIME%",
   route_name: "%ROUTE_NAME%",

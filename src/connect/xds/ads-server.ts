@@ -41,7 +41,7 @@ export interface ProxySubscriber {
   readonly ruleVersions: ReadonlyMap<string, string> | undefined;
   /** Calls the listener once, as soon as `ruleVersions` is defined. */
   onReport(listener: () => void): void;
-  /** Ends the subscription. */
+  /** Ends the subscription with a gRPC error. */
   refuse(status: Status, message: string): void;
 }
 

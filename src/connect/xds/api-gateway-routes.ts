@@ -91,7 +91,7 @@ function translateMatch({ Path, Headers, Query, Method }: Match): Message {
   });
 }
 
-/** What happens to a part of the requests of a rule. */
+/** The handling of a share of a rule's requests: its weight, and the fields of Envoy's route. */
 interface Action {
   readonly weight: number;
   readonly fields: Message;
@@ -168,7 +168,10 @@ function serviceActions(
   );
 }
 
-/** Of several changes of one header, the last one applies. */
+/**
+ * Merges the header changes of a split and of filters. Of several changes of one header, the last
+ * one applies.
+ */
 function mergeHeaders(
   split: HeaderChanges | null,
   filtered: readonly Pick<HttpRouteRule, "Filters" | "ResponseFilters">[],

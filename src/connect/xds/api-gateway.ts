@@ -45,7 +45,10 @@ export function apiGatewayResources(proxy: ProxySnapshot): ResourceMessages {
 
 const secretName = ({ Kind, Name }: CertificateEntry): string => `${Kind}:${Name}`;
 
-/** Envoy reads files again when others are moved to their paths. */
+/**
+ * Returns the Envoy secret for a certificate entry. If it names files, Envoy reads them again when
+ * new files are moved to their paths.
+ */
 function secretOf(entry: CertificateEntry): TypedMessage {
   const source = entry.Kind === "inline-certificate" ? "inline_string" : "filename";
   return typed(SECRET, {
@@ -102,16 +105,16 @@ function listenersOf(
  * otherwise the first.
  */
 interface CertificateGroup {
-  /** For the statistics. */
+  /** The name under which the group appears in Envoy's statistics. */
   readonly name: string | undefined;
   readonly entries: readonly CertificateEntry[];
-  /** Missing for the chain of all other names. */
+  /** The server names that select the group. Absent for the group that serves all other names. */
   readonly hosts?: readonly string[];
 }
 
 /**
- * As in Consul, each of several certificates has its own statistics for the hosts that no other one
- * has.
+ * Divides certificates among filter chains. As in Consul, each of several certificates gets its own
+ * statistics for the hosts that no other certificate has.
  */
 function groupsOf(entries: readonly CertificateEntry[]): readonly CertificateGroup[] {
   if (entries.length < 2) return [{ name: entries[0]?.Name, entries }];

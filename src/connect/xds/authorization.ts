@@ -184,8 +184,8 @@ function allowedRequests(
 }
 
 /**
- * No regular expression matches a text that is not valid UTF-8. Such a request would avoid each
- * rule that denies by one.
+ * Returns matchers for the requests in which a tested text is not valid UTF-8. No regular
+ * expression matches such a text, so the request would avoid each rule that denies by one.
  */
 function unreadableRequests(conditions: readonly HttpPermission[]): readonly Message[] {
   const anyText = "(?s:.*)";

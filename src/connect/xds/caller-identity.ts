@@ -14,7 +14,8 @@ import type { ProxySnapshot } from "./proxy-snapshot.ts";
 export const CALLER_IDENTITY = "caller-identity";
 
 /**
- * Each key is always set: Envoy passes a request on if a script fails, such as at a missing value.
+ * Returns the Lua script that records the caller's identity. It always sets each key, because Envoy
+ * passes a request on if a later script fails, for example at a missing value.
  */
 const scriptFor = (trustDomain: string): string => `function envoy_on_request(request)
   local info = request:streamInfo()

@@ -25,7 +25,10 @@ export const LOCAL_APP = "local_app";
 const DEFAULT_TIMEOUT_MS = 5000;
 const HTTP_OPTIONS = "envoy.extensions.upstreams.http.v3.HttpProtocolOptions";
 
-/** Envoy prefers IPv6 by default, and tries only one address. */
+/**
+ * The settings of clusters that resolve a name. They prefer IPv4, because Envoy prefers IPv6 by
+ * default, and tries only one address.
+ */
 export const DNS_SETTINGS = { dns_lookup_family: "V4_PREFERRED", dns_refresh_rate: "10s" } as const;
 
 type Resolver = NonNullable<DiscoveryNode["Resolver"]> & Pick<DiscoveryNode, "LoadBalancer">;
@@ -53,7 +56,8 @@ function customCluster(snapshot: UpstreamSnapshot): TypedMessage | undefined {
 }
 
 /**
- * The name of a resolver's cluster. It differs between upstreams whose settings change the chain.
+ * Returns the name of the cluster for a target. It differs between upstreams whose settings change
+ * the chain.
  */
 export function clusterName(snapshot: UpstreamSnapshot, targetId: string): string {
   const { chain } = snapshot;
@@ -181,7 +185,7 @@ const failoverCluster = (
     },
   });
 
-/** The service itself, beside the proxy. */
+/** Returns the cluster that leads to the proxy's own service. */
 export function localCluster(proxy: ProxySnapshot): TypedMessage {
   const { Config, LocalServicePort } = proxy.service.Proxy;
   const custom = customMessage(Config, "envoy_local_cluster_json");
@@ -256,7 +260,7 @@ export const protocolOptions = (protocol: string): Message =>
 
 type Config = UpstreamSnapshot["upstream"]["Config"];
 
-/** Envoy's names of the limits in an upstream's settings. */
+/** The key in an upstream's settings for each of Envoy's limits. */
 const LIMITS = {
   max_connections: "max_connections",
   max_pending_requests: "max_pending_requests",

@@ -23,7 +23,7 @@
  */
 import { entriesOf } from "../../model/index.ts";
 
-/** Resources by name. */
+/** The resources of one type, by name. */
 export type Resources = ReadonlyMap<string, Resource>;
 export interface Resource {
   /** Differs between contents. An Envoy that reconnects tells which ones it has. */
@@ -31,13 +31,16 @@ export interface Resource {
   readonly bytes: Uint8Array;
   /** Name of the resource that Envoy deletes when it receives this one. */
   readonly child?: { readonly type: ResourceType; readonly name: string };
-  /** Set for clusters: how one finds its instances, such as "EDS" or "STRICT_DNS". */
+  /**
+   * How a cluster finds its instances, such as "EDS" or "STRICT_DNS". Other resources do not have
+   * this field.
+   */
   readonly discovery?: string;
-  /** Set for the listeners of a sidecar that lead to its upstreams. */
+  /** Whether the resource is a sidecar's listener that leads to an upstream. */
   readonly isOutbound?: boolean;
 }
 
-/** In the order in which they are sent. */
+/** The protobuf type of each kind of resource, in the order in which the kinds are sent. */
 const TYPES = {
   cluster: "envoy.config.cluster.v3.Cluster",
   endpoints: "envoy.config.endpoint.v3.ClusterLoadAssignment",
@@ -51,7 +54,10 @@ export type ResourceSet = Readonly<Record<ResourceType, Resources>>;
 
 const ORDER = Object.keys(TYPES) as readonly ResourceType[];
 const URL_PREFIX = "type.googleapis.com/";
-/** Their removal waits until nothing refers to them. */
+/**
+ * The types of resources that others refer to. Such a resource is removed only after nothing refers
+ * to it.
+ */
 const REFERENCED: ReadonlySet<ResourceType> = new Set([
   "cluster",
   "endpoints",
@@ -65,7 +71,7 @@ const REFERENCED: ReadonlySet<ResourceType> = new Set([
 const MISSING = "";
 /** Version of a resource that Envoy may have refused only together with another one. */
 const UNCERTAIN = "?";
-/** Envoy requests all resources of these types. */
+/** The types of which Envoy requests all resources, without naming them. */
 const WILDCARD: ReadonlySet<ResourceType> = new Set(["cluster", "listener"]);
 
 /** The memory of a name in a set or map, besides its text. */
@@ -132,9 +138,9 @@ export class DeltaStream {
   readonly #firstDiscoveries = new Map<string, string>();
   #resources: ResourceSet | undefined;
   #nonce = 0;
-  /** See invariant 5. */
+  /** Whether Envoy has finished reporting the versions that it has. See invariant 5. */
   #hasReported = false;
-  /** Of the names and versions that Envoy has sent. */
+  /** The size of the resource names and versions that Envoy has sent. */
   #receivedBytes = 0;
 
   /** @returns why Envoy has refused a resource, if it has */
@@ -214,7 +220,10 @@ export class DeltaStream {
     return subscription;
   }
 
-  /** The caller must send them in order. The time depends on the number of all resources. */
+  /**
+   * Returns the responses that are due now, which the caller must send in order. The time that this
+   * takes grows with the number of all resources.
+   */
   takeResponses(): readonly DeltaResponse[] {
     if (this.#resources === undefined) return this.#awaitReport();
     const responses: DeltaResponse[] = [];
@@ -236,14 +245,20 @@ export class DeltaStream {
     return responses;
   }
 
-  /** See invariant 5. */
+  /**
+   * Returns the empty response that makes a reconnected Envoy finish reporting its versions, if one
+   * is due. See invariant 5.
+   */
   #awaitReport(): readonly DeltaResponse[] {
     const [first] = this.#subscriptions;
     if (this.#hasReported || first === undefined || !this.isSettled) return [];
     return [this.#responseOf(...first, [], [])];
   }
 
-  /** See invariant 4. */
+  /**
+   * Whether a cluster must wait until Envoy has started, because its way of finding instances has
+   * changed. See invariant 4.
+   */
   #waitsForStart(name: string, { discovery }: Resource): boolean {
     if (discovery === undefined || this.#subscriptions.has("listener")) return false;
     if (!this.#firstDiscoveries.has(name)) this.#firstDiscoveries.set(name, discovery);

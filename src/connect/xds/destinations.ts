@@ -16,14 +16,17 @@ import { typed, type Message, type TypedMessage } from "./messages.ts";
 import type { DialedDestination, ProxySnapshot } from "./proxy-snapshot.ts";
 import { clientTls } from "./tls-sockets.ts";
 
-/** Envoy's limit for the name in a TLS handshake. */
+/** The length of the longest server name that Envoy accepts for a TLS handshake. */
 const SERVER_NAME_MAX_BYTES = 255;
 
 /** One address of a destination. */
 interface NamedAddress {
   readonly address: string;
   readonly port: number;
-  /** Of the clusters, and in the TLS handshake. Consul's proxies and gateways use the same. */
+  /**
+   * The name of the address's clusters, which is also the server name in the TLS handshake.
+   * Consul's proxies and gateways use the same name.
+   */
   readonly name: string;
 }
 

@@ -12,7 +12,10 @@ import { encodeMessage, typeOf, type Message, type TypedMessage } from "./messag
 /** A computation that yields whenever its caller may pause or abandon it. */
 export type Steps<T> = Generator<void, T, void>;
 
-/** In the unit of `memoryUpTo`. A step takes a few milliseconds. */
+/**
+ * The size of the part of a message that is encoded in one step, as `memoryUpTo` estimates it. A
+ * step takes a few milliseconds.
+ */
 const STEP_BYTES = 64 * 1024;
 const LENGTH_DELIMITED = 2;
 const ANY = "google.protobuf.Any";

@@ -10,7 +10,7 @@ import { socketAddress, targetClusters } from "./clusters.ts";
 import { typed, type Message, type TypedMessage } from "./messages.ts";
 import type { ProxySnapshot, UpstreamSnapshot } from "./proxy-snapshot.ts";
 
-/** Envoy's limits of weights. */
+/** The range of weights that Envoy accepts for an endpoint. */
 const WEIGHT = { min: 1, max: 128 };
 
 export const upstreamEndpoints = (

@@ -44,13 +44,19 @@ export function exportResources(gateway: ProxySnapshot): ExportResources {
   };
 }
 
-/** Without HTTP, the connection has the TLS of the client. */
+/**
+ * Returns the clusters of an exported service. Those of a TCP service add no TLS, because the
+ * connection keeps the TLS of its client.
+ */
 function clustersOf(gateway: ProxySnapshot, service: ExportedService): readonly TypedMessage[] {
   const clusters = upstreamClusters(gateway, service.upstream);
   return isHttp(service) ? clusters : clusters.map(({ transport_socket: _tls, ...plain }) => plain);
 }
 
-/** Each peer has its own chain, which trusts only its authorities. */
+/**
+ * Returns the filter chain for one service and one peer. Each peer has its own chain, which trusts
+ * only that peer's authorities.
+ */
 function chainOf(gateway: ProxySnapshot, service: ExportedService, peer: string): Message {
   const { ServiceName, Datacenter, Protocol: protocol } = service.upstream.chain;
   const statPrefix = `mesh_gateway_local_peered.${ServiceName}.default.default.${Datacenter}`;

@@ -189,9 +189,9 @@ export const InsertOptions = struct("InsertOptions", { Location: text(), FilterN
 
 interface Insertion {
   readonly direction: string;
-  /** For the chains that speak HTTP. */
+  /** The filter to insert into the chains that speak HTTP. */
   readonly http: Message;
-  /** For the other chains. */
+  /** The filter to insert into the chains that do not speak HTTP. */
   readonly network?: Message;
   readonly options?: Static<typeof InsertOptions>;
 }
@@ -224,8 +224,9 @@ export const INSERT_LOCATIONS = [
 ];
 
 /**
- * The last filter forwards the traffic, and stays last. The new filter precedes it if no name
- * matches, so that it is never omitted.
+ * Returns the position at which an extension's filter is inserted. The last filter forwards the
+ * traffic, and stays last. If no name matches, the new filter precedes it, so that the new filter
+ * is never omitted.
  */
 function placeIn(filters: Filters, options: Insertion["options"]): number {
   const { Location = "", FilterName = "" } = options ?? {};

@@ -89,13 +89,14 @@ const Arguments = struct("Arguments", {
 const HTTP_FILTER = "envoy.extensions.filters.http.ext_authz.v3.ExtAuthz";
 const NETWORK_FILTER = "envoy.extensions.filters.network.ext_authz.v3.ExtAuthz";
 const LOCAL = "local_ext_authz";
-/** No cluster has this name. So each check fails, like one whose service is down. */
+/** A name that no cluster has. With it, each authorization fails, as if its service were down. */
 const UNREACHABLE = "unreachable_ext_authz";
 /** The codes that Envoy can respond with. */
 const STATUS_CODES = /^(100|20[0-8]|226|30[0-578]|40\d|41[0-7]|42[1-4689]|431|50[0-8]|51[01])$/;
 
 /**
- * Only an extension that is `Required` denies traffic while its service is down.
+ * Creates the extension from its arguments. It denies traffic while its service is down only if it
+ * is `Required`.
  *
  * @throws {RollcallError} for invalid arguments
  */
@@ -199,7 +200,10 @@ function timeoutOf({ Timeout }: Static<typeof Target>): string {
   return milliseconds(Math.max(1, (nanoseconds > 0 ? nanoseconds : SECOND) / MILLISECOND));
 }
 
-/** The connection has no TLS, so the service must run beside the proxy. */
+/**
+ * Returns the cluster for an authorization service that is given by its URI. The connection has no
+ * TLS, so that service must run beside the proxy.
+ */
 function localCluster(
   name: string,
   uri: string,
@@ -224,8 +228,8 @@ export interface Authorizer {
   readonly service: string;
   readonly cluster: string;
   /**
-   * Has only this cluster, without the settings of its resolver: they can be invalid or exceed a
-   * limit.
+   * The upstream of the authorization service, with only this one cluster. It omits the settings of
+   * the resolver, which can be invalid or exceed a limit.
    */
   readonly upstream: UpstreamSnapshot;
 }
@@ -289,7 +293,7 @@ const headersOf = (headers: Static<typeof Headers>): readonly Message[] =>
     return { key, value };
   });
 
-/** The fields of Envoy have the same names, in snake case. */
+/** Converts lists of matchers to the fields of Envoy, which have the same names in snake case. */
 function matcherFields(lists: Readonly<Record<string, Static<typeof Matchers>>>): Message {
   const fields = Object.entries(lists).flatMap(([name, matchers]) => {
     const field = name.replace(/\B[A-Z]/g, "_$&").toLowerCase();

@@ -23,7 +23,7 @@ interface BoundAddress {
 function boundAddresses(service: ProxySnapshot["service"]): readonly BoundAddress[] {
   const { Address, Port, Proxy, TaggedAddresses } = service;
   const { Config } = Proxy;
-  /** Each setting also has an older name. */
+  /** Returns the two keys of a setting: the current one, and the older one for mesh gateways. */
   const keysOf = (name: string) => [`envoy_gateway_${name}`, `envoy_mesh_gateway_${name}`];
   const isSet = (name: string): boolean => keysOf(name).some((key) => flagIn(Config, key));
   const blocks = keysOf("bind_addresses")

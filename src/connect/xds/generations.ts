@@ -12,12 +12,15 @@ import type { ResourceSet } from "./delta-stream.ts";
 
 export interface Generation {
   readonly id: string;
-  /** Of the latest access. */
+  /** A hash of the latest access rules. */
   readonly digest: string;
-  /** Missing if Envoy has reported the generation. */
+  /** The latest access rules. Absent if the generation is known only from Envoy's report. */
   readonly access?: Access;
 }
-/** By the service that a terminating gateway represents; "" for other proxies. */
+/**
+ * The generation of each service that a terminating gateway represents, by its name. Other proxies
+ * have one, with the name "".
+ */
 export type Generations = ReadonlyMap<string, Generation>;
 
 const hashOf = (text: string): string =>

@@ -16,7 +16,7 @@ export interface HttpConnections {
   readonly protocol: string;
   /** The routes, or the name of the resource that contains them. */
   readonly routes: Message | string;
-  /** Its access log and its limit for the size of headers apply. */
+  /** The proxy, whose access log and limit for the size of headers apply. */
   readonly proxy: ProxySnapshot;
   readonly tracing?: Message | undefined;
 }

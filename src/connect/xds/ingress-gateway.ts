@@ -45,8 +45,8 @@ interface ServiceGroup {
 }
 
 /**
- * A service with a certificate of its own is reached only by clients that name one of its hosts in
- * the TLS handshake.
+ * Divides the services of a listener among filter chains. A service with a certificate of its own
+ * is reached only by clients that name one of its hosts in the TLS handshake.
  */
 function groupsOf({ port, tls, services }: IngressListener): readonly ServiceGroup[] {
   // Envoy refuses a name that occurs twice, and `*`.

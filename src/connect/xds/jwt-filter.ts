@@ -138,7 +138,9 @@ function providerOf(provider: JwtProvider): Message {
   };
 }
 
-/** Envoy refuses durations below a millisecond. */
+/**
+ * Formats a duration for Envoy. It is at least a millisecond, because Envoy refuses shorter ones.
+ */
 const durationOf = (nanoseconds: number, defaultMs = 1): string =>
   milliseconds(nanoseconds > 0 ? Math.max(1, nanoseconds / MILLISECOND) : defaultMs);
 
@@ -183,7 +185,10 @@ export const keySetClusters = (proxy: Providers): readonly TypedMessage[] =>
     });
   });
 
-/** As in Consul, Envoy accepts any certificate without `TrustedCA`. */
+/**
+ * Returns the TLS settings for the server of a key set. As in Consul, Envoy accepts any certificate
+ * unless `TrustedCA` is set.
+ */
 function keyServerTls({ JWKSCluster, UseSNI }: RemoteKeySet, host: string): Message {
   const ca = JWKSCluster?.TLSCertificates?.TrustedCA;
   const source = Object.entries({

@@ -194,8 +194,8 @@ export function upstreamFilter(proxy: ProxySnapshot, snapshot: UpstreamSnapshot)
 }
 
 /**
- * As in Consul, a mode without a leading 0 is decimal. It is octal if Envoy would refuse the
- * decimal one, such as 660.
+ * Returns the address of an upstream's Unix socket. As in Consul, a mode without a leading 0 is
+ * decimal. It is taken as octal if Envoy would refuse the decimal value, as for 660.
  */
 function pipeOf({ LocalBindSocketPath: path, LocalBindSocketMode: text }: Upstream): Message {
   const readings = [/^0\d/.test(text) ? NaN : Number(text), Number(`0o${text}`)];

@@ -30,7 +30,10 @@ export function hashing(balancer: LoadBalancer | null | undefined): Message {
   return { hash_policy };
 }
 
-/** Envoy would refuse the listener or the routes that a gateway has for all of its services. */
+/**
+ * Whether Envoy accepts a hash policy. For an invalid one, it would refuse the listener or the
+ * routes that a gateway has for all of its services.
+ */
 const isUsable = ({ SourceIP, FieldValue: name }: HashPolicy): boolean =>
   SourceIP || (name !== "" && !["\0", "\r", "\n"].some((char) => name.includes(char)));
 

@@ -4,7 +4,10 @@ import type { HeaderMatch } from "./proxy-snapshot.ts";
 
 export const regexMatcher = (regex: string): Message => ({ regex });
 
-/** The first setting that is present applies. */
+/**
+ * Converts a condition on a header to Envoy's matcher. If the condition has several settings, the
+ * first one applies.
+ */
 export function headerMatcher(header: HeaderMatch): Message {
   const { Name: name, Exact, Prefix, Suffix, Contains, Regex, Invert = false } = header;
   const invert = Invert ? { invert_match: true } : {};

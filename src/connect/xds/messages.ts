@@ -48,12 +48,12 @@ const TYPED_STRUCTS = [TYPED_STRUCT, "udpa.type.v1.TypedStruct"];
  */
 export const DELTA_REQUEST = "rollcall.DeltaRequest";
 
-/** Only the node of such a request. */
+/** The type that decodes only the field `node` of a request of incremental xDS. */
 export const DELTA_CALLER = "rollcall.DeltaCaller";
 /** The texts in the metadata of a node. */
 export const NODE_METADATA = "rollcall.Metadata";
 
-/** In the format of envoy-api.ts. */
+/** The definitions of further message types, in the format of envoy-api.ts. */
 const OWN_DEFINITIONS = [
   ORIGINAL_DESTINATION_FILTER,
   ...TYPED_STRUCTS.map((name) => `${name} type_url=1:string value=2:google.protobuf.Struct`),
@@ -81,7 +81,7 @@ const allDefinitions = (): ReadonlyMap<string, string> =>
 const typeNameIn = (url: string): string => url.slice(url.lastIndexOf("/") + 1);
 
 /**
- * Returns a message's type.
+ * Returns the protobuf type with this name, and loads it at its first use.
  *
  * @throws {RollcallError} `request/refused` for an unknown one
  */

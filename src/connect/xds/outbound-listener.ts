@@ -119,7 +119,8 @@ export function outboundResources(proxy: ProxySnapshot): OutboundResources {
 }
 
 /**
- * Envoy refuses a listener in which two chains match the same address, so the first one keeps it.
+ * The filter chains of the listener, by the addresses that they match. Envoy refuses a listener in
+ * which two chains match the same address, so the first chain keeps it.
  */
 class FilterChains {
   readonly #all: { readonly filter_chain_match: Message; readonly filters: readonly Message[] }[] =
@@ -213,7 +214,10 @@ const originalDestination = (name: string, settings: Message = {}): TypedMessage
     ...settings,
   });
 
-/** The instance redirects the connection to its own proxy. */
+/**
+ * Returns the cluster for connections that dial an instance of a service by its own address. That
+ * instance redirects the connection to its own proxy.
+ */
 function passthroughCluster(proxy: ProxySnapshot, dialed: DialedService): TypedMessage {
   const { trustDomain, datacenter } = proxy;
   const service = dialed.upstream.chain.ServiceName;

@@ -35,7 +35,10 @@ const caProviderOf = ({ snapshot }: Facts): string =>
 
 const isOfAcls = (field: string): boolean => field.startsWith("ACL");
 
-/** Has the names of the fields, and never their values, which can be secrets. */
+/**
+ * Describes the snapshot's records of unknown types. The texts have the names of their fields, but
+ * never the values, which can be secrets.
+ */
 const unknownTypes = (facts: Facts, matches: (type: number) => boolean): string[] =>
   [...facts.snapshot.unknownTypes]
     .filter(([type]) => matches(type))
@@ -198,7 +201,10 @@ export const NOT_IMPLEMENTED: Rows = {
   },
 };
 
-/** From the documentation of these versions. They were never run. */
+/**
+ * The features of later versions of Consul. These rows follow the documentation: those versions
+ * were never run.
+ */
 export const LATER_VERSIONS: Rows = {
   "feature-gates": {
     subject: "Feature gates, which Consul 2.1 has",

@@ -120,7 +120,8 @@ function print(name: "stdout" | "stderr", output: string | Uint8Array): void {
 }
 
 /**
- * The reader of the output may exit first (`rollcall kv get -recurse | head`): exits successfully.
+ * Handles an error of standard output. If its reader has exited first, as in
+ * `rollcall kv get -recurse | head`, the process exits successfully.
  */
 function failOutput(error: NodeJS.ErrnoException): never {
   if (error.code === "EPIPE") process.exit(0);
@@ -199,8 +200,8 @@ async function startChild({ argv, env, stdin, isSupervised }: ChildRequest): Pro
 }
 
 /**
- * Node names its process "MainThread", which `pkill -HUP consul` does not find. `process.title`
- * would replace the arguments too.
+ * Sets the name of the process on Linux. Node calls it "MainThread", which `pkill -HUP consul` does
+ * not find. `process.title` would replace the arguments too.
  */
 function nameProcess(): void {
   try {

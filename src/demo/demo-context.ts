@@ -14,7 +14,7 @@ export interface DemoContext {
   readonly signal: AbortSignal;
   /** The IP address on which the API, DNS and the storefront listen. */
   readonly host: string;
-  /** 0 selects a free port. */
+  /** The ports on which the demo listens. 0 selects a free port. */
   readonly ports: Readonly<Record<"http" | "dns" | "shop", number>>;
   readonly readWebUi: () => Promise<Uint8Array | undefined>;
   /** Receives the warnings and errors of all agents. */
@@ -24,7 +24,10 @@ export interface DemoContext {
 }
 
 const POLL_MS = 100;
-/** Each step needs a few seconds at most, unless the machine is overloaded. */
+/**
+ * The longest wait for one step. Each needs a few seconds at most, unless the machine is
+ * overloaded.
+ */
 const WAIT_MAX_MS = 60_000;
 
 /**

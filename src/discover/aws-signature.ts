@@ -15,10 +15,12 @@ export interface AwsCredentials {
 
 export interface UnsignedRequest {
   readonly method: string;
-  /** Its path is encoded as RFC 3986 requires. */
+  /** The URL, whose path must be encoded as RFC 3986 requires. */
   readonly url: string;
   readonly headers: Readonly<Record<string, string>>;
-  /** Not needed if the header `x-amz-content-sha256` has its digest. */
+  /**
+   * The body of the request. It is not needed if the header `x-amz-content-sha256` has its digest.
+   */
   readonly body?: string;
 }
 

@@ -50,13 +50,13 @@ async function call(
   return (await request(cloud, options)).body;
 }
 
-/** Where an instance has its addresses, by `addr_type`. */
+/** The path to an instance's addresses in the XML response, for each `addr_type`. */
 const ADDRESS_PATHS: Readonly<Record<string, string>> = {
   private_v4: "privateIpAddress",
   public_v4: "ipAddress",
   public_v6: "networkInterfaceSet/item/ipv6AddressesSet/item/ipv6Address",
 };
-/** With 1000, the default, a response can have 10 MB. */
+/** The number of instances in one response. With the default of 1000, a response can have 10 MB. */
 const INSTANCES_PER_PAGE = "200";
 
 async function findInstances(api: Api, args: Arguments): Promise<readonly string[]> {

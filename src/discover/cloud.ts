@@ -84,7 +84,7 @@ export const bearer = (token: string): HeaderLists => ({
   authorization: [`Bearer ${token}`],
 });
 
-/** Omits empty parameters. */
+/** Appends query parameters to a URL, and omits the empty ones. */
 export function withQuery(url: string, parameters: Readonly<Record<string, string>>): string {
   const given = Object.entries(parameters).filter(([, value]) => value !== "");
   return `${url}?${formBody(Object.fromEntries(given))}`;
@@ -178,7 +178,7 @@ export function homePath({ platform: { host } }: Cloud, path: string): string | 
 }
 
 /**
- * Reads Go's booleans.
+ * Returns a boolean argument, in any spelling that Go accepts.
  *
  * @throws {Error} naming the argument
  */

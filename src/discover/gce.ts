@@ -17,7 +17,7 @@ import { findGoogleToken, readGceMetadata } from "./gce-credentials.ts";
 
 const COMPUTE = "https://compute.googleapis.com/compute/v1";
 const SCOPE = "https://www.googleapis.com/auth/compute.readonly";
-/** Without the other fields, a response is ten times smaller. */
+/** The fields that we request. Without all others, a response is ten times smaller. */
 const FIELDS = "nextPageToken,items/*/instances(status,tags/items,networkInterfaces/networkIP)";
 
 export const findGceAddresses: FindAddresses = async (cloud, args) => {

@@ -8,13 +8,13 @@ import type { Arguments } from "./arguments.ts";
 import { bearer, homePath, listAt, readText, textAt, valueAt, type Cloud } from "./cloud.ts";
 
 export interface KubernetesApi {
-  /** Without a final slash. */
+  /** The URL of the API server, without a final slash. */
   readonly server: string;
   readonly headers: HeaderLists;
   readonly tls: TlsOptions;
 }
 
-/** Where Kubernetes mounts the credentials of a pod's service account. */
+/** The directory in which Kubernetes mounts the credentials of a pod's service account. */
 const SERVICE_ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount";
 
 /** @throws {Error} if there are no credentials, or they are not supported */

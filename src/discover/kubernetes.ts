@@ -40,7 +40,7 @@ export const findPodAddresses: FindAddresses = async (cloud, args) => {
   });
 };
 
-/** A pod without a readiness condition counts as ready. */
+/** Whether a pod is running and ready. A pod without a readiness condition counts as ready. */
 function isReady(pod: unknown): boolean {
   const isUnready = listAt(pod, "status", "conditions").some(
     (condition) => textAt(condition, "type") === "Ready" && textAt(condition, "status") !== "True",

@@ -10,7 +10,7 @@ import { flagOf, type FindAddresses } from "./cloud.ts";
 
 const GROUP = { host: "224.0.0.251", port: 5353 };
 const DEFAULT_TIMEOUT = "5s";
-/** Later ones are ignored. */
+/** The largest number of responses that are read. Later ones are ignored. */
 const RESPONSES_MAX = 1000;
 
 const TYPES = { A: 1, PTR: 12, AAAA: 28, SRV: 33 } as const;

@@ -16,7 +16,7 @@ export interface SentRequest {
 
 /** A text, or a value that is sent as JSON. */
 type Content = string | object;
-/** By route. Others have status 404. */
+/** The responses of the fake cloud, by route. Any other request gets the status 404. */
 export type Routes = Readonly<
   Record<string, Content | ((request: SentRequest, response: ServerResponse) => Content)>
 >;

@@ -58,7 +58,10 @@ export function unreachable(value: never): never {
   throw new Error(`unreachable: ${JSON.stringify(value)}`);
 }
 
-/** Each element of a request can have an error that repeats a long name. */
+/**
+ * The largest number of errors that one message lists. Each element of a request can have an error
+ * that repeats a long name.
+ */
 const LISTED_ERRORS_MAX = 256;
 
 /** Formats a list of errors like Consul: `2 errors occurred:⏎⇥* first⏎⇥* second⏎⏎`. */

@@ -17,7 +17,10 @@ export function encodeBase64(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("base64");
 }
 
-/** Not Buffer's pool: decoded values may be stored, and would keep the whole pool alive. */
+/**
+ * The memory for decoded bytes. Buffer's pool is not used, because a decoded value may be stored,
+ * and would keep the whole pool alive.
+ */
 const memory = new ByteArena();
 
 /**
@@ -54,7 +57,10 @@ export function tryDecodeBase64(
 const sextetAt = (text: DataView, at: number): number => DECODE[text.getUint8(at)] ?? INVALID;
 
 const VALID_PAIR = 0x1000;
-/** For two characters: their twelve bits and `VALID_PAIR`, or 0. Filled at the first use. */
+/**
+ * A table that maps two base64 characters to their twelve bits plus `VALID_PAIR`, and any other two
+ * to 0. It is filled at its first use.
+ */
 const PAIRS = new Uint16Array(0x1_0000);
 let hasPairs = false;
 

@@ -25,7 +25,10 @@ const UNITS: Readonly<Record<string, number>> = {
 export const DURATION_MAX_NS = 2 ** 63;
 const PART = /^(\d*)(?:\.(\d*))?(ns|us|µs|μs|ms|s|m|h)/;
 
-/** More than any duration has, so that megabytes from a client are rejected at once. */
+/**
+ * The length of the longest text that is parsed. No valid duration is that long, and megabytes from
+ * a client are rejected at once.
+ */
 const TEXT_MAX = 1024;
 
 /** @returns nanoseconds, or undefined if Go's ParseDuration rejects the text */

@@ -18,7 +18,10 @@ export function parseIp(text: string): IpBytes | undefined {
   return isMapped(bytes) ? bytes.subarray(12) : bytes;
 }
 
-/** Like `parseIp`, but drops a zone, which the address of a socket can have. */
+/**
+ * Parses an IP address, and drops the zone that the address of a socket can have, as in
+ * `fe80::1%eth0`.
+ */
 export function parseZonedIp(text: string): IpBytes | undefined {
   return parseIp(text.split("%", 1)[0] ?? "");
 }

@@ -6,7 +6,7 @@ import { decodeGoText, encodeGoText } from "../msgpack/index.ts";
 
 const encoder = new TextEncoder();
 
-/** Also matches the surrogates of a valid pair. */
+/** Matches any surrogate, even one that belongs to a valid pair. */
 const SURROGATE = /[\ud800-\udfff]/;
 
 export const decodeKeyText = (bytes: Uint8Array): string => decodeGoText(bytes);
@@ -51,8 +51,8 @@ export function percentDecodeKey(path: string, { isPlusSpace = false } = {}): st
 const LOOP_MAX_UNITS = 64;
 
 /**
- * Like `text.startsWith(prefix)`, but much faster for long prefixes, which V8 compares character by
- * character.
+ * Whether a text starts with a prefix. For long prefixes, this is much faster than
+ * `String.startsWith`, which V8 runs character by character.
  */
 export const startsWith = (text: string, prefix: string): boolean =>
   prefix.length > LOOP_MAX_UNITS

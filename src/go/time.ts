@@ -76,8 +76,8 @@ function formatDate(days: number): string {
 }
 
 /**
- * Go's error text for a JSON string that is not a time. It quotes the string with its quotation
- * marks.
+ * Returns Go's error text for a JSON string that is not a time. It quotes the string with its
+ * quotation marks.
  */
 export const timeError = (text: string): string =>
   `parsing time ""${text}"" as ""2006-01-02T15:04:05Z07:00"": cannot parse "${text}"" as "2006"`;

@@ -17,7 +17,7 @@ export interface GrpcChannelOptions {
 }
 
 export interface ChannelRequest {
-  /** `/package.Service/Method` */
+  /** The method to call, in the form `/package.Service/Method`. */
   readonly path: string;
   readonly metadata?: Readonly<Record<string, string>>;
 }
@@ -26,7 +26,7 @@ export interface ResponseHandler {
   /** Takes ownership of the bytes. */
   receive(message: Uint8Array): void;
   /**
-   * Called once.
+   * Reports the end of the call, exactly once.
    *
    * @param error undefined for the status "ok"
    */
@@ -138,7 +138,7 @@ export class GrpcChannel implements Disposable {
     this.#socket.destroy();
   }
 
-  /** Has the texts of grpc-go. */
+  /** Returns the error for a call on a closed connection, with the text of grpc-go. */
   #closedError(): GrpcError {
     const text = this.#connection.hasSettings ? "transport is closing" : "connection closed";
     return new GrpcError("unavailable", text);

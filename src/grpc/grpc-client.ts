@@ -11,7 +11,7 @@ import { errorOfHeaders, GrpcError, type Status } from "./status.ts";
 
 export interface CallRequest {
   readonly authority: string;
-  /** `/package.Service/Method` */
+  /** The method to call, in the form `/package.Service/Method`. */
   readonly path: string;
   readonly metadata?: Readonly<Record<string, string>>;
   readonly message: Uint8Array;
@@ -165,7 +165,10 @@ export class GrpcClient implements Disposable {
   }
 }
 
-/** Consul's servers close a connection whose pings are less than 15 s apart. */
+/**
+ * The interval of keepalive pings. Consul's servers close a connection whose pings are less than 15
+ * s apart.
+ */
 const PING_EVERY_MS = 30_000;
 
 /**

@@ -5,7 +5,7 @@ import { RollcallError } from "../errors/index.ts";
 
 type Header = readonly [name: string, value: string];
 
-/** Appendix A. */
+/** The headers that have a fixed index (RFC 7541, Appendix A). */
 const STATIC_TABLE =
   `:authority :method=GET :method=POST :path=/ :path=/index.html :scheme=http :scheme=https :status=200
   :status=204 :status=206 :status=304 :status=400 :status=404 :status=500 accept-charset accept-encoding=gzip,_deflate
@@ -36,10 +36,10 @@ for (let symbol = 0; symbol <= END_OF_STRING; symbol += 1) {
   SYMBOLS[Number.parseInt(CODE_LENGTHS.charAt(symbol), 36)]?.push(symbol);
 }
 
-/** The default of SETTINGS_HEADER_TABLE_SIZE. */
+/** The size of the dynamic table: the default of SETTINGS_HEADER_TABLE_SIZE. */
 const TABLE_BYTES = 4096;
 
-/** §4.1 */
+/** Returns the size that a header has in the dynamic table (RFC 7541 §4.1). */
 const sizeOf = ([name, value]: Header): number => name.length + value.length + 32;
 
 const invalid = (what: string): RollcallError =>
@@ -124,7 +124,7 @@ class BlockReader {
     return byte;
   }
 
-  /** §5.1 */
+  /** Reads an integer that starts in the low `prefixBits` of the current byte (RFC 7541 §5.1). */
   integer(prefixBits: number): number {
     const prefixMax = (1 << prefixBits) - 1;
     let value = this.#take() & prefixMax;
@@ -137,7 +137,7 @@ class BlockReader {
     throw invalid("an integer is too large");
   }
 
-  /** §5.2 */
+  /** Reads a string, which may be Huffman-coded (RFC 7541 §5.2). */
   text(): string {
     const isCoded = this.peek() >= 0x80;
     const length = this.integer(7);

@@ -48,8 +48,8 @@ export interface Http2ConnectionOptions {
   readonly clock: Clock;
   readonly streamsMax: number;
   /**
-   * Must set the handler of the stream before it uses the stream. Without it, this side is the
-   * client.
+   * Accepts a stream that the client has opened. It must set the stream's handler before it uses
+   * the stream. Without this function, our side is the client.
    */
   readonly accept?: (stream: Http2Stream, headers: Headers) => void;
   /** Receives the changes of the bytes that are not sent yet. It may destroy the socket. */
@@ -295,7 +295,9 @@ interface StreamOwner {
   readonly remove: (id: number) => void;
 }
 
-/** After `end` or `close`, all methods that send have no effect. */
+/**
+ * One stream of an HTTP/2 connection. After `end` or `close`, the methods that send have no effect.
+ */
 export class Http2Stream implements Outgoing {
   readonly id: number;
   readonly chunks: Uint8Array[] = [];
@@ -305,7 +307,7 @@ export class Http2Stream implements Outgoing {
   #unsentBytes = 0;
   #receivedBytes = 0;
   #hasClientEnded = false;
-  /** They wait for the data. */
+  /** The encoded trailers, which wait until all data is sent. */
   #trailers: Buffer | undefined;
   #request: "open" | "finishing" | "finished" = "open";
   #isClosed = false;

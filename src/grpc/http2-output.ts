@@ -13,7 +13,7 @@ export const FRAME_HEADER_BYTES = 9;
 export const PAYLOAD_MAX_BYTES = 16_384;
 export const DEFAULT_WINDOW_BYTES = 65_535;
 
-/** ONLY APPEND: wire format. */
+/** The types of frames (RFC 9113 §6). ONLY APPEND: these values are part of the wire format. */
 export const FRAME = {
   data: 0,
   headers: 1,
@@ -28,8 +28,8 @@ export const FRAME = {
 
 const WRITE_BYTES = 64 * 1024;
 /**
- * With more waiting frames, the connection is not read. Otherwise, a client could request any
- * number of replies.
+ * The number of unsent frames at which the connection is no longer read. Otherwise, a client could
+ * request any number of replies.
  */
 const WAITING_FRAMES = 256;
 
@@ -37,7 +37,7 @@ const WAITING_FRAMES = 256;
 export interface Outgoing {
   readonly id: number;
   readonly chunks: Uint8Array[];
-  /** Its window, without the initial one. */
+  /** The stream's flow control window, minus the initial window of the connection's settings. */
   credit: number;
   /** Called after data was taken from `chunks`. */
   sent(sizeBytes: number): void;

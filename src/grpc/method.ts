@@ -8,7 +8,7 @@ import { LIMITS } from "../limits/index.ts";
 import { GrpcError } from "./status.ts";
 
 export interface GrpcMethod<Request, Response> {
-  /** `/package.Service/Method` */
+  /** The path of the method, in the form `/package.Service/Method`. */
   readonly path: string;
   readonly request: MessageName<Request>;
   readonly response: MessageName<Response>;
@@ -16,9 +16,9 @@ export interface GrpcMethod<Request, Response> {
 
 export interface MessageName<Message> {
   readonly name: string;
-  /** All messages of the file, in the JSON of protobufjs. */
+  /** The definitions of all messages in the `.proto` file, in the JSON form of protobufjs. */
   readonly file: protobuf.INamespace;
-  /** Never set: it only gives the type. */
+  /** A field that is never set, and only carries the TypeScript type of the message. */
   readonly message?: Message;
 }
 

@@ -12,7 +12,7 @@ import { refuseCall, type Call, type CallHandler } from "./server-call.ts";
 const CALLS_PER_CONNECTION = 32;
 
 export interface GrpcService {
-  /** `package.Service` */
+  /** The full name of the service, in the form `package.Service`. */
   readonly name: string;
   /** Handles a call of any method of the service. */
   start(call: Call): CallHandler;

@@ -5,7 +5,7 @@ import { FrameReader, type Frames } from "./frames.ts";
 import type { Headers, Http2Stream, StreamHandler } from "./http2-connection.ts";
 import { GrpcError, statusHeaders, type Status } from "./status.ts";
 
-/** For a client to read the last messages of a call that has ended. */
+/** The time that a client gets to read the last messages of a call that has ended. */
 const CLOSE_WITHIN_MS = 2000;
 /** The memory of a call that waits, besides its headers and messages. */
 const CALL_BYTES = 2048;
@@ -70,7 +70,10 @@ export class ServerCall implements Call, StreamHandler {
   readonly #headers: Headers;
   readonly #reader: FrameReader;
   #handler: CallHandler | undefined;
-  /** Of the call, and after its end that of its last messages. */
+  /**
+   * The timer for the call's deadline. After the call has ended, it limits the time in which the
+   * client must read the last messages.
+   */
   #deadline: Disposable | undefined;
   #account: Account;
   #isAccepted = false;
@@ -181,7 +184,10 @@ export class ServerCall implements Call, StreamHandler {
     return this.#owner.memory.open("requests", client, evict);
   }
 
-  /** A small message can take milliseconds, and one chunk can contain thousands. */
+  /**
+   * Passes the received messages to the handler, and yields to the event loop between them. A small
+   * message can take milliseconds, and one chunk can contain thousands.
+   */
   #receiveMessages(): void {
     const { scheduler, from } = this.#owner;
     this.#isYielding = false;

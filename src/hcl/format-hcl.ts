@@ -11,7 +11,7 @@ import { DOCUMENT_MAX_CHARS } from "./value.ts";
 interface Entry {
   /** Comments on the lines directly above. */
   readonly comments: readonly string[];
-  /** Absent for a group of comments. */
+  /** The assignment or block of this entry. Absent for a group of comments. */
   readonly item?: {
     readonly keys: string;
     readonly hasAssign: boolean;

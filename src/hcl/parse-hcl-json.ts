@@ -63,8 +63,8 @@ class Parser {
   }
 
   /**
-   * The opening brace has been read. Any problem at a closing brace counts as the end of the
-   * object, like in HCL.
+   * Parses an object whose opening brace has been read. As in HCL, any problem at a closing brace
+   * counts as the end of the object.
    */
   #object(): MapValue {
     this.#enter();
@@ -110,7 +110,10 @@ class Parser {
     throw this.#failure(`Expected object value, got unknown token: ${this.#describeToken()}`);
   }
 
-  /** A list of objects is the same as repeated blocks. */
+  /**
+   * Parses a list whose opening bracket has been read. A list of objects is the same as repeated
+   * blocks.
+   */
   #list(): Value {
     this.#enter();
     const items: Value[] = [];

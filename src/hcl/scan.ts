@@ -136,7 +136,7 @@ export class HclScanner {
     return text === "true" || text === "false" ? "BOOL" : "IDENT";
   }
 
-  /** The first digit has been read. */
+  /** Scans the rest of a number whose first digit has been read. */
   #number(): TokenType {
     if (this.#source[this.#offset - 1] === "0" && /[xX]/.test(this.#peek())) {
       this.#next();

@@ -35,7 +35,7 @@ export const NESTING_MAX = 100;
 /** A thousand services with checks have about 1 MB. */
 export const DOCUMENT_MAX_CHARS = 16 * 1024 * 1024;
 
-/** Both count characters from 1. */
+/** A position in a document. Lines and columns both count from 1, and columns count characters. */
 export interface Position {
   readonly line: number;
   readonly column: number;

@@ -10,11 +10,11 @@ export interface Instance {
   readonly key: string;
   readonly id: string;
   readonly node: string;
-  /** With the port. */
+  /** The address of the instance, as `host:port`. */
   readonly address: string;
   readonly status: Status;
   readonly record: CheckServiceNode;
-  /** Its status includes theirs. */
+  /** The sidecar proxies of the instance. The instance's status includes theirs. */
   readonly sidecars?: readonly Instance[];
 }
 
@@ -147,7 +147,10 @@ export function commonTrait(instances: readonly Instance[]): string | undefined 
   );
 }
 
-/** The most telling traits are first. */
+/**
+ * Returns the properties that an instance can share with others, such as its node and its tags. The
+ * most telling ones come first.
+ */
 function traitsOf({ record: { Node, Service }, node }: Instance): Set<string> {
   const pairs = (meta: Readonly<Record<string, string>> | null): string[] =>
     Object.entries(meta ?? {}).map(([name, value]) => `${name}=${value}`);

@@ -3,7 +3,7 @@ import type { Member, OperatorHealthReply } from "@rollcall/client";
 
 const count = (n: number): string => (n === 1 ? "1 server" : `${n} servers`);
 
-/** For the header and the page: `3 servers, 1 may fail`. */
+/** Returns the summary for the header and the page, such as `3 servers, 1 may fail`. */
 export function serversTitle({ Servers, FailureTolerance }: OperatorHealthReply): string {
   const all = Servers ?? [];
   const unhealthy = all.filter(({ Healthy }) => !Healthy).length;
@@ -13,7 +13,10 @@ export function serversTitle({ Servers, FailureTolerance }: OperatorHealthReply)
   return `${count(all.length)}, ${FailureTolerance === 0 ? "none" : FailureTolerance} may fail`;
 }
 
-/** For the banner. A server that is only behind is usually starting, and needs no notice. */
+/**
+ * Returns the notices about impaired servers for the banner. A server that is only behind is
+ * usually starting, and needs no notice.
+ */
 export function conditionNotices({ Servers }: OperatorHealthReply) {
   return (Servers ?? []).flatMap(({ Name, Condition = "", Reason = "" }) => {
     const advice = ADVICE[Condition];

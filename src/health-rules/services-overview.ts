@@ -23,7 +23,7 @@ export interface ServiceHealth {
   readonly passing: number;
   readonly tags: readonly string[];
   readonly sources: readonly string[];
-  /** Of the worst check; "" if all are passing. */
+  /** The description of the worst check, or "" if all are passing. */
   readonly reason: string;
   /** Time since which that check fails; 0 if it is unknown. */
   readonly sinceMs: number;
@@ -33,7 +33,7 @@ export interface NodeProblem {
   readonly node: string;
   readonly status: Status;
   readonly title: string;
-  /** Of the worst check; "" for an unreachable node. */
+  /** The description of the worst check, or "" for an unreachable node. */
   readonly reason: string;
   readonly services: readonly string[];
   /** The subset of `services` for which clients get no instance at all. */
@@ -44,7 +44,7 @@ export interface NodeProblem {
 export interface Overview {
   /** Failing nodes that have services, and nodes that cannot update the catalog. */
   readonly nodes: readonly NodeProblem[];
-  /** Each service, by name. */
+  /** The health of each service, by its name. */
   readonly all: ReadonlyMap<string, ServiceHealth>;
   /** Services whose only problem is in `nodes`. */
   readonly onFailingNodes: readonly ServiceHealth[];
@@ -281,7 +281,7 @@ function causeText(check: FailingCheck, service: string): string {
 const count = (n: number, one: string, many = `${one}s`): string =>
   `${n.toLocaleString("en")} ${n === 1 ? one : many}`;
 
-/** The heading of the page: the answer to "What is broken?". */
+/** Returns the heading of the page, which answers the question "What is broken?". */
 export function overviewTitle({ affectedCount, maintenance, nodes, total }: Overview): string {
   if (total === 0) return "No services are registered";
   if (affectedCount > 0) {

@@ -24,13 +24,13 @@ export interface TextRequest {
 export interface BytesResponse {
   readonly statusCode: number;
   readonly statusText: string;
-  /** Only those that repair-response.ts keeps. */
+  /** The headers of the response, but only those that repair-response.ts keeps. */
   readonly headers: IncomingHttpHeaders;
   readonly body: Uint8Array;
 }
 export type TextResponse = Omit<BytesResponse, "body"> & { readonly body: string };
 export interface FetchLimits {
-  /** For the whole request, until the end of the body. */
+  /** The time limit of the whole request, until the end of the body. */
   readonly timeoutMs: number;
   readonly bodyMaxBytes: number;
 }

@@ -32,7 +32,7 @@ export function selectProxy(
   return isDirect ? undefined : proxy;
 }
 
-/** The scheme is optional. An invalid URL counts as not set. */
+/** Parses the URL of a proxy, whose scheme is optional. An invalid URL counts as not set. */
 function parseProxy(text: string): HttpUrl | undefined {
   if (text === "") return undefined;
   const parsed = parseUrl(text);

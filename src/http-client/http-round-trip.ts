@@ -11,7 +11,7 @@ import { repairResponse } from "./repair-response.ts";
 
 export interface HttpRequest {
   readonly method: string;
-  /** Path and query. */
+  /** The path and the query of the request. */
   readonly target: string;
   readonly headers: Readonly<Record<string, string | readonly string[]>>;
   readonly body: string | Uint8Array;
@@ -21,12 +21,14 @@ export interface HttpResponse {
   readonly statusCode: number;
   readonly statusText: string;
   readonly location: string | undefined;
-  /** Only those that repair-response.ts keeps. */
+  /** The headers of the response, but only those that repair-response.ts keeps. */
   readonly headers: IncomingHttpHeaders;
   /** The end of the body, at most `bodyMaxBytes`. */
   readonly body: Uint8Array;
   readonly bodyTotalBytes: number;
-  /** Set if the body is incomplete; the status is still valid. */
+  /**
+   * Why the body is incomplete, or undefined if it is complete. The status is valid in either case.
+   */
   readonly bodyProblem: string | undefined;
 }
 
@@ -53,7 +55,7 @@ export function isRedirect({
 }
 
 /**
- * Always destroys `connection`.
+ * Sends a request on a connection, and reads the response. Always destroys `connection`.
  *
  * @throws {Error} if there is no response; the signal's reason if it aborted first
  */

@@ -10,11 +10,11 @@ export interface HttpUrl {
   readonly userInfo: string | undefined;
   /** `host:port`, with brackets around IPv6 addresses and without an empty port. */
   readonly authority: string;
-  /** Escaped, or empty. */
+  /** The path, percent-encoded. It can be empty. */
   readonly path: string;
-  /** With its "?", or empty. */
+  /** The query with its leading "?", or "". */
   readonly query: string;
-  /** With its "#", or empty. */
+  /** The fragment with its leading "#", or "". */
   readonly fragment: string;
 }
 
@@ -25,7 +25,7 @@ export type ParsedUrl =
 const CONTROL = /[\u0000-\u001f\u007f]/;
 const SCHEME = /^([a-zA-Z][a-zA-Z0-9+.-]*):/;
 const INVALID_ESCAPE = /%(?![0-9a-fA-F]{2}).{0,2}/;
-/** Escapes are checked separately. */
+/** Matches a character that a host may not contain. Percent escapes are checked separately. */
 const INVALID_HOST_CHARACTER = /[^\w.~!$&'()*+,;=:[\]<>"%\u0080-\uffff-]/;
 const UNSAFE_IN_PATH = /[^\w.~!$&'()*+,;=:@/%[\]-]/gu;
 const UNSAFE_IN_QUERY = /[^\u0021-\u007e]/gu;
@@ -161,7 +161,7 @@ export function resolveUrl(base: HttpUrl, location: string): ParsedUrl {
   return { kind: "url", url: resolved };
 }
 
-/** RFC 3986 §5.2.4. */
+/** Resolves the segments `.` and `..` of a path (RFC 3986 §5.2.4). */
 function removeDotSegments(path: string): string {
   const result: string[] = [];
   const segments = path.split("/").slice(1);

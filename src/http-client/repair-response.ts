@@ -27,10 +27,13 @@ const USED_HEADERS = new Set([
 ]);
 const PROTOCOL = "HTTP/";
 const HEAD_END = /\r?\n\r?\n/;
-/** After these, another head follows. */
+/** Matches the status line of an informational response, after which another head follows. */
 const INFORMATIONAL = /^\S+ 1(?!01)\d\d/;
 
-/** As in Go. A server could send them without an end. */
+/**
+ * The largest number of informational responses, as in Go. A server could otherwise send them
+ * without end.
+ */
 const INFORMATIONAL_MAX = 5;
 
 /**

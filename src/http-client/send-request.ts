@@ -39,7 +39,7 @@ interface SendOptions extends RoundTripOptions {
   readonly tls: TlsOptions;
   /** Shares the time for reading. For checks, which send many requests to untrusted servers. */
   readonly scheduler?: Scheduler;
-  /** Default: all addresses. */
+  /** The addresses to which the request may connect. By default, all are permitted. */
   readonly permitted?: PermittedAddresses | undefined;
 }
 

@@ -73,7 +73,10 @@ function checkValue(value: unknown, path: string[]): void {
 
 const describe = (path: readonly string[]): string => path.join(".") || "the request";
 
-/** Some bodies may spell a field in snake case. */
+/**
+ * Returns a field's name in lower case and without underscores, because some bodies may spell it in
+ * snake case.
+ */
 const normalize = (field = ""): string => field.toLowerCase().replaceAll("_", "");
 const fieldSet = (...lines: readonly string[]): ReadonlySet<string> =>
   new Set(lines.flatMap((line) => line.split(" ")).map((field) => normalize(field)));
@@ -113,7 +116,10 @@ export function checkJsonValues(json: Uint8Array): void {
   // Each element has a character and a comma.
   if (json.length <= 2 * ELEMENTS_PER_LIST) return;
   let valueCount = 1;
-  /** Of the innermost list or object, and of those around it. */
+  /**
+   * The number of elements so far in the innermost list or object. The next variable has the counts
+   * of those around it.
+   */
   let elementCount = 1;
   const outerCounts: number[] = [];
   let isInString = false;

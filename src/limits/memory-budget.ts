@@ -21,8 +21,8 @@ const CACHE_SHARES = {
   acl: 0.03,
   dns: 0.02,
   /**
-   * Only servers have it. They rarely fill the pools `mesh` and `local`, so it is added to the
-   * other shares.
+   * The share of the record of usage, which only servers have. It is added on top of the other
+   * shares, because servers rarely fill the pools `mesh` and `local`.
    */
   usage: 0.04,
 };
@@ -64,7 +64,7 @@ type Evict = (error: LimitError) => void;
 export interface Account extends Disposable {
   readonly sizeBytes: number;
   /**
-   * Can evict other accounts.
+   * Adds bytes to the account, which can evict other accounts.
    *
    * @returns false if nothing was added, and the caller must refuse its request
    */
@@ -73,8 +73,8 @@ export interface Account extends Disposable {
   /** Grows or shrinks to this size. Not for accounts that hold values. */
   resize(sizeBytes: number): boolean;
   /**
-   * As `grow`, for a value whose size has a limit of its own. A value that several accounts hold
-   * counts once.
+   * Adds the memory of a value to the account, as `grow` does. The value's size must have a limit
+   * of its own. A value that several accounts hold counts only once.
    *
    * @param sizeBytes default: its `memoryUpTo`, which is measured once for each value
    */
@@ -86,8 +86,8 @@ export interface Account extends Disposable {
 
 export class MemoryBudget {
   /**
-   * Set by the heap monitor. New work must then be refused, unless it frees memory or the cluster
-   * depends on it.
+   * Whether the heap monitor has found the heap to be full. New work must then be refused, unless
+   * it frees memory or the cluster depends on it.
    */
   isHeapFull = false;
   /** The heap monitor calls these after each change of `isHeapFull`. */
@@ -250,7 +250,7 @@ class PoolAccount extends Ledger implements Account {
   readonly evict: Evict | undefined;
   readonly #pool: MemoryPool;
   readonly #clientName: string;
-  /** Undefined while the account is empty. */
+  /** The client under which the pool counts this account. Undefined while the account is empty. */
   #client: Client | undefined;
   #isDisposed = false;
 
@@ -302,7 +302,10 @@ class PoolAccount extends Ledger implements Account {
     this.#isDisposed = true;
   }
 
-  /** The eviction of another account can dispose this one. */
+  /**
+   * Makes room in the pool, and returns whether the account fits. The eviction of another account
+   * can dispose this one too.
+   */
   #fits(): boolean {
     return (
       (this.#client === undefined || this.#pool.makeRoom(this, this.#client)) && !this.#isDisposed

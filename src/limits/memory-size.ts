@@ -2,7 +2,10 @@
 
 const VALUE_BYTES = 16;
 const OBJECT_BYTES = 64;
-/** One character beyond Latin-1 makes V8 use this size for a whole string. */
+/**
+ * The size of one character. A single character beyond Latin-1 makes V8 use this size for a whole
+ * string.
+ */
 const CHAR_BYTES = 2;
 /**
  * Decoded maps have no prototype, so V8 stores them as hash tables. Keys that are integers need a

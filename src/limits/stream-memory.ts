@@ -29,12 +29,12 @@ export class StreamMemory {
     this.#pool = pool;
   }
 
-  /** For received data. */
+  /** The account for the data that was received from the client. */
   get requests(): Account {
     return (this.#requests ??= this.#open(this.#pool));
   }
 
-  /** For data that the client has not read yet. */
+  /** The account for the data that the client has not read yet. */
   get replies(): Account {
     return (this.#replies ??= this.#open("replies"));
   }

@@ -37,7 +37,7 @@ export const AgentTask = struct("AgentTask", {
   ServiceName: text(),
 });
 export type AgentTask = Static<typeof AgentTask>;
-/** Stands for "no task". */
+/** The value that stands for "no task". */
 export const ZERO_AGENT_TASK = zeroValue(AgentTask);
 
 export const isAgentAction = (action: string): action is AgentAction =>

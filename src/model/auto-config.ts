@@ -18,7 +18,7 @@ import {
 type Static<T extends { readonly zero: unknown }> = T["zero"];
 
 export const AutoConfigRequest = messageType({
-  /** Empty: that of the server. */
+  /** The datacenter that the client asks for. Empty means that of the server. */
   Datacenter: text(1),
   Node: text(2),
   Segment: text(4),
@@ -101,7 +101,9 @@ const CaRoots = messageType({
 const IssuedCertificate = messageType({
   SerialNumber: text(1),
   CertPEM: text(2),
-  /** Only in the stored reply: the client adds its own. */
+  /**
+   * The private key. Servers never send it: the client adds its own to the reply that it stores.
+   */
   PrivateKeyPEM: text(3),
   Agent: text(6),
   AgentURI: text(7),

@@ -98,9 +98,9 @@ export const DEFAULT_AUTOPILOT: AutopilotConfig = {
 export interface ServerState {
   readonly ID: string;
   readonly Name: string;
-  /** RPC address, `host:port`. */
+  /** The server's RPC address, as `host:port`. */
   readonly Address: string;
-  /** alive, failed or left. */
+  /** The server's status in the gossip pool: alive, failed or left. */
   readonly SerfStatus: string;
   readonly Version: string;
   readonly Leader: boolean;
@@ -117,9 +117,9 @@ export interface ServerState {
    * current, or reports no condition.
    */
   readonly Condition: string;
-  /** The cause of `Condition`. */
+  /** A text that explains why the server has its `Condition`. */
   readonly Reason: string;
-  /** Milliseconds since 1970. */
+  /** When the server's health last changed, in milliseconds since 1970. */
   readonly StableSinceMs: number;
 }
 

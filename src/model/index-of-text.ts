@@ -3,7 +3,7 @@
  * choose both texts.
  */
 
-/** Up to this length of the wanted text, the worst case of `String.indexOf` is harmless. */
+/** The length of the wanted text up to which the worst case of `String.indexOf` is harmless. */
 const SHORT_CHARS = 16;
 
 /**

@@ -54,7 +54,8 @@ export function requireLocalScope(fields: { readonly [F in ScopeField]?: string 
 }
 
 /**
- * Only the leader of a cluster with peerings imports records.
+ * Refuses records that belong to a peer, because only the leader of a cluster with peerings imports
+ * such records.
  *
  * @throws {RollcallError} `request/bad` for a record of a peer
  */

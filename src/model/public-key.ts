@@ -6,9 +6,15 @@ interface PublicKey {
   readonly asymmetricKeyDetails?: { readonly publicExponent?: bigint | undefined } | undefined;
 }
 
-/** Enough for an RSA key of 16,384 bits, the largest that OpenSSL uses. */
+/**
+ * The size of the largest encoded key. It is enough for an RSA key of 16,384 bits, the largest that
+ * OpenSSL uses.
+ */
 const KEY_MAX_BYTES = 2200;
-/** As in Go. A verification takes time in proportion to the length of the exponent. */
+/**
+ * The largest RSA exponent, as in Go. A verification takes time in proportion to the length of the
+ * exponent.
+ */
 const EXPONENT_MAX = 2n ** 31n - 1n;
 
 /**

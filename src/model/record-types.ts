@@ -1,6 +1,9 @@
 /** The type numbers of log commands and snapshot records that Rollcall does not know. */
 
-/** Consul 1.16 ends at 43, and Consul Enterprise starts at 64. */
+/**
+ * Whether a type number can belong to a Consul after 1.16, whose types end at 43. Those of Consul
+ * Enterprise start at 64.
+ */
 export const isLaterRecordType = (type: number): boolean => type >= 44 && type <= 63;
 
 /**

@@ -18,7 +18,10 @@ export const REMOTE_EXEC_EVENT = "_rexec";
 export const RemoteExecEvent = struct("remoteExecEvent", { Prefix: text(), Session: text() });
 export type RemoteExecEvent = Static<typeof RemoteExecEvent>;
 
-/** One of the first three fields is set. */
+/**
+ * The job that `consul exec` stores for the agents. Exactly one of `Command`, `Args` and `Script`
+ * is set.
+ */
 export const RemoteExecJob = struct("remoteExecSpec", {
   /** A command line for a shell. */
   Command: omitEmpty(text()),

@@ -113,7 +113,7 @@ export const TxnResponse = struct("TxnResponse", {
 });
 export type TxnResponse = Static<typeof TxnResponse>;
 
-/** Must name the local cluster. */
+/** The fields for a namespace and a partition, which must be empty or name the default ones. */
 const SCOPE = {
   Namespace: omitEmpty(text({ description: COMMON_MEANINGS.Namespace })),
   Partition: omitEmpty(text({ description: COMMON_MEANINGS.Partition })),

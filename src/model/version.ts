@@ -6,7 +6,7 @@ export const PREVIOUS_VERSION = "1.2.0";
  * The compatible Consul release, reported in `/v1/agent/self`, member tags and service metadata.
  */
 export const CONSUL_VERSION = "1.16.4";
-/** What Consul reports if it was built without a date. */
+/** The date that Consul reports if it was built without one. */
 export const BUILD_DATE = "1970-01-01T00:00:01Z";
 /** The gossip tag with Rollcall's version. The tag `build` has Consul's. */
 export const ROLLCALL_TAG = "rollcall";

@@ -23,12 +23,15 @@ const DIGIT_NINE = 0x39;
 export const isIntegerKey = (key: string): boolean =>
   key.charCodeAt(0) <= DIGIT_NINE && INTEGER.test(key);
 
-/** Once an object has had this index, V8 keeps all its integer keys in a hash table. */
+/**
+ * The largest array index. Once an object has had this key, V8 keeps all its integer keys in a hash
+ * table.
+ */
 const LARGEST_INDEX = 2 ** 32 - 2;
 
 /**
- * Like `map[key] = value`, with memory in proportion to the number of keys. Use it for maps that a
- * client has sent.
+ * Sets `map[key]`, and makes sure that the map's memory stays in proportion to the number of its
+ * keys. Use it for maps that a client has sent.
  */
 export function setEntry<T>(map: Record<string, T>, key: string, value: T): void {
   if (isIntegerKey(key) && !(LARGEST_INDEX in map)) {
@@ -38,7 +41,10 @@ export function setEntry<T>(map: Record<string, T>, key: string, value: T): void
   map[key] = value;
 }
 
-/** Like `Object.fromEntries` with `setEntry`. The result has no prototype. */
+/**
+ * Creates a map from entries with `setEntry`, in place of `Object.fromEntries`. The result has no
+ * prototype.
+ */
 export function mapFromEntries<T>(entries: Iterable<readonly [string, T]>): Record<string, T> {
   const map = Object.create(null) as Record<string, T>;
   for (const [key, value] of entries) setEntry(map, key, value);
@@ -46,8 +52,8 @@ export function mapFromEntries<T>(entries: Iterable<readonly [string, T]>): Reco
 }
 
 /**
- * Like `Object.entries`, in linear time. Use it for maps that many requests have filled, such as
- * services by their IDs.
+ * Returns the entries of a map in linear time, which `Object.entries` does not guarantee. Use it
+ * for maps that many requests have filled, such as services by their IDs.
  */
 export const entriesOf = <T>(map: Readonly<Record<string, T>>): [key: string, value: T][] =>
   Object.keys(map).map((key) => [key, map[key] as T]);

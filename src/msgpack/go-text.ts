@@ -15,11 +15,11 @@ const REPLACEMENT = "\ufffd";
 const ESCAPE = 0xdc00;
 const LONE_ESCAPES = /[\udc80-\udcff]/u;
 
-/** Up to this length a loop is faster than a call of `Buffer`. */
+/** The length up to which a loop converts a text faster than a call of `Buffer`. */
 const SHORT_BYTES = 40;
 /**
- * For each short length, a list for the characters. Appending them to a text would leave it in many
- * parts.
+ * A reusable list of character codes for each short length. Appending characters to a text would
+ * leave it in many parts in V8.
  */
 const CODES = Array.from({ length: SHORT_BYTES + 1 }, (_, length) =>
   Array.from({ length }, () => 0),

@@ -12,7 +12,7 @@
 import { malformed } from "./msgpack-reader.ts";
 
 export interface GoTime {
-  /** Since 1970. Go's zero time, January 1 of the year 1, is -62135596800. */
+  /** The seconds since 1970. Go's zero time, January 1 of the year 1, is -62135596800. */
   readonly unixSeconds: number;
   readonly nanoseconds: number;
   /**

@@ -27,7 +27,7 @@ export function keptFieldsOf(record: object): object {
   return kept === undefined ? {} : { [KEPT_FIELDS]: kept };
 }
 
-/** 0, an empty list, "", nil and false. */
+/** The bytes that encode a zero value in msgpack: 0, an empty list, "", nil and false. */
 const ZERO_BYTES: ReadonlySet<number> = new Set([0x00, 0x90, 0xa0, 0xc0, 0xc2]);
 const isMapByte = (byte: number): boolean => byte >> 4 === 8 || byte === 0xde || byte === 0xdf;
 

@@ -63,7 +63,7 @@ const INTEGER_KEY_ELEMENTS = 128;
 
 const TWO_TO_32 = 0x1_0000_0000;
 
-/** Up to this length a loop is faster than V8's copy functions. */
+/** The length up to which a loop copies bytes faster than V8's functions. */
 const LOOP_COPY_MAX_BYTES = 64;
 
 /** Bytes after the lead byte of the types ca to d8, all of which have a fixed length. */

@@ -16,7 +16,7 @@ import type { MsgpackReader } from "./msgpack-reader.ts";
 export type Schema =
   | Readonly<{ kind: "bool" | "float32" | "float64" | "text" | "time" | "any" }>
   /** Values beyond ±2^53 are rejected. */
-  /** With `saturates`, a larger integer is read as `max`. */
+  /** An integer from `min` to `max`. With `saturates`, a larger one is read as `max`. */
   | Readonly<{ kind: "integer"; min: number; max: number; saturates?: boolean }>
   /** Any 64-bit integer, as a bigint. */
   | Readonly<{ kind: "wide"; signed: boolean }>
@@ -90,14 +90,17 @@ export const uint16 = { kind: "integer", min: 0, max: 0xffff } as const;
 export const uint32 = { kind: "integer", min: 0, max: 0xffff_ffff } as const;
 export const uint64 = { kind: "integer", min: 0, max: Number.MAX_SAFE_INTEGER } as const;
 export const int32 = { kind: "integer", min: -0x8000_0000, max: 0x7fff_ffff } as const;
-/** Also Go's int. */
+/** The schema of Go's `int64` and `int`, within the range that a number represents exactly. */
 export const int64 = {
   kind: "integer",
   min: Number.MIN_SAFE_INTEGER,
   max: Number.MAX_SAFE_INTEGER,
 } as const;
 export const wideUint64 = { kind: "wide", signed: false } as const;
-/** Go's time.Duration in nanoseconds. Above 100 days the precision is a microsecond. */
+/**
+ * The schema of Go's `time.Duration`, in nanoseconds. Above 100 days, the precision is a
+ * microsecond.
+ */
 export const duration = { kind: "duration" } as const;
 export const float32 = { kind: "float32" } as const;
 export const float64 = { kind: "float64" } as const;
@@ -110,25 +113,31 @@ export const any = { kind: "any" } as const;
 export function list<const S extends Schema>(of: S): Readonly<{ kind: "list"; of: S }> {
   return { kind: "list", of };
 }
-/** A map with text keys. Values have no prototype, so a key like `__proto__` is safe. */
+/**
+ * Returns the schema of a map with text keys. Decoded maps have no prototype, so a key like
+ * `__proto__` is safe.
+ */
 export function map<const S extends Schema>(of: S): Readonly<{ kind: "map"; of: S }> {
   return { kind: "map", of };
 }
 export function nullable<const S extends Schema>(of: S): Readonly<{ kind: "nullable"; of: S }> {
   return { kind: "nullable", of };
 }
-/** A struct field that is not encoded if it has its zero value. */
+/** Returns the schema of a struct field that is not encoded if it has its zero value. */
 export function omitEmpty<const S extends Schema>(of: S): Readonly<{ kind: "omitEmpty"; of: S }> {
   return { kind: "omitEmpty", of };
 }
 /**
- * A struct field that is always encoded, but missing in decoded objects if it has its zero value,
- * to save memory. `ValueOf` does not support it.
+ * Returns the schema of a struct field that is always encoded, but that decoded objects lack if it
+ * has its zero value, to save memory. `ValueOf` does not support it.
  */
 export function sparse<const S extends Schema>(of: S): Readonly<{ kind: "sparse"; of: S }> {
   return { kind: "sparse", of };
 }
-/** A pointer in Go whose nil decodes to a given value. `ValueOf` does not support it. */
+/**
+ * Returns the schema for a pointer of Go whose nil decodes to a given value. `ValueOf` does not
+ * support it.
+ */
 export function withNilValue<const S extends Schema>(
   of: S,
   nil: unknown,

@@ -10,10 +10,11 @@ import { dataViewOf, type ByteArena } from "./byte-arena.ts";
 
 const INITIAL_BYTES = 512;
 /**
- * Enough for a slice of a snapshot. A larger buffer is released after the message that needed it.
+ * The size of the largest buffer that is reused, which is enough for a slice of a snapshot. A
+ * larger one is released after the message that needed it.
  */
 const REUSED_MAX_BYTES = 131_072;
-/** Node encodes longer texts faster than a loop does. */
+/** The length up to which a loop encodes a text. Node encodes longer texts faster. */
 const LOOP_MAX_CHARS = 512;
 const TWO_TO_32 = 0x1_0000_0000;
 /** Maximum for one call of `words`. */

@@ -10,7 +10,10 @@ type List = readonly unknown[];
 
 /** A shorter list would only displace a longer one. */
 const ITEMS_MIN = 8;
-/** No account has the copy of the bytes. */
+/**
+ * The size of the largest list whose bytes are kept. It is limited because no memory account covers
+ * this copy.
+ */
 const BYTES_MAX = 4 * 1024 * 1024;
 
 interface EncodedList {
@@ -22,7 +25,10 @@ interface EncodedList {
 export function repeatedListCodec({ zero, read, write }: ValueCodec<List>): ValueCodec<List> {
   // Weak, so that the next full collection frees them.
   let lastRead: WeakRef<EncodedList> | undefined;
-  /** Not only the last: the clients of a failed server ask another one for many lists in turn. */
+  /**
+   * The encoded bytes of each list that was written. Keeping only the last list would not do,
+   * because the clients of a failed server ask another one for many lists in turn.
+   */
   const written = new WeakMap<
     List,
     WeakRef<Readonly<{ bytes: Uint8Array; omitsZeros: boolean }>>

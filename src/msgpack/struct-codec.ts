@@ -27,7 +27,7 @@ interface Field {
 }
 type Values = Record<string, unknown>;
 
-/** The codec does not decode nil. */
+/** Returns the codec of a struct. It does not decode nil. */
 export function structCodec(
   { fields, keepsUnknown = false }: Struct,
   compile: (schema: Schema) => ValueCodec<unknown>,
@@ -61,7 +61,10 @@ export function structCodec(
     ),
   );
 
-  /** Go sorts the keys, so the next key is usually the expected field. */
+  /**
+   * Reads the next key, and returns the position of its field. Go sorts the keys, so it is usually
+   * the expected field.
+   */
   const readKey = (from: MsgpackReader, expected: number): number => {
     for (let at = expected; at < sorted.length; at += 1) {
       const field = sorted[at];
@@ -170,7 +173,10 @@ const bindingsOf = (sorted: readonly Field[]): GeneratedCode["bindings"] => ({
   ),
 });
 
-/** The code reads fields while they are sorted and known. `readFields` reads the rest. */
+/**
+ * Generates the code that decodes a struct. That code reads fields as long as they are sorted and
+ * known, and leaves the rest to `readFields`.
+ */
 function generateRead(
   declared: readonly Field[],
   sorted: readonly Field[],

@@ -8,7 +8,7 @@ export interface Fixture {
   readonly file: string;
   readonly program: string;
   readonly transport: "udp" | "tcp";
-  /** Hex. */
+  /** The encryption key, in hexadecimal. */
   readonly key?: string;
   readonly decoded: unknown;
 }

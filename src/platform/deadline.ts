@@ -19,7 +19,10 @@ export class Deadline {
     this.#atWallMs = clock.wallMs() + delayMs;
   }
 
-  /** By the clock that has advanced more: the wall clock can be set back. 0 after the deadline. */
+  /**
+   * The time until the deadline, or 0 after it. It follows whichever clock has advanced more,
+   * because the wall clock can be set back.
+   */
   get leftMs(): number {
     const clock = this.#clock;
     return Math.max(0, Math.min(this.#at - clock.now(), this.#atWallMs - clock.wallMs()));

@@ -46,7 +46,10 @@ export function withDiskDeadlines<T extends Machine>(machine: T, deadlineMs = DI
   return { ...machine, disk };
 }
 
-/** For Raft, which must know the outcome of each call, and detects a hung disk itself. */
+/**
+ * Returns a machine whose disk has no deadlines. Raft needs it, because it must know the outcome of
+ * each call, and detects a hung disk itself.
+ */
 export function withoutDiskDeadlines<T extends Machine>(machine: T): T {
   return { ...machine, disk: originals.get(machine.disk) ?? machine.disk };
 }
@@ -55,11 +58,14 @@ class CallQueue {
   readonly #clock: Clock;
   readonly #deadlineMs: number;
   readonly #runningMax: number;
-  /** Includes the overdue calls. */
+  /** The number of disk calls in progress, including those that are overdue. */
   #runningCount = 0;
   /** The path of each call that is past its deadline. */
   readonly #overduePaths: string[] = [];
-  /** Each function starts or refuses its call, and returns false if the call must still wait. */
+  /**
+   * The calls that wait for their turn. Each function starts or refuses its call, and returns false
+   * if the call must still wait.
+   */
   readonly #waiting = new Set<() => boolean>();
 
   constructor(clock: Clock, deadlineMs: number, runningMax: number) {

@@ -19,8 +19,8 @@ export async function* slicesOfFile(file: DiskFile): AsyncGenerator<Uint8Array, 
 }
 
 /**
- * Like `Disk.replace`, for content that arrives in slices. An error of `slices` or `verify` passes
- * through, and leaves the old file.
+ * Replaces a file atomically with content that arrives in slices. An error of `slices` or `verify`
+ * passes through, and leaves the old file.
  *
  * @param verify reads the new content from the disk, before it replaces the old one
  */

@@ -22,7 +22,7 @@ const ERRNO_TEXTS: Readonly<Record<string, string>> = {
   EEXIST: "file exists",
   EFBIG: "file too large",
   EHOSTUNREACH: "no route to host",
-  /** Not of Linux: see disk-deadlines.ts. */
+  /** Our own code for a hung disk, which Linux does not have. See disk-deadlines.ts. */
   EHUNG: "the disk does not respond",
   EINVAL: "invalid argument",
   EIO: "input/output error",
@@ -121,7 +121,7 @@ export function lookupError(host: string, cause: unknown, dialing?: "tcp" | "udp
   return new RollcallError("net/dial", `${operation}lookup ${host}${on}: ${text}`, { cause });
 }
 
-/** `open /data/node-id: permission denied` */
+/** Returns a disk error with Go's text, such as `open /data/node-id: permission denied`. */
 export function diskError(operation: string, path: string, cause: unknown): RollcallError {
   return new RollcallError("disk/failed", `${operation} ${path}: ${errnoText(cause)}`, { cause });
 }

@@ -13,7 +13,10 @@ export async function* paced<T>(
   }
 }
 
-/** Each operation needs a file or a stream. Those of a batch share their syncs of the disk. */
+/**
+ * The number of operations that run at the same time. Each needs a file or a stream, and those of
+ * one batch share their syncs of the disk.
+ */
 const BATCH_SIZE = 64;
 
 /**

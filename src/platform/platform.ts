@@ -30,7 +30,7 @@ export interface Clock {
 }
 
 export interface Random {
-  /** Uniform in [0, 1). */
+  /** Returns a uniformly distributed number that is at least 0, and less than 1. */
   float(): number;
   /** Unpredictable bytes on the real platform, reproducible ones in simulation. */
   bytes(count: number): Uint8Array;
@@ -56,11 +56,11 @@ export interface SocketPath {
 }
 /** Owner and mode of a socket file. "" leaves the default. */
 export interface SocketAccess {
-  /** Name or numeric ID. */
+  /** The owner of the socket, as a name or a numeric ID. */
   readonly user: string;
-  /** Numeric ID. */
+  /** The group of the socket, as a numeric ID. */
   readonly group: string;
-  /** Octal. */
+  /** The permissions of the socket, as an octal number. */
   readonly mode: string;
 }
 
@@ -210,7 +210,7 @@ export interface TlsContext {
   readonly ca?: string;
   readonly cert?: string;
   readonly key?: string;
-  /** Default: TLSv1.2. */
+  /** The oldest accepted version of TLS. The default is TLSv1.2. */
   readonly minVersion?: TlsVersion;
   /** Cipher suites of TLS 1.2 and earlier, in OpenSSL's format. */
   readonly ciphers?: string;
@@ -235,7 +235,7 @@ export interface TlsOptions {
   readonly context?: TlsContext;
   /** Protocols to offer, the preferred one first. */
   readonly alpn?: readonly string[];
-  /** As in `TlsServerOptions`. */
+  /** Whether the peer is trusted, with the same effect as in `TlsServerOptions`. */
   readonly isPeerTrusted?: boolean;
 }
 export interface AcceptedTls {
@@ -244,7 +244,10 @@ export interface AcceptedTls {
   readonly protocol: string;
   /** Whether the client has a certificate for this DNS name. */
   hasCertificateFor(name: string): boolean;
-  /** All alternative names in the client's certificate, in OpenSSL's format; "" without one. */
+  /**
+   * The alternative names in the client's certificate, in OpenSSL's format, or "" if it has no
+   * certificate.
+   */
   readonly clientNames: string;
 }
 export interface TlsServerOptions {
@@ -266,7 +269,10 @@ export interface NetworkInterface {
   readonly prefixBits?: number;
   /** Whether this is the loopback interface. */
   readonly internal: boolean;
-  /** Only on Linux. Without it, the interface is up and has a carrier. */
+  /**
+   * The details of the link, which only Linux provides. Without them, the interface is up and has a
+   * carrier.
+   */
   readonly link?: Link;
 }
 /** The names of Go. `running` means that the interface has a carrier. */
@@ -276,7 +282,7 @@ export interface Link {
   readonly index: number;
   readonly mtu: number;
   readonly hardwareAddress: string;
-  /** In the order of `LinkFlag`. */
+  /** The flags of the interface, in the order of `LinkFlag`. */
   readonly flags: readonly LinkFlag[];
 }
 
@@ -287,7 +293,10 @@ export interface DiskEntry {
 /** Reading a missing file returns undefined. Any other failure throws `disk/failed`. */
 export interface Disk {
   read(path: string): Promise<Uint8Array | undefined>;
-  /** Sorted by name. Follows symbolic links; a broken one is "other". */
+  /**
+   * Returns the entries of a directory sorted by name, or undefined if it is missing. Symbolic
+   * links are followed, and a broken one has the kind "other".
+   */
   list(path: string): Promise<readonly DiskEntry[] | undefined>;
   /**
    * Replaces the file's content atomically and durably. A crash before this resolves leaves the old
@@ -361,8 +370,9 @@ export interface DiskFile extends AsyncDisposable {
   write(offset: number, bytes: Uint8Array): Promise<void>;
   truncate(sizeBytes: number): Promise<void>;
   /**
-   * After this resolves, earlier writes survive power loss. Before, each may be kept, lost or torn.
-   * After a failure all later calls fail too, because the kernel may have discarded the writes.
+   * Makes all earlier writes survive a power loss. Until it resolves, each may be kept, lost or
+   * torn. After a failure all later calls fail too, because the kernel may have discarded the
+   * writes.
    */
   sync(): Promise<void>;
 }
@@ -400,12 +410,12 @@ export interface Processes {
 /** Resources of the machine and of this process. Unknown values are 0. */
 export interface HostUsage {
   readonly kernelVersion: string;
-  /** As printed by `uname -m`: x86_64. */
+  /** The architecture as `uname -m` prints it, such as x86_64. */
   readonly kernelArch: string;
   readonly memoryTotalBytes: number;
   readonly memoryFreeBytes: number;
   readonly cpus: readonly { readonly model: string; readonly mhz: number }[];
-  /** Of this process. */
+  /** The size of the used part of this process's heap. */
   readonly heapUsedBytes: number;
   readonly residentBytes: number;
   /** CPU time of this process. */
@@ -438,9 +448,12 @@ export interface FileSystemUsage {
 
 export interface Host {
   readonly hostname: string;
-  /** Of this process. */
+  /** The ID of this process. */
   readonly pid: number;
-  /** Go's names: linux, darwin, windows; amd64, arm64. */
+  /**
+   * The operating system by Go's name, such as linux, darwin or windows. The architecture has Go's
+   * name too, such as amd64 or arm64.
+   */
   readonly os: string;
   readonly arch: string;
   readonly cpuCount: number;

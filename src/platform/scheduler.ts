@@ -29,28 +29,31 @@ export type Priority = "liveness" | "watch" | "normal" | "bulk";
 export const PRIORITIES: readonly Priority[] = ["liveness", "watch", "normal", "bulk"];
 
 export interface Job extends Linked<Job> {
-  /** Default: `normal`. It must not change while the job waits. */
+  /** The priority of the job, by default `normal`. It must not change while the job waits. */
   readonly priority?: Priority;
   /**
-   * From a finite set, such as routes. A kind gets no more time because it has many clients.
-   * Default: "".
+   * The kind of work, from a finite set such as the routes. Kinds share the time, so a kind gets no
+   * more because it has many clients. The default is "".
    */
   readonly kind?: string;
   /** The jobs of one kind and client run in order. Default: "". */
   readonly client?: string;
-  /** Only the scheduler writes this. */
+  /** When the job was queued. Only the scheduler writes this field. */
   addedAtMs?: number;
   run(): void;
 }
 
 interface EventLoop {
-  /** As in `Clock`. */
+  /** Returns the monotonic time in milliseconds, as `Clock.now` does. */
   now(): number;
   /** Calls `run` in the next iteration, after its events. */
   afterEvents(run: () => void): void;
   /** Calls `run` in this iteration, after all pending promises and those that they trigger. */
   afterPromises(run: () => void): void;
-  /** As in `Host`. The subscription lasts as long as the event loop. */
+  /**
+   * Reports each pause for a garbage collection, as `Host.onCollection` does. The subscription
+   * lasts as long as the event loop.
+   */
   onCollection?(report: (pauseMs: number, startedAtMs: number) => void): void;
 }
 
@@ -136,8 +139,8 @@ class Share implements Linked<Share> {
   }
 
   /**
-   * A negative duration is a refund. It only cancels rounds that are still to be skipped, so no
-   * share can save time for later.
+   * Charges time to this share and to those above it. A negative duration is a refund, which only
+   * cancels rounds that are still to be skipped, so no share can save time for later.
    */
   charge(durationMs: number): void {
     if (this.#parent === undefined) return;
@@ -149,7 +152,7 @@ class Share implements Linked<Share> {
 /** The share of a priority. */
 class Level extends Share {
   jobCount = 0;
-  /** Since the last sample; -1 if no job has run. */
+  /** The longest wait of a job since the last sample, or -1 if no job has run. */
   longestWaitMs = -1;
 }
 
@@ -174,7 +177,10 @@ export class Scheduler {
   #sliceStartedAtMs = -Infinity;
   /** When the event loop could last handle events, as far as the scheduler knows. */
   #busySinceMs = 0;
-  /** Undefined from the end of a full slice until the next iteration. */
+  /**
+   * When the pause after the last slice of work ends. Undefined from the end of a full slice until
+   * the next iteration of the event loop.
+   */
   #pauseEndsAtMs: number | undefined = 0;
   /**
    * Whether a timer reports the next iteration. To save timers, short iterations share one slice.
@@ -250,8 +256,8 @@ export class Scheduler {
   }
 
   /**
-   * For each round of a long loop. Returns undefined if the loop may continue at once; otherwise as
-   * `wait`.
+   * Lets other work run during a long loop, which calls this in each round. Returns undefined if
+   * the loop may continue at once, and otherwise a promise as `wait` does.
    */
   yield(priority: Priority, client: string, signal?: AbortSignal): Promise<void> | undefined {
     return this.mayStart(priority) ? undefined : this.wait(priority, client, signal);

@@ -11,11 +11,14 @@ interface Entry<K, V> extends Linked<Entry<K, V>> {
 }
 
 export class SizedCache<V, K = string> {
-  /** In the unit of the sizes: bytes, or entries if each has the size 1. */
+  /**
+   * The limit for the sizes of all entries together. Its unit is that of the sizes: bytes, or
+   * entries if each has the size 1.
+   */
   readonly capacity: number;
   readonly #onEvicted: ((value: V) => void) | undefined;
   readonly #entries = new Map<K, Entry<K, V>>();
-  /** Least recently used first. */
+  /** The entries, the least recently used first. */
   readonly #order = new LinkedQueue<Entry<K, V>>();
   #usedSize = 0;
 

@@ -14,7 +14,9 @@ export interface DiskCall<T> {
   readonly discard?: (result: T) => Promise<void>;
 }
 
-/** Each method returns the promise that the caller of the disk receives. */
+/**
+ * Sees each call of a disk. Each method returns the promise that the caller of the disk receives.
+ */
 export interface DiskObserver {
   /** Starts the call now or later, or refuses it. */
   run<T>(call: DiskCall<T>): Promise<T>;

@@ -31,8 +31,9 @@ export interface GossipPool {
 const PERIOD_MS = 60_000;
 
 /**
- * A ClientHello is not encrypted. The proof contains both IP addresses and the time, so a host that
- * reads it cannot use it from its own address, or when it later gets the member's address.
+ * Returns the proof that the sender of a ClientHello has the gossip key. A ClientHello is not
+ * encrypted, so the proof covers both IP addresses and the time. A host that reads it cannot use it
+ * from its own address, or when it later gets the member's address.
  */
 export function poolProofOf(key: Uint8Array, from: string, to: string, wallMs: number): string {
   const text = `TLS from ${from} to ${to} in period ${Math.floor(wallMs / PERIOD_MS)}`;

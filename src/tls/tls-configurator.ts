@@ -66,7 +66,7 @@ const NEW_CLIENT_BYTE = Uint8Array.of(7);
 const NO_CERTIFICATE_ALERT = Uint8Array.of(21, 3, 1, 0, 2, 2, 112);
 const PLAINTEXT_RESPONSE =
   "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n";
-/** As Consul. */
+/** The protocols that the HTTPS port offers in ALPN, as Consul does. */
 const HTTP_PROTOCOLS = ["h2", "http/1.1"] as const;
 
 interface TlsConfiguratorOptions {
@@ -81,7 +81,7 @@ interface TlsConfiguratorOptions {
 export interface MeshAuthorities {
   /** Part of the URI in all of their certificates. */
   readonly trustDomain: string;
-  /** PEM */
+  /** The certificates of the mesh's authorities, as PEM. */
   readonly authorities: string;
 }
 
@@ -122,7 +122,8 @@ export class TlsConfigurator {
   #meshContexts = new WeakMap<TlsContext, TlsContext>();
   readonly rpc: RpcTls;
   /**
-   * Undefined until it has started. Connections between its members skip the limits of handshakes.
+   * The gossip pool, whose members skip the limits on handshakes with each other. Undefined until
+   * it has started.
    */
   pool: GossipPool | undefined;
 
@@ -232,10 +233,7 @@ export class TlsConfigurator {
     return this.#options.platform.network.connect(gateway, { signal, tls });
   }
 
-  /**
-   * From now on, client agents can also connect with a certificate that these authorities have
-   * signed.
-   */
+  /** Lets client agents also connect with a certificate that the mesh's authorities have signed. */
   trustClientAgents(mesh: MeshAuthorities): void {
     this.#mesh = mesh;
     this.#meshContexts = new WeakMap();

@@ -215,7 +215,7 @@ export function certificatesIn(pem: string, file: string): readonly CertificateI
   });
 }
 
-/** As Go's: no key exchange without forward secrecy, except if configured. */
+/** The default cipher suites. As in Go, all have forward secrecy, and others must be configured. */
 const DEFAULT_CIPHERS = "ECDHE+AESGCM:ECDHE+CHACHA20:ECDHE+AES+SHA1";
 /** OpenSSL has no setting for the suites of TLS 1.3 alone: the list must contain them. */
 const TLS13_CIPHERS = "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256";

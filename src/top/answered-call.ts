@@ -15,7 +15,7 @@ export interface AnsweredCall {
   /** The secret of the caller's token. */
   readonly token: string;
   readonly method: string;
-  /** A result of `subjectOf`. */
+  /** The service, key or other record that the call is about, as `subjectOf` returns it. */
   readonly subject: string;
   readonly isBlocking: boolean;
   readonly hasFailed: boolean;

@@ -10,11 +10,17 @@ import type { Recording, RecordingOptions } from "./recording.ts";
 import type { UsageSink } from "./using-call.ts";
 
 export class CallRecorder {
-  /** Set on a server that records usage. Each place that calls `count` also reports to it. */
+  /**
+   * The record of usage, on a server that keeps one. Each place that calls `count` also reports to
+   * it.
+   */
   usage: UsageSink | undefined;
   readonly #clock: Clock;
   #recordings: readonly Recording[] = [];
-  /** Includes those that wait for their code, or for the accessors of their tokens. */
+  /**
+   * The number of requests for a recording that are in progress. It includes those that wait for
+   * their code to load, or for the accessors of their tokens.
+   */
   #requestCount = 0;
 
   constructor(clock: Clock) {

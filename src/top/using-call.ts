@@ -13,8 +13,8 @@ export interface UsingCall {
   /** The datacenter of the subjects; "" for this one. */
   readonly datacenter: string;
   /**
-   * Such as `service web`, `query nearest-db`, `key app/config/`, or `prefix app/` for all keys
-   * with a shorter prefix.
+   * The records that the call uses, such as `service web`, `query nearest-db` or `key app/config/`.
+   * A subject such as `prefix app/` stands for all keys with a shorter prefix.
    */
   subjects: readonly string[];
   readonly isDns: boolean;
@@ -22,7 +22,7 @@ export interface UsingCall {
    * Whether a person reads in the web UI. A visit is a use of its token, but not of its subjects.
    */
   readonly isVisit?: boolean;
-  /** Whether it is a blocking query or a subscription. */
+  /** Whether the call is a blocking query or a subscription. */
   readonly isWaiting: boolean;
 }
 

@@ -20,7 +20,7 @@ export const SINGULAR: Readonly<Record<AccessKind, string>> = {
   roles: "role",
 };
 
-/** Consul's built-in records. */
+/** The ID of the built-in anonymous token. */
 const ANONYMOUS_ID = "00000000-0000-0000-0000-000000000002";
 const GLOBAL_MANAGEMENT_ID = "00000000-0000-0000-0000-000000000001";
 /** A record that cannot be deleted, and a policy that cannot be edited. */
@@ -45,7 +45,7 @@ export interface AccessDraft {
 }
 export interface AccessField {
   readonly label: string;
-  /** Undefined for a single line. */
+  /** The height of the input field in lines. Undefined for a field with a single line. */
   readonly rows?: number;
   readonly hint?: string;
   /** Shown while the field is empty. */
@@ -101,7 +101,7 @@ const itemsOf = (text: string, separator: string): readonly string[] =>
     .map((item) => item.trim())
     .filter((item) => item !== "");
 const linksOf = (text: string) => itemsOf(text, "\n").map((Name) => ({ Name }));
-/** Splits `web:dc1,dc2`. */
+/** Splits a service identity such as `web:dc1,dc2` into its name and its datacenters. */
 function identityOf(text: string): readonly [name: string, datacenters: readonly string[]] {
   const [name = "", datacenters = ""] = text.split(":");
   return [name, itemsOf(datacenters, ",")];
@@ -134,7 +134,7 @@ export function fieldsOfDraft(kind: AccessKind, draft: AccessDraft) {
   >;
 }
 
-/** The record as text, for a diff. */
+/** Returns the edited record as text, for a diff. */
 export function draftText(kind: AccessKind, draft: AccessDraft): string {
   return FIELDS_OF[kind]
     .filter((field) => draft[field].trim() !== "")
@@ -205,7 +205,7 @@ export interface AccessQuestion {
 const objectOf = ({ resource, name }: AccessQuestion): string =>
   RESOURCES[resource] ? `the ${resource} ${name === "" ? "with any name" : name}` : resource;
 
-/** The answer to the question, for the heading. */
+/** Returns the answer to the question, for the heading. */
 export function answerTitle(question: AccessQuestion, { Allowed }: ACLExplanation): string {
   const who = question.accessor === "" ? "you" : "this token";
   const may = Allowed ? `Yes, ${who} may` : `No, ${who} may not`;

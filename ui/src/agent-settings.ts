@@ -10,7 +10,7 @@ export interface AgentSettings {
   readonly hasAcls: boolean;
   /** Path before `/v1`; not empty behind a reverse proxy. */
   readonly apiPath: string;
-  /** Without the dot at the end. */
+  /** The agent's DNS domain, without the dot at the end. */
   readonly dnsDomain: string;
   readonly dnsPort: number;
   /** URL of a service's dashboard, with placeholders; "" if there is none. */

@@ -59,7 +59,7 @@ export function readStorage(kind: "session" | "local", key: string): string {
   }
 }
 
-/** `""` deletes the key. */
+/** Stores a value in the browser. The value `""` deletes the key. */
 export function writeStorage(kind: "session" | "local", key: string, value: string): void {
   try {
     const storage = kind === "session" ? sessionStorage : localStorage;

@@ -26,7 +26,10 @@ const query = new LiveQuery<CatalogSummary>((options) =>
 const SERVICES_EVERY_MS = 30_000;
 let last = { api: {}, text: "", atMs: 0, value: NO_FAULTS };
 
-/** An agent knows only the members of its own datacenter. */
+/**
+ * Reads the faults that agents report in their gossip tags. There are none for another datacenter,
+ * because an agent knows only the members of its own.
+ */
 async function readFaults(options: ReadOptions) {
   const api = client.peek();
   const answer = { index: "", text: "", isPartial: false };
@@ -58,7 +61,10 @@ async function readFaults(options: ReadOptions) {
 const faultsQuery = new LiveQuery<MemberFaults>(polled(readFaults));
 
 export const catalog = query.state;
-/** Undefined until the agent has responded: no page may call a node healthy before. */
+/**
+ * The faults that agents report. Undefined until the agent has responded, because no page may call
+ * a node healthy before that.
+ */
 export const faults = computed(() => {
   const { value, error } = faultsQuery.state.value;
   return value ?? (error === undefined ? undefined : NO_FAULTS);

@@ -16,7 +16,7 @@ export interface RecordedChanges {
   readonly server: string;
   /** Start of the history, or of the time that was requested. */
   readonly sinceMs: number;
-  /** Latest first. */
+  /** The recorded changes, the latest first. */
   readonly changes: readonly StateChange[];
   readonly gaps: readonly HistoryGap[];
   /** The cursor for older changes; "" if all are loaded. */

@@ -5,7 +5,8 @@
  */
 
 /**
- * Only the texts with the most characters are measured, so that a list of 10,000 names stays fast.
+ * The number of texts that are measured. Only those with the most characters are, so that a list of
+ * 10,000 names stays fast.
  */
 const MEASURED_MAX = 200;
 /**

@@ -9,7 +9,7 @@ const DEFAULT_ADDRESS = /^http:\/\/(localhost|127\.0\.0\.1):8500$/;
 export interface CommandTarget {
   /** The URL of the agent's API. Default: the agent of the machine that runs the command. */
   readonly address?: string;
-  /** Default: the datacenter of that agent. */
+  /** The datacenter that the command selects. The default is that of the agent. */
   readonly datacenter?: string;
 }
 

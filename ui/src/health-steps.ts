@@ -20,7 +20,7 @@ export interface PresentHealth {
 /** The counts from this time until the next step. */
 export interface HealthStep {
   readonly atMs: number;
-  /** Of the request that caused it; 0 for the start of what is known. */
+  /** The Raft index of the request that caused the step, or 0 for the start of what is known. */
   readonly index: number;
   readonly healthy: number;
   readonly total: number;

@@ -66,7 +66,10 @@ async function write({ connection, from, to }: Change): Promise<Rule> {
   return (await read(connection)).known;
 }
 
-/** Only the config entry can name a peer. */
+/**
+ * Writes an intention whose source is in a peer. That needs the config entry, because only it can
+ * name a peer.
+ */
 async function writeSourceOfPeer(
   { source, destination, peer = "" }: Connection,
   rule: Rule,
@@ -98,7 +101,7 @@ export async function saveIntention(text: string, change: Change): Promise<void>
   sayChanged(text, () => write({ ...change, from: stored, to: change.from }));
 }
 
-/** Like `saveIntention`, but shows an error. Returns whether it has written. */
+/** Saves an intention, and shows an error if that fails. Resolves to whether it was saved. */
 export const changeIntention = (text: string, change: Change): Promise<boolean> =>
   saveIntention(text, change).then(
     () => true,

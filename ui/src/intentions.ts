@@ -8,7 +8,7 @@ import type {
   IntentionPermission,
 } from "@rollcall/client";
 
-/** Stands for all services. */
+/** The name in an intention that stands for all services. */
 export const ANY = "*";
 
 export interface Connection {
@@ -85,7 +85,7 @@ export type HeaderTest = keyof typeof HEADER_TESTS;
 export const testOf = (header: IntentionHTTPHeaderPermission): HeaderTest =>
   (Object.keys(HEADER_TESTS) as HeaderTest[]).find((test) => header[test] !== undefined) ?? "Exact";
 
-/** For example `allow GET /v1/* if x-env is test`. */
+/** Describes a permission, such as `allow GET /v1/* if x-env is test`. */
 function permissionText(permission: IntentionPermission): string {
   const { PathExact, PathPrefix, PathRegex, Methods, Header } = permission.HTTP ?? {};
   const path = PathExact || (PathPrefix && `${PathPrefix}*`) || (PathRegex && `~${PathRegex}`);
@@ -123,8 +123,8 @@ export const intentionsOf = (
 const isOne = (service: string): boolean => service !== "" && service !== ANY;
 
 /**
- * The heading: the answer to the user's question, or who may connect if no other intention says
- * otherwise.
+ * Returns the heading: the answer to the user's question, or who may connect if no other intention
+ * says otherwise.
  *
  * @param isAllowed undefined if the token may not ask
  */

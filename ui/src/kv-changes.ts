@@ -4,9 +4,12 @@
  */
 import type { Client, KvEntry } from "@rollcall/client";
 
-/** Consul's limit for the operations of a transaction. */
+/** The largest number of operations that Consul accepts in a transaction. */
 const BATCH_MAX = 64;
-/** Of the values. A transaction may have 512 KB, and base64 adds a third. */
+/**
+ * The limit for the values of one transaction together. A transaction may have 512 KB, and base64
+ * adds a third.
+ */
 const BATCH_MAX_BYTES = 350_000;
 
 /** The parts of an entry that a copy has too. */
@@ -86,7 +89,7 @@ export async function copyFolder(api: Client, from: string, to: string): Promise
 }
 export interface FolderCopy {
   readonly copies: readonly KeyRecord[];
-  /** The originals of `copies`. */
+  /** The original entries of which `copies` were made. */
   readonly copied: readonly KeyRecord[];
   /** Number of keys that exist at the target, and were not replaced. */
   readonly keptCount: number;
@@ -145,7 +148,9 @@ async function writeBatch(
   return [];
 }
 
-/** The largest values are too large for a transaction. */
+/**
+ * Creates or deletes one key outside a transaction, because the largest values do not fit into one.
+ */
 async function writeOne(
   api: Client,
   entry: KeyRecord,

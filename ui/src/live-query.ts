@@ -15,7 +15,10 @@ export type Read<T> = (
   options: ReadOptions,
 ) => Promise<Pick<Answer<T>, "value" | "index" | "text" | "isPartial">>;
 
-/** For further requests of a query, which must not wait for a change. */
+/**
+ * Returns the options without those of a blocking query, for the further requests of a query, which
+ * must not wait for a change.
+ */
 export function withoutIndex(options: ReadOptions): CallOptions {
   const { index: _, wait: __, ...rest } = options;
   return rest;

@@ -26,7 +26,7 @@ export const hrefOf = (to: Page, search: Readonly<Record<string, string>> = {}):
   const text = new URLSearchParams(search).toString();
   return `${base.pathname}${pathOf(to)}${text === "" ? "" : `?${text}`}`;
 };
-/** With the host, for copying. */
+/** Returns the absolute URL of a link, for copying. */
 export const urlOf = (href: string): string => new URL(href, base).href;
 
 export function open(href: string): void {

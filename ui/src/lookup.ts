@@ -114,7 +114,7 @@ export function tagFinding(tag: string, { returned, excluded }: LookupResult): s
   return `No instance has the tag ${tag}. Their tags: ${[...tags].toSorted().join(", ")}.`;
 }
 
-/** The result for a chat or a ticket. */
+/** Returns the result as text for a chat or a ticket. */
 export function lookupText(request: LookupRequest, result: LookupResult, url: string): string {
   const { service, as, tag, dc } = request;
   const lines = [
@@ -129,7 +129,7 @@ export function lookupText(request: LookupRequest, result: LookupResult, url: st
   return lines.join("\n");
 }
 
-/** The command that sends the same request. */
+/** Returns the command line that sends the same request. */
 export function lookupCommand(
   { service, as, tag, near, dc }: LookupRequest,
   origin: string,

@@ -12,7 +12,10 @@ import {
 export interface NodeHealth {
   readonly name: string;
   readonly address: string;
-  /** Of the checks of the node itself. A fault that its agent reports is a warning. */
+  /**
+   * The worst status among the checks of the node itself. A fault that its agent reports counts as
+   * a warning.
+   */
   readonly status: Status;
   readonly instances: number;
   readonly isServer: boolean;

@@ -6,7 +6,10 @@ import { client } from "./connection.ts";
 import { polled, useLive, withoutIndex, type Live, type Read } from "./live-query.ts";
 import { observed } from "./recent-changes.ts";
 
-/** If live updates add more changes than this, they are loaded again from the latest page. */
+/**
+ * The number of changes that live updates may add. Beyond it, the changes are loaded again from the
+ * latest page.
+ */
 const ADDED_MAX = 5000;
 
 interface HistoryFilter {
@@ -26,14 +29,17 @@ export function useRecentChanges(kind: string, wantsMore: WantsMore): Live<Loade
   return live.value?.server === "" ? { ...live, value: { ...observed.value, pageCount: 1 } } : live;
 }
 
-/** For pages that have another blocking query. */
+/** Returns the history by polling, for pages that have another blocking query already. */
 export const useHistory = (
   key: string,
   filter: HistoryFilter,
   wantsMore: WantsMore = () => false,
 ) => useLive(key, polled(readHistory(filter, wantsMore)));
 
-/** Later reads request only new changes. `changes` stays the same array while there are none. */
+/**
+ * Returns a function that reads the history. Its later calls request only new changes, and
+ * `changes` stays the same array while there are none.
+ */
 export function readHistory(filter: HistoryFilter, wantsMore: WantsMore): Read<LoadedChanges> {
   const { sinceMs = 0, untilMs, kind, ...rest } = filter;
   const query = {

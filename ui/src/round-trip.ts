@@ -2,8 +2,8 @@
 import type { Coordinate, NodeCoordinate } from "@rollcall/client";
 
 /**
- * As in Serf: the distance in space, plus both access links, plus the adjustments unless the sum
- * would be negative.
+ * Estimates the round-trip time between two coordinates, as Serf does: their distance in space,
+ * plus both access links, plus the adjustments unless the sum would be negative.
  */
 export function roundTripMs(a: Coordinate, b: Coordinate): number {
   const squares = (a.Vec ?? []).map((value, i) => (value - (b.Vec?.[i] ?? 0)) ** 2);

@@ -29,7 +29,7 @@ export type Page =
   | Readonly<{ name: "kv"; dc: string; path: string }>
   | Readonly<{ name: "create-key"; dc: string; folder: string }>
   | Readonly<{ name: "changes"; dc: string }>
-  /** Of one service, or all of them if `service` is empty. */
+  /** The intentions of one service, or all intentions if `service` is empty. */
   | Readonly<{ name: "intentions"; dc: string; service: string }>
   | Readonly<{ name: "access"; dc: string; section: AccessKind | "check" }>
   /** `id` is empty for a new record. */
@@ -37,7 +37,7 @@ export type Page =
   | Readonly<{ name: "config-entries"; dc: string }>
   /** `entry` is empty for a new entry. */
   | Readonly<{ name: "config-entry"; dc: string; kind: string; entry: string }>
-  /** All of them if `peer` is empty. */
+  /** The peering with `peer`, or all peerings if that is empty. */
   | Readonly<{ name: "peerings"; dc: string; peer: string }>
   | Readonly<{ name: "servers"; dc: string }>
   | Readonly<{ name: "settings"; dc: string }>
@@ -105,7 +105,8 @@ function accessPage(dc: string, section: string, id: string, path: string): Page
 }
 
 /**
- * The last segment of a key's path says what to do with it: `app/edit/edit` is the key `app/edit`.
+ * Returns the page for a path below the KV store. Its last segment says what to do: `app/edit/edit`
+ * edits the key `app/edit`.
  */
 function keyPage(dc: string, path: string): Page {
   if (path === "create" || path.endsWith("/create")) {

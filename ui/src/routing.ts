@@ -32,7 +32,7 @@ export interface ResolverCard {
 }
 interface Routing {
   readonly routes: readonly RouteCard[];
-  /** Each route has at least one. */
+  /** The cards of the splits. Each route has at least one. */
   readonly splits: readonly SplitCard[];
   readonly resolvers: readonly ResolverCard[];
 }

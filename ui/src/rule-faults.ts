@@ -11,7 +11,7 @@ export interface RuleFault {
 }
 
 interface Token {
-  /** Without quotes. */
+  /** The text of the token, without its quotes. */
   readonly text: string;
   readonly line: number;
   readonly isQuoted: boolean;

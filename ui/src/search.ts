@@ -7,7 +7,10 @@ export interface Searchable {
   readonly isBroken?: boolean;
 }
 
-/** Lower is better; undefined if there is no match. Both texts are in lower case. */
+/**
+ * Returns how well a name matches, where lower is better, or undefined if it does not match. Both
+ * texts must be in lower case.
+ */
 function rankOf(name: string, wanted: string): number | undefined {
   const at = name.indexOf(wanted);
   if (at === -1) return undefined;
@@ -21,7 +24,10 @@ export function searchNames<T extends Searchable>(
   max: number,
 ): readonly T[] {
   const wanted = text.trim().toLowerCase();
-  /** Sorted, and never longer than `max`: a single letter can match all names. */
+  /**
+   * The best matches so far, sorted. The list never grows beyond `max`, because a single letter can
+   * match all names.
+   */
   const best: { readonly item: T; readonly order: number }[] = [];
   for (const item of items) {
     const rank = rankOf(item.name.toLowerCase(), wanted);

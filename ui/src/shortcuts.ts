@@ -13,7 +13,7 @@ import type { Page } from "./routes.ts";
 export const isSearchOpen = signal(false);
 export const isKeyListOpen = signal(false);
 
-/** Second letter after `g`. */
+/** The page that each letter opens when it is typed after `g`. */
 const PAGES: Readonly<Record<string, (dc: string) => Page>> = {
   s: (dc) => ({ name: "services", dc }),
   n: (dc) => ({ name: "nodes", dc }),
@@ -24,7 +24,7 @@ const PAGES: Readonly<Record<string, (dc: string) => Page>> = {
   v: (dc) => ({ name: "servers", dc }),
 };
 
-/** For the list of keys. */
+/** The shortcuts and their effects, as the help dialog lists them. */
 export const KEY_LIST: readonly (readonly [keys: string, effect: string])[] = [
   ["/  or  Ctrl K", "Search"],
   ["j  k  or  ↓  ↑", "Next and previous row"],
@@ -98,7 +98,10 @@ function useControl(key: string): boolean {
   return true;
 }
 
-/** Without a focused row, arrows scroll the page as usual, and `j` starts with the first row. */
+/**
+ * Moves the focus to the next or the previous row. Without a focused row, arrows scroll the page as
+ * usual, and `j` starts with the first row.
+ */
 function moveToRow(step: number): boolean {
   const links = [...document.querySelectorAll<HTMLElement>('[role="row"]')].flatMap((row) => {
     const link = row.querySelector<HTMLElement>("a, button");

@@ -4,11 +4,11 @@ import { wallMs } from "./browser.ts";
 /** Returns `14:02`, in the time zone of the browser. Logs have 24 hours too. */
 export const timeOfDay = (atMs: number): string => secondOfDay(atMs).slice(0, 5);
 
-/** Returns `14:02:11`. */
+/** Returns the time of day with seconds, such as `14:02:11`. */
 export const secondOfDay = (atMs: number): string => CLOCK.format(atMs);
 const CLOCK = new Intl.DateTimeFormat("en", { timeStyle: "medium", hourCycle: "h23" });
 
-/** Returns `Dec 22`. */
+/** Returns the month and the day, such as `Dec 22`. */
 export const dayOf = (atMs: number): string => CALENDAR.format(atMs);
 const CALENDAR = new Intl.DateTimeFormat(undefined, { month: "short", day: "numeric" });
 

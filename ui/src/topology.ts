@@ -17,7 +17,7 @@ import {
 export interface Neighbor {
   /** `*` stands for all downstreams without an edge of their own. */
   readonly name: string;
-  /** Not set for the datacenter of the service. */
+  /** The datacenter of the neighbor. Undefined if it is that of the service. */
   readonly datacenter?: string | undefined;
   readonly peer?: string | undefined;
   readonly isPreparedQuery?: boolean;
@@ -31,18 +31,26 @@ export interface Neighbor {
 
 export interface Edge extends Neighbor {
   readonly key: string;
-  /** Undefined if no intention of this cluster applies. */
+  /**
+   * The source and the destination that intentions judge. Undefined if no intention of this cluster
+   * applies.
+   */
   readonly connection: Connection | undefined;
-  /** Undefined if the default policy decides. */
+  /** The intention that decides. Undefined if the default policy does. */
   readonly intention: Intention | undefined;
-  /** Undefined without a connection, and if the token may not ask for the default policy. */
+  /**
+   * Whether the connection is allowed. Undefined without a `connection`, and if the token may not
+   * ask for the default policy.
+   */
   readonly verdict: Verdict | undefined;
 }
 
-/** What the API says about a service. */
+/** The records about a service's place in the mesh, as the API returns them. */
 export interface MeshRecords {
   readonly service: string;
-  /** Of its registration, such as `ingress-gateway`; "" for a typical service. */
+  /**
+   * The kind of the service's registration, such as `ingress-gateway`, or "" for a typical service.
+   */
   readonly kind: string;
   readonly downstreams: readonly Neighbor[];
   readonly upstreams: readonly Neighbor[];

@@ -7,7 +7,7 @@ import { keyOf } from "./topology.ts";
 
 /** Events per second, in the last five minutes. */
 export type Rates = Readonly<Partial<Record<keyof typeof METRICS, number>>>;
-/** By the key of the edge. */
+/** The rates of the edges on each side, by the key of the edge. */
 export type Traffic = Readonly<Record<"downstreams" | "upstreams", ReadonlyMap<string, Rates>>>;
 
 /** The name of each metric after `envoy_cluster_upstream_`, and the start of its selector. */

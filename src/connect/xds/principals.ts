@@ -113,9 +113,10 @@ function inHeader(pattern: string): Message {
 }
 
 /**
- * Envoy selects the authority by the first URI of a certificate, but matches any of them. A peer
- * could add the URI of another cluster. Uses prefixes, because no regular expression matches a URI
- * that is not valid UTF-8.
+ * Restricts a principal to the certificates that have no URI of another trust domain. Envoy selects
+ * the authority by the first URI of a certificate, but matches any of them, so a peer could add the
+ * URI of another cluster. The test uses prefixes, because no regular expression matches a URI that
+ * is not valid UTF-8.
  */
 function onlyIn(origin: string, trust: Trust, principal: Message): Message {
   if (!trust.trustBundles?.length) return principal;

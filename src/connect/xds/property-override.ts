@@ -65,10 +65,10 @@ const RESOURCE_TYPES: Readonly<Record<string, string>> = {
 interface Patch {
   readonly resourceType: string;
   readonly direction: string;
-  /** Empty: all resources of the direction. */
+  /** The services whose resources are patched. Empty means all resources of the direction. */
   readonly services: readonly string[];
   readonly path: readonly Field[];
-  /** In the JSON of protobuf; undefined removes the field. */
+  /** The new value of the field, in the JSON form of protobuf. Undefined removes the field. */
   readonly value: unknown;
 }
 
@@ -127,7 +127,10 @@ function messageIn({ name, repeated, map, resolvedType: type }: Field): Type {
   throw refused(`a patch cannot reach the members of '${name}'`);
 }
 
-/** A map replaces a whole message, and contains only scalars. */
+/**
+ * Converts the value of a patch to the JSON form of protobuf. A map replaces a whole message, and
+ * contains only scalars.
+ */
 function jsonOfValue(field: Field, value: unknown): unknown {
   if (typeof value !== "object" || Array.isArray(value)) return jsonOfScalar(field, value);
   const type = messageIn(field);
@@ -156,7 +159,10 @@ function jsonOfScalar(field: Field, value: unknown): unknown {
   throw refused(`the Value ${JSON.stringify(value)} does not fit '${name}', which is a ${kind}`);
 }
 
-/** In JSON, a duration is a text, and a wrapper is its value. */
+/**
+ * Returns the fields of a message from its JSON form, in which a duration is a text, and a wrapper
+ * is just its value.
+ */
 function fieldsOfJson({ fullName }: Type, json: unknown): Message {
   if (json === undefined) return {};
   if (WRAPPER.test(fullName)) return { value: json };
@@ -219,7 +225,7 @@ function applyPatches(
       .filter((one) => one.resourceType === type && one.direction === direction)
       .filter((one) => one.services.length === 0 || one.services.includes(services.get(name) ?? ""))
       .reduce((json, { path, value }) => withValue(json, path, value) as M, message);
-  /** Some resources are fields of others. */
+  /** Patches a resource that is a field of another resource. */
   const patchInner = <M extends Message>(outer: M, field: string, ...rest: Selection): M => {
     const key = keyIn(outer, field);
     return outer[key] === undefined ? outer : { ...outer, [key]: patch(outer[key], ...rest) };

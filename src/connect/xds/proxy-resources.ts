@@ -20,7 +20,10 @@ import { inboundSecretsOf } from "./protect-chain.ts";
 
 export type Translate = (proxy: ProxySnapshot) => ResourceMessages;
 
-/** The first cluster and the first listener are those of inbound traffic. */
+/**
+ * Returns the resources of a sidecar. Its first cluster and its first listener are those of inbound
+ * traffic.
+ */
 export function sidecarResources(proxy: ProxySnapshot): ResourceMessages {
   const { dialed } = proxy;
   const upstreams = allUpstreams(proxy);

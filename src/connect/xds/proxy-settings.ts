@@ -8,12 +8,15 @@ import { oncePer } from "../../model/index.ts";
 
 type Config = Readonly<Record<string, unknown>> | null | undefined;
 
-/** Envoy's limits have 32 bits. */
+/** The largest value of Envoy's limits, which have 32 bits. */
 const UINT32_MAX = 0xffff_ffff;
 
 export const toUint32 = (value: number): number => Math.min(Math.max(0, value), UINT32_MAX);
 
-/** Each of thousands of clusters can parse the same number or duration. */
+/**
+ * The length of the longest text that is parsed as a number or duration. It is limited because each
+ * of thousands of clusters can parse the same text.
+ */
 const NUMBER_MAX_CHARS = 64;
 const isShortText = (value: unknown): value is string =>
   typeof value === "string" && value.length <= NUMBER_MAX_CHARS;

@@ -35,7 +35,7 @@ export interface ProxySnapshot {
    * Intentions that can apply to connections to the service. The first one that matches decides.
    */
   readonly intentions: readonly SourceIntention[];
-  /** Of the peers that may connect. */
+  /** The certificate authorities of the peers that may connect. */
   readonly trustBundles?: readonly PeerBundle[];
   /** Whether connections are allowed to which no intention applies. */
   readonly isAllowedByDefault: boolean;
@@ -43,18 +43,18 @@ export interface ProxySnapshot {
   readonly generation: string;
   readonly upstreams: readonly UpstreamSnapshot[];
   /**
-   * Only of transparent proxies. Also has the services in `upstreams`, unless they are in other
-   * datacenters.
+   * The services that a transparent proxy reaches by their addresses. They include the services in
+   * `upstreams`, unless those are in other datacenters.
    */
   readonly dialed?: readonly DialedService[];
-  /** Only of transparent proxies. */
+  /** The destinations outside the catalog that a transparent proxy reaches. */
   readonly dialedDestinations?: readonly DialedDestination[];
   /** The providers that the intentions name. */
   readonly jwtProviders?: readonly JwtProvider[];
   readonly extensions?: readonly EnvoyExtension[];
   /**
-   * Only while the upstreams are left out: the cluster of each one that authorizes traffic, by its
-   * service.
+   * The cluster of each upstream that authorizes traffic, by its service. It is set only while the
+   * snapshot leaves out the upstreams.
    */
   readonly authorizers?: ReadonlyMap<string, string>;
   /** Whether a transparent proxy passes connections without TLS to its service. */
@@ -71,20 +71,23 @@ export interface ProxySnapshot {
    * represent only one.
    */
   readonly identity?: string;
-  /** Only of terminating gateways. */
+  /** The services that a terminating gateway represents. */
   readonly linked?: readonly LinkedService[];
   /**
-   * Only of terminating gateways: the `proxy` of each service, also of those whose instances are
-   * not known.
+   * For a terminating gateway, the `proxy` of each service that it represents, even if the
+   * instances of that service are not known.
    */
   readonly identities?: readonly ProxySnapshot[];
-  /** Only of mesh gateways. */
+  /** The places to which a mesh gateway passes connections on. */
   readonly destinations?: readonly GatewayDestination[];
-  /** Only of mesh gateways. Their services are also in `upstreams`. */
+  /** The services that a mesh gateway offers to peers. They are also in `upstreams`. */
   readonly exported?: readonly ExportedService[];
-  /** Only of ingress gateways. Their services are also in `upstreams`. */
+  /** The listeners of an ingress gateway. Their services are also in `upstreams`. */
   readonly ingress?: readonly IngressListener[];
-  /** Only of API gateways. The services of their routes are in `upstreams`, if they are known. */
+  /**
+   * The listeners of an API gateway. The services of their routes are in `upstreams`, if they are
+   * known.
+   */
   readonly apiListeners?: readonly ApiListener[];
   /** The settings of the whole mesh; null if there are none. */
   readonly mesh: Mesh | null;
@@ -123,7 +126,9 @@ export interface PeeredTarget {
   readonly ids: readonly string[];
   /** The protocol that the service has in the peered cluster. */
   readonly protocol: string;
-  /** See `namedHosts`. */
+  /**
+   * The addresses of the target, if they are host names that Envoy must resolve. See `namedHosts`.
+   */
   readonly hosts: readonly ServiceAddress[] | undefined;
 }
 
@@ -154,8 +159,8 @@ export interface LinkedService {
 type LinkedServiceEntry = NonNullable<TerminatingGateway["Services"]>[number];
 
 /**
- * Where a mesh gateway passes connections on: the proxies of a service, or the gateways of another
- * datacenter.
+ * A place to which a mesh gateway passes connections on: the proxies of a service, or the gateways
+ * of another datacenter.
  */
 export interface GatewayDestination {
   /**
@@ -163,15 +168,15 @@ export interface GatewayDestination {
    * datacenter.
    */
   readonly name: string;
-  /** "" for a peer. */
+  /** The datacenter of the destination, or "" if it is in a peer. */
   readonly datacenter: string;
   readonly instances: readonly CheckServiceNode[];
   readonly onlyPassing: boolean;
   /** The resolver of the service, if it is a local service. */
   readonly resolver?: ServiceResolver | undefined;
   /**
-   * Only of servers, which have statistics of their own: those of this datacenter, for peers, or of
-   * a peer.
+   * The kind of the destination if it consists of servers, which have statistics of their own: this
+   * datacenter's servers for other datacenters or for peers, or the servers of a peer.
    */
   readonly servers?: "local_server" | "local_peering_server" | "remote_peering_servers";
 }
@@ -180,7 +185,7 @@ export interface GatewayDestination {
 export interface IngressListener {
   readonly port: number;
   readonly protocol: string;
-  /** How clients connect. */
+  /** The TLS settings for the clients of the listener. */
   readonly tls: GatewayTlsConfig;
   readonly services: readonly IngressService[];
 }
@@ -188,7 +193,7 @@ export interface IngressService {
   /** Names of the service in requests. Empty: `NAME.ingress.*`. */
   readonly hosts: readonly string[];
   readonly headers: HeaderChanges;
-  /** Only if the service has a certificate of its own. */
+  /** The TLS settings of the service, if it has a certificate of its own. */
   readonly tls?: GatewayTlsConfig | undefined;
   readonly upstream: UpstreamSnapshot;
 }
@@ -200,11 +205,11 @@ export interface UpstreamSnapshot {
   readonly upstream: Upstream;
   readonly chain: DiscoveryChain;
   /**
-   * By ID of the chain's targets, also those that are not healthy. Lacks the targets that cannot be
-   * read.
+   * The instances of each target of the chain, by its ID, including the unhealthy ones. Targets
+   * that cannot be read are missing.
    */
   readonly instances: ReadonlyMap<string, readonly CheckServiceNode[]>;
-  /** By ID of the targets in peers. */
+  /** The details of each target that lies in a peer, by its ID. */
   readonly peered?: ReadonlyMap<string, PeeredTarget>;
 }
 
@@ -213,7 +218,7 @@ export type SourceIntention = Pick<Intention, "SourceName" | "Action"> & {
   readonly SourcePeer?: string;
   /** Decide instead of `Action` about HTTP requests. The first one that matches applies. */
   readonly Permissions?: readonly Permission[] | null;
-  /** Each request of the source needs a token. */
+  /** The JSON Web Token that each request of the source must carry. */
   readonly JWT?: JwtRequirement;
 };
 export interface Permission {

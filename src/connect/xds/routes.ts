@@ -14,7 +14,7 @@ type HttpMatch = NonNullable<NonNullable<ServiceRoute["Match"]>["HTTP"]>;
 /** Weights of clusters are hundredths of a percent. */
 const WEIGHT_UNIT = 100;
 const ANY: Message = { prefix: "/" };
-/** Each path starts with a slash, so no request matches. */
+/** A route match for no request, because each real path starts with a slash. */
 const NONE: Message = { path: "invalid regular expression" };
 
 export const routeConfiguration = (name: string, virtualHosts: readonly Message[]): TypedMessage =>

@@ -50,8 +50,8 @@ export function terminatingResources(gateway: ProxySnapshot): ResourceMessages {
 }
 
 /**
- * Envoy refuses a listener without chains, and would keep the last services. A chain without
- * filters closes connections.
+ * The filter chain of a gateway without services, which closes each connection. Envoy would refuse
+ * a listener without chains, and keep the last services.
  */
 const NO_SERVICES: Message = { filters: [] };
 

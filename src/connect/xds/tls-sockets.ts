@@ -166,7 +166,10 @@ export function publicTls(
   );
 }
 
-/** A certificate from another program, whose cluster is in Envoy's bootstrap file. */
+/**
+ * Returns the reference to a certificate that another program provides. The cluster of that program
+ * is in Envoy's bootstrap file.
+ */
 export function otherSecret({
   ClusterName,
   CertResource,

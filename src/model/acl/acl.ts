@@ -115,7 +115,10 @@ const AclTemplatedPolicyVariables = struct("ACLTemplatedPolicyVariables", {
     }),
   ),
 });
-/** In Consul since version 1.17. */
+/**
+ * A link to a built-in template of rules, with its variables. Consul has had these since version
+ * 1.17.
+ */
 const AclTemplatedPolicy = struct(
   "ACLTemplatedPolicy",
   {
@@ -245,7 +248,7 @@ export const AclPolicy = struct(
     Hash: bytes({ description: ACL_MEANINGS.Hash }),
     ...RAFT_INDEXES,
   },
-  /** 0: current syntax; 1: the syntax of legacy tokens. */
+  /** The syntax of the rules: 0 is the current one, and 1 that of legacy tokens. */
   { Syntax: int() },
 );
 export type AclPolicy = Static<typeof AclPolicy>;

@@ -34,7 +34,8 @@ import {
 import { zeroValue } from "../schema/zero-value.ts";
 
 /**
- * Where a node or a service runs. In Consul since version 1.17. Stored and returned without change.
+ * The region and the zone in which a node or a service runs. Consul has had it since version 1.17.
+ * Rollcall stores and returns it without change.
  */
 export const Locality = struct("Locality", {
   Region: omitEmpty(text({ description: COMMON_MEANINGS.Region })),
@@ -569,9 +570,9 @@ export const NodeInfo = struct(
 export type NodeInfo = Static<typeof NodeInfo>;
 
 /**
- * Set if the token of a catalog write belongs to the client that requested the change. Without it,
- * the write can be the sync of an agent, which uses a stored token whoever caused the change. Only
- * the history uses it, and no log command contains it.
+ * The field that says that the token of a catalog write belongs to the client that requested the
+ * change. Without it, the write can be the sync of an agent, which uses a stored token whoever
+ * caused the change. Only the history uses the field, and no log command contains it.
  */
 const FROM_CALLER = { IsFromCaller: extension(bool()) };
 
@@ -639,11 +640,11 @@ export type DeregisterRequest = Static<typeof DeregisterRequest>;
 export const CONSUL_SERVICE = "consul";
 export const SERF_HEALTH = "serfHealth";
 /**
- * With "true" for this key in the `Meta` of its `service-defaults`, a service fails open
+ * The key in the `Meta` of `service-defaults` whose value "true" makes a service fail open
  * (rpc/feeds/fail-open.ts).
  */
 export const FAIL_OPEN = "fail-open";
-/** With "true" for this key in the `Meta` of a node, the servers run its checks. */
+/** The key in the `Meta` of a node whose value "true" makes the servers run that node's checks. */
 export const EXTERNAL_NODE_META = "external-node";
 export const EXTERNAL_NODE_HEALTH = "externalNodeHealth";
 export const NODE_MAINTENANCE = "_node_maintenance";

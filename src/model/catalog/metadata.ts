@@ -6,7 +6,10 @@ import { compareKeys } from "../../go/index.ts";
 import type { NodeService } from "./catalog.ts";
 import { WAN_FEDERATION_KEY } from "../mesh/federation-state.ts";
 
-/** Consul has the same limits for the metadata of config entries and intentions. */
+/**
+ * The largest number of pairs in metadata. Consul has the same limits for the metadata of config
+ * entries and intentions.
+ */
 export const META_PAIRS_MAX = 64;
 export const META_KEY_MAX_CHARS = 128;
 export const META_VALUE_MAX_BYTES = 512;
@@ -32,7 +35,10 @@ export function validateMetadata(
   return undefined;
 }
 
-/** Like `validateMetadata`. A mesh gateway can have one reserved key. */
+/**
+ * Returns the error in the metadata of a service, or undefined. The rules are those of
+ * `validateMetadata`, but a mesh gateway may have one reserved key.
+ */
 export function validateServiceMeta({
   Kind,
   Meta,

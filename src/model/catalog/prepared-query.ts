@@ -30,7 +30,9 @@ const QueryTemplateOptions = struct("QueryTemplateOptions", {
   }),
 });
 
-/** In Consul since version 1.14. */
+/**
+ * A datacenter or peer to which a prepared query fails over. Consul has had it since version 1.14.
+ */
 const FailoverTarget = struct("QueryFailoverTarget", {
   Peer: text({
     description:

@@ -19,13 +19,16 @@ export const isSameNode = (known: Node, node: Node): boolean =>
   foldCase(known.Node) === foldCase(node.Node) &&
   sameRecord(known, { ...node, Node: known.Node, Locality: known.Locality });
 
-/** Like `isSameNode`. Consul stores a new socket path or locality only with another change. */
+/**
+ * Whether Consul would treat a registration of a service as unchanged. It stores a new socket path
+ * or locality only together with another change.
+ */
 export const isSameService = (known: NodeService, service: NodeService): boolean =>
   sameRecord(known, { ...service, SocketPath: known.SocketPath, Locality: known.Locality });
 
 /**
- * Like `isSameNode`, for two checks of one node. Consul stores a new type, interval, timeout or
- * exposed port only with another change.
+ * Whether Consul would treat a registration of a check as unchanged, for two checks of one node. It
+ * stores a new type, interval, timeout or exposed port only together with another change.
  */
 export function isSameCheck(known: HealthCheck, check: HealthCheck): boolean {
   const { Node, Type, Interval, Timeout, ExposedPort } = known;

@@ -32,7 +32,10 @@ export function taggedNodeAddress(
   return taggedAddress(Address, (tag) => tagged.get(tag), preference);
 }
 
-/** Empty: the service has the address of its node. */
+/**
+ * Returns the preferred address of a service. An empty result means that the service has the
+ * address of its node.
+ */
 export function taggedServiceAddress(
   { Address, TaggedAddresses }: Pick<NodeService, "Address" | "TaggedAddresses">,
   preference: AddressPreference,

@@ -99,7 +99,7 @@ type MeshFields = Pick<ServiceDefinition, "Kind" | "Port" | "SocketPath"> & {
 };
 
 /**
- * Also used by the catalog.
+ * Checks the fields of a proxy, a gateway or a sidecar. The catalog uses these rules too.
  *
  * @returns a text with all errors, or undefined
  */

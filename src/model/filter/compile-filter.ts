@@ -29,7 +29,7 @@ import {
 } from "./parse-expression.ts";
 import { compileRegex, RegexBudget } from "./regex.ts";
 
-/** Consul's prefix for errors in expressions, except on `/v1/agent/checks`. */
+/** The prefix that Consul gives to errors in expressions, except on `/v1/agent/checks`. */
 export const FILTER_ERROR_PREFIX = "Failed to create boolean expression evaluator: ";
 
 /** Reports whether a value in a record satisfies the filter. */
@@ -135,7 +135,10 @@ function compileKey(
       : budget.work.takeMissing(ifAbsent);
 }
 
-/** Go's text has the part of the selector up to the first invalid step. */
+/**
+ * Returns the error for an invalid selector. As in Go, it quotes the selector up to its first
+ * invalid step.
+ */
 function invalidSelector(match: Match, depth: number): RollcallError {
   const part = match.selector.slice(0, depth + 1).join(".");
   return refused(`Selector ${goQuote(part)} is not valid`);

@@ -10,7 +10,10 @@
  * replaces this text.
  */
 const EOF = "EOF";
-/** Later errors are not reported, because finding the line and column of each takes linear time. */
+/**
+ * The largest number of errors that are reported, because finding the line and column of each takes
+ * linear time.
+ */
 const ERRORS_MAX = 10;
 
 export class Cursor {

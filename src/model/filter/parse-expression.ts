@@ -32,7 +32,7 @@ export interface Match {
   readonly kind: "match";
   readonly selector: readonly string[];
   readonly operator: MatchOperator;
-  /** Without quotes. Empty for "Is Empty" and "Is Not Empty". */
+  /** The value to compare with, without its quotes. Empty for "Is Empty" and "Is Not Empty". */
   readonly value: string;
 }
 
@@ -280,7 +280,9 @@ class Grammar {
     return undefined;
   }
 
-  /** A value that has the syntax of a selector needs no quotes. */
+  /**
+   * Parses the value of a comparison. A value that has the syntax of a selector needs no quotes.
+   */
   #value(): string | undefined {
     return this.#selector()?.join(".") ?? this.#number() ?? this.#string();
   }

@@ -97,7 +97,10 @@ export function compileRegex(pattern: string, budget: RegexBudget): (text: strin
   };
 }
 
-/** A new transition takes time, even between states that are in the cache. */
+/**
+ * Makes the automaton charge each new transition to the budget. A new transition takes time, even
+ * between states that are in the cache.
+ */
 function countTransitions(dfa: ReturnType<RE2JS["re2"]>["dfa"], budget: RegexBudget): void {
   const [step, closure] = [dfa.step.bind(dfa), dfa.closure.bind(dfa)];
   let comparedCount = 0;
@@ -254,11 +257,14 @@ const TOKEN =
 const NAMED_CLASS_COST = 30;
 const NAMED_CLASS = /\\p|\[:/gi;
 const IGNORE_CASE_FLAG = /\(\?[msU-]*i/;
-/** What can be the end of a range. Capture groups: its hexadecimal code, the character itself. */
+/**
+ * Matches whatever can be the end of a character range. The first group is its hexadecimal code,
+ * and the second the character itself.
+ */
 const RANGE_END = /-(?=\\x\{?([0-9a-f]+)|([^\\]))/giu;
 /** Ignoring the case of a range takes as long as one instruction for this many characters. */
 const CHARACTERS_PER_INSTRUCTION = 100;
-/** No character above has upper and lower case. */
+/** The highest code point that has upper and lower case. */
 const CASED_CHARACTER_MAX = 0x1e943;
 
 /** Bounds the work of the parser. Repetitions multiply: `(a{30}){30}` has 900 copies of `a`. */
@@ -335,7 +341,10 @@ function measureSyntax(
   return size;
 }
 
-/** Also counts hyphens outside of classes, because only the parser knows where a class ends. */
+/**
+ * Estimates the cost of the character ranges in a pattern, in instructions. It also counts hyphens
+ * outside of classes, because only the parser knows where a class ends.
+ */
 function estimateRanges(pattern: string): number {
   let characters = 0;
   for (const [, code, character] of pattern.matchAll(RANGE_END)) {

@@ -25,14 +25,14 @@ export class Abort extends Error {
 }
 
 export interface DecodeContext {
-  /** The first error. */
+  /** The first error of the decoding, if there was one. */
   error: DecodeError | undefined;
   /**
    * `Struct.Path.To.Field`: the innermost struct and the path from the outermost one. Undefined at
    * the top level.
    */
   field: string | undefined;
-  /** `.Path.To.Field`, or empty. */
+  /** The path of the current field in the form `.Path.To.Field`, or "". */
   path: string;
 }
 
@@ -130,7 +130,7 @@ const NAMED_FIELDS: Readonly<Record<string, string>> = {
 const NAMED_LISTS: Readonly<Record<string, string>> = { ApiTxnOp: "api.TxnOps" };
 
 const PACKAGE = "structs";
-/** Structs in other packages. */
+/** The Go package of each struct that is not in the usual one, for the texts of errors. */
 const PACKAGES: Readonly<Record<string, string>> = { AutopilotConfiguration: "api" };
 
 /** Returns the Go type of a field of `struct`. */

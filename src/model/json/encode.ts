@@ -49,10 +49,10 @@ export function jsonEncoder<T extends TSchema>(
 }
 
 /**
- * Like `jsonEncoder`, but returns UTF-8, for callers that must not block. If a list or a map is
- * expected to exceed `bytesMax`, the encoder returns the parts of the text instead, and encodes
- * each when it is requested. A part, which can be empty, follows each failed attempt to encode an
- * item at once, which takes as long as encoding `bytesMax`.
+ * Returns an encoder to UTF-8 for callers that must not block the event loop. If a list or a map is
+ * expected to exceed `bytesMax`, the encoder returns the text in parts, and encodes each when it is
+ * requested. A part, which can be empty, follows each failed attempt to encode an item at once,
+ * which takes as long as encoding `bytesMax`.
  */
 export function partialJsonEncoder<T extends TSchema>(
   schema: T,
@@ -77,11 +77,14 @@ export function partialJsonEncoder<T extends TSchema>(
  * each value's depth.
  */
 interface Layout {
-  /** Before the first item, before each other item, and after the last one. */
+  /**
+   * The text before the first item of a list or object. `next` precedes each other item, and `last`
+   * follows the last one.
+   */
   readonly first: string;
   readonly next: string;
   readonly last: string;
-  /** Between a key and its value. */
+  /** The text between a key and its value. */
   readonly colon: string;
   /** The layout of nested lists and objects. */
   readonly inner: () => Layout;
@@ -98,7 +101,7 @@ function layoutOf(style: JsonStyle, bytesMax: number, depth = 0): Layout {
   return { first: line, next: `,${line}`, last: newLine(depth), colon: ": ", inner, bytesMax };
 }
 
-/** Never leaves this file. */
+/** Ends an attempt to encode a value at once. This error never leaves the file. */
 const TOO_LONG = new RangeError("the text is too long");
 
 /** @returns false if the value is too long; nothing is written then */
@@ -236,7 +239,10 @@ function encodeFloat32(into: JsonWriter, value: unknown): void {
   into.number(exact);
 }
 
-/** Go's omitempty omits 0, false, "", null, and empty lists and maps, but never structs. */
+/**
+ * Returns the test for the values that Go's `omitempty` omits: 0, false, "", null, and empty lists
+ * and maps. It never omits a struct.
+ */
 function emptyTest(schema: FieldSchema): ((value: unknown) => boolean) | undefined {
   switch (fieldKind(schema)) {
     case "text":
@@ -268,8 +274,8 @@ function emptyTest(schema: FieldSchema): ((value: unknown) => boolean) | undefin
 }
 
 /**
- * After this number of items, the length of a list is estimated, so that little work is lost if it
- * is too long.
+ * The number of items after which the length of a whole list is estimated, so that little work is
+ * lost if it is too long.
  */
 const ESTIMATED_ITEMS = 64;
 

@@ -45,7 +45,7 @@ const SPACE = 0x20;
 
 const SURROGATE = /[\ud800-\udfff]/;
 const ESCAPED_SURROGATE = /\\u[dD]/;
-/** Has a fraction, an exponent or many digits. */
+/** Matches a number that has a fraction, an exponent or many digits. */
 const INEXACT_NUMBER = /[ \t\r\n]*-?(?:\d+[.eE]|\d{16})/y;
 
 /**
@@ -109,7 +109,10 @@ function isInexactNumberAt(text: string, start: number): boolean {
   return INEXACT_NUMBER.test(text);
 }
 
-/** Counts opening brackets only. */
+/**
+ * Whether a text has more opening brackets than `maxDepth`. If it has not, it cannot be nested too
+ * deeply.
+ */
 function mayNestTooDeeply(text: string, maxDepth: number): boolean {
   if (text.length <= maxDepth) return false;
   let opened = 0;
@@ -253,7 +256,10 @@ class Scanner {
     return (JSON.parse(this.#text.slice(start, this.#at)) as string).toWellFormed();
   }
 
-  /** Has no pattern: the stack of a regular expression is shorter than a long text. */
+  /**
+   * Moves past a string. It uses a loop, because a regular expression would overflow its stack on a
+   * long text.
+   */
   #skipString(): void {
     const text = this.#text;
     for (let at = this.#at + 1; ; at++) {
@@ -354,7 +360,10 @@ const QUOTED: Readonly<Record<string, string>> = {
   "\v": "'\\v'",
 };
 
-/** Go's scanner reads bytes, and prints the first byte of a character as Latin-1. */
+/**
+ * Quotes a character for an error. Go's scanner reads bytes, and so prints only the first byte of a
+ * character, as Latin-1.
+ */
 function quoteLeadByte(code: number): string {
   const lead = code < 0x80 ? code : (encodeKeyText(String.fromCodePoint(code))[0] ?? 0);
   const character = String.fromCharCode(lead);

@@ -1,7 +1,10 @@
 /** Encodes a text as a JSON string with the escapes of Go's encoding/json. */
 
 const NEEDS_ESCAPE = /["\\<>&\u0000-\u001f\u2028\u2029\ud800-\udfff]/;
-/** With the `u` flag, surrogates that form a pair do not match. */
+/**
+ * Matches the characters that Go escapes. Because of the `u` flag, surrogates that form a pair do
+ * not match.
+ */
 const ESCAPED = /["\\<>&\u0000-\u001f\u2028\u2029\ud800-\udfff]/gu;
 const SHORT_ESCAPES: Readonly<Record<string, string>> = {
   '"': '\\"',
@@ -24,7 +27,7 @@ export function encodeString(text: string): string {
   return `"${text.length > REPLACED_MAX_CHARS ? escapeLong(text) : text.replace(ESCAPED, escapeCharacter)}"`;
 }
 
-/** By the code of an ASCII character. */
+/** The escape of each ASCII character that needs one, by its code. */
 const ASCII_ESCAPES = Array.from({ length: 0x80 }, (_, code) => {
   const character = String.fromCharCode(code);
   return NEEDS_ESCAPE.test(character) ? escapeCharacter(character) : undefined;

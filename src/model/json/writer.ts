@@ -8,7 +8,7 @@ import { encodeString, isPlainAscii } from "./string.ts";
 const INITIAL_BYTES = 1024;
 /** A larger buffer is released after the text that needed it. */
 const REUSED_MAX_BYTES = 2 * 1024 * 1024;
-/** Node encodes longer texts and values faster than a loop does. */
+/** The length up to which a loop encodes a text. Node encodes longer texts and values faster. */
 const LOOP_MAX_CHARS = 128;
 const LOOP_MAX_BYTES = 768;
 const QUOTE = 0x22;

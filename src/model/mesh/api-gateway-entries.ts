@@ -46,7 +46,10 @@ const Reference = struct("ResourceReference", {
 });
 export type ResourceReference = Static<typeof Reference>;
 
-/** Set by the controller of API gateways. Other writes keep it. */
+/**
+ * The status of a gateway or route. The controller of API gateways sets it, and other writes keep
+ * it.
+ */
 const Status = struct("Status", {
   Conditions: list(
     struct("Condition", {
@@ -380,5 +383,8 @@ const CERTIFICATE = {
 };
 export const InlineCertificate = struct("InlineCertificateConfigEntry", CERTIFICATE);
 export type CertificateEntry = Static<typeof InlineCertificate>;
-/** Has the paths of the files. In Consul since version 1.19. */
+/**
+ * A certificate entry that has the paths of files instead of their content. Consul has had it since
+ * version 1.19.
+ */
 export const FileSystemCertificate = struct("FileSystemCertificateConfigEntry", CERTIFICATE);

@@ -132,7 +132,7 @@ export type DestinationConfig = Static<typeof DestinationConfig>;
 /** The addresses of a destination that are no IP addresses. */
 export const DESTINATION_HOST = /^[\w-]{1,63}(\.[\w-]{1,63})*\.?$/;
 
-/** Settings of one service. */
+/** The entry `service-defaults`, which has the settings of one service. */
 export const ServiceDefaults = struct("ServiceConfigEntry", {
   ...ENTRY_HEAD,
   Protocol: text({

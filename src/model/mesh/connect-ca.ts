@@ -184,7 +184,7 @@ export const SignedResponse = struct("SignedResponse", {
   }),
   /** The authorities of the servers' own certificates: PEM. */
   ManualCARoots: list(text()),
-  /** Always empty, as in Consul. */
+  /** A field that is always empty, as in Consul. */
   GossipKey: text(),
   /** The setting of the server, which the client adopts. */
   VerifyServerHostname: bool(),

@@ -266,7 +266,7 @@ export const Intention = struct("Intention", {
 export type Intention = Static<typeof Intention>;
 export const ZERO_INTENTION = zeroValue(Intention);
 
-/** Where servers store intentions: in the table of Consul 1.8, or in config entries. */
+/** The place where servers store intentions: the table of Consul 1.8, or config entries. */
 export type IntentionOrigin = "legacy" | "config";
 
 /** The end of a connection by which intentions are selected. */

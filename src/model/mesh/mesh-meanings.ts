@@ -1,6 +1,6 @@
 /** The meanings of fields that several records of the service mesh have. */
 
-/** By the name of the field. */
+/** The description of each shared field, by its name. */
 export const MESH_MEANINGS = {
   MeshGateway:
     "Says whether connections to other datacenters and peers pass through mesh gateways.",

@@ -15,7 +15,10 @@ import {
 
 type Of<M> = M extends MessageType<infer T> ? T : never;
 
-/** In the order of their values. "active" and "failing" describe the stream, and are not stored. */
+/**
+ * The states of a peering, with their protobuf values. "active" and "failing" describe the stream,
+ * and are not stored.
+ */
 export const PEERING_STATE = {
   undefined: 0,
   pending: 1,
@@ -52,7 +55,7 @@ export const Peering = messageType({
   PeerServerAddresses: texts(10),
   CreateIndex: integer(11, "int64"),
   ModifyIndex: integer(12, "int64"),
-  /** Not stored: the leader adds it to its replies. */
+  /** The state of the stream to the peer. It is not stored: the leader adds it to its replies. */
   StreamStatus: message(
     13,
     messageType({

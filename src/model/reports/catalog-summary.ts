@@ -30,7 +30,9 @@ import type { GoTime } from "../../msgpack/index.ts";
 const INSTANCE_STATUSES = ["Maintenance", "Critical", "Warning", "Passing", "Unchecked"] as const;
 type InstanceStatus = (typeof INSTANCE_STATUSES)[number];
 
-/** More failing checks are counted, but not described. */
+/**
+ * The largest number of failing checks that the summary describes. Further ones are only counted.
+ */
 const FAILING_CHECKS_MAX = 1000;
 /** The part of the output of a check that lists show. */
 export const SHOWN_OUTPUT_MAX_CHARS = 200;

@@ -4,8 +4,8 @@
  */
 
 /**
- * Set while the agent cannot update the catalog, so that its checks there may be outdated. The
- * value is a `SyncError`.
+ * The tag that an agent has while it cannot update the catalog, so that its checks there may be
+ * outdated. The value is a `SyncError`.
  */
 export const SYNC_ERROR_TAG = "sync_error";
 export const SYNC_ERRORS = [
@@ -21,14 +21,14 @@ export const SYNC_ERRORS = [
 export type SyncError = (typeof SYNC_ERRORS)[number];
 
 /**
- * Set while another running agent has this agent's name. The value is the gossip address of the
- * other one.
+ * The tag that an agent has while another running agent has its name. The value is the gossip
+ * address of that other agent.
  */
 export const CONFLICT_TAG = "conflict";
 
 /**
- * Set while the clock of a server differs from those of most servers by more than a minute: `+1h`
- * is ahead, and `-5m` behind.
+ * The tag that a server has while its clock differs from those of most servers by more than a
+ * minute: `+1h` is ahead, and `-5m` behind.
  */
 export const CLOCK_TAG = "clock";
 
@@ -45,9 +45,9 @@ export const describeClockTag = (value: string): string =>
   `clock is about ${value.slice(1)} ${value.startsWith("-") ? "behind" : "ahead of"} the other servers`;
 
 /**
- * Set to `lost` while the token of DNS may read no service or no node, although it could earlier
- * since the agent's start. An agent whose DNS has never had permissions does not set it, because
- * many clusters do not use DNS.
+ * The tag that has the value `lost` while the token of DNS may read no service or no node, although
+ * it could earlier since the agent's start. An agent whose DNS has never had permissions does not
+ * set it, because many clusters do not use DNS.
  */
 export const DNS_TAG = "dns";
 
@@ -56,7 +56,10 @@ export const DNS_TAG = "dns";
  * `+3` counts further ones.
  */
 export const INDIRECT_TAG = "indirect";
-/** All tags of a member share 512 bytes. */
+/**
+ * The length limit of the tag that lists indirect members, because all tags of a member share 512
+ * bytes.
+ */
 const INDIRECT_TAG_MAX_CHARS = 70;
 
 /**

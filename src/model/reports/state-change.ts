@@ -191,7 +191,10 @@ export const HISTORY_FILTER = {
   After: int(),
   Request: int(),
   HasValues: bool(),
-  /** From 1 to `HISTORY_PAGE_ROWS_MAX`; other values count as the nearest of these. */
+  /**
+   * The number of rows on a page, from 1 to `HISTORY_PAGE_ROWS_MAX`. A value outside this range
+   * counts as the nearest end.
+   */
   Limit: int(),
   Before: text(),
 };

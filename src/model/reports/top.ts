@@ -4,7 +4,7 @@ import { bool, described, int, list, map, struct, text, type Static } from "../s
 
 const GROUPS = ["source", "token", "method", "subject"];
 const DURATION_MAX_MS = 60_000;
-/** In the order of rows, a call weighs as much as this many bytes of replies. */
+/** The number of reply bytes that weigh as much as one call when rows are sorted by load. */
 const CALL_WEIGHT_BYTES = 4096;
 const ROWS_MAX = 50;
 

@@ -4,7 +4,7 @@
  */
 import { list, struct, text, type Static } from "../schema/schema.ts";
 
-/** In the order of a request. */
+/** The steps that are examined, in the order in which a request passes them. */
 export const TROUBLESHOOTING_STEPS = [
   "registration",
   "sidecar",

@@ -39,7 +39,7 @@ const ADVICE = {
   unreachable: `${OUTVOTED} The server has not confirmed its repair. Verify again.`,
 } as const;
 
-/** What follows from the difference of a server. */
+/** The action that follows when the state of a server differs. */
 export type Verdict = keyof typeof ADVICE;
 
 /** Returns "" for a verdict of another version. */
@@ -64,7 +64,7 @@ export const Verification = struct("Verification", {
 export type Verification = Static<typeof Verification>;
 
 export const ReplicaRequest = struct("ReplicaRequest", {
-  /** Of the verification; random. */
+  /** The random ID of the verification. */
   ID: text(),
   /** Raft ID of the server that sends the request. */
   Coordinator: text(),

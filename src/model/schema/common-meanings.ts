@@ -4,7 +4,7 @@
  */
 import { int } from "./schema.ts";
 
-/** By the name of the field. */
+/** The description of each common field, by its name. */
 export const COMMON_MEANINGS = {
   Namespace: "Rollcall has no namespaces, so this field must be empty or `default`.",
   Partition: "Rollcall has no admin partitions, so this field must be empty or `default`.",

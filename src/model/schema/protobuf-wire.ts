@@ -17,7 +17,7 @@ export type WireValue = bigint | Uint8Array;
 
 export interface WireField {
   readonly number: number;
-  /** Undefined for the wire types of fixed size, and for groups. */
+  /** The value of the field. Undefined for the wire types of fixed size, and for groups. */
   readonly value: WireValue | undefined;
   /** The whole field, with its tag. */
   readonly encoded: Uint8Array;

@@ -119,7 +119,7 @@ export const integer = (number: number, type: "int32" | "int64"): Field<number> 
   },
 });
 
-/** An optional message. */
+/** Defines a field whose value is an optional message. */
 export const message = <T>(number: number, type: MessageType<T>): Field<T | undefined> => ({
   number,
   zero: undefined,
@@ -147,7 +147,7 @@ function appended<T>(list: readonly T[], item: T): readonly T[] {
 
 export const MapEntry = messageType({ key: text(1), value: text(2) });
 
-/** Has no JSON. */
+/** Defines a field that maps texts to texts. It has no JSON form. */
 export const textMap = (number: number): Field<Readonly<Record<string, string>> | null> => ({
   number,
   zero: null,

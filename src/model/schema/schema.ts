@@ -34,11 +34,14 @@ export interface FieldSchema extends TSchema {
    */
   description?: string;
   "x-go"?: GoKind;
-  /** Go's `omitempty`. */
+  /** Whether JSON omits the field if it is empty, as with Go's `omitempty`. */
   "x-omitempty"?: boolean;
-  /** Go's `omitzero`: also omits a struct whose fields are all zero. */
+  /**
+   * Whether JSON omits the field if it is zero, as with Go's `omitzero`. That includes a struct
+   * whose fields are all zero.
+   */
   "x-omitzero"?: boolean;
-  /** May be null: a Go pointer, slice or map. */
+  /** Whether the value may be null, as a pointer, slice or map of Go may. */
   "x-nullable"?: boolean;
   /** Name of the Go struct, for error texts. */
   "x-struct"?: string;
@@ -48,11 +51,11 @@ export interface FieldSchema extends TSchema {
   "x-wire-only"?: Readonly<Record<string, FieldSchema>>;
   /** The field does not exist in Consul's struct. Messages omit it if it is zero. */
   "x-extra"?: boolean;
-  /** See `repeated`. */
+  /** Marks a list that several messages in a row contain. See `repeated`. */
   "x-repeated"?: boolean;
-  /** See `reportingUnknownFields`. */
+  /** Marks a struct whose unknown fields are reported. See `reportingUnknownFields`. */
   "x-unknown"?: boolean;
-  /** See `stored`. */
+  /** Marks a record that servers store. See `stored`. */
   "x-stored"?: boolean;
   /** The value of the struct if a message has nil. */
   "x-nil"?: object;
@@ -122,7 +125,7 @@ export const nullableDuration = (): TUnsafe<number | null> =>
     type: ["integer", "string", "null"],
     "x-nullable": true,
   });
-/** Go's time.Time; RFC 3339 in JSON. */
+/** Returns the schema of Go's `time.Time`, which JSON has in the format of RFC 3339. */
 export const time = (options: { description?: string } = {}): TUnsafe<GoTime> =>
   schemaOf<GoTime>({ type: "string", format: "date-time", "x-go": "time", ...options });
 /** A pointer to a time. */
@@ -136,7 +139,7 @@ export const bytes = (options: { description?: string } = {}): TUnsafe<Uint8Arra
     "x-go": "bytes",
     ...options,
   });
-/** Any JSON value. */
+/** Returns the schema of any JSON value. */
 export const any = (options: { description?: string } = {}): TUnsafe =>
   schemaOf({ "x-go": "any", ...options });
 
@@ -223,7 +226,7 @@ export const meaningOf = (field: TSchema): { description: string } => ({
   description: (field as FieldSchema).description ?? "",
 });
 
-/** A record or null. */
+/** Returns the schema of a record that may be null, as a pointer of Go may. */
 export const pointer = <T extends TSchema>(to: T): TUnsafe<Static<T> | null> =>
   schemaOf<Static<T> | null>({
     ...(to as object),
@@ -231,7 +234,10 @@ export const pointer = <T extends TSchema>(to: T): TUnsafe<Static<T> | null> =>
     "x-nullable": true,
   });
 
-/** For a pointer in Go that is never null here: gives the value for nil in a message. */
+/**
+ * Returns the schema for a pointer of Go that is never null here: a nil in a message decodes to the
+ * value `nil`.
+ */
 export const orWhenNil = <T extends TSchema>(to: T, nil: Static<T> & object): T =>
   ({ ...(to as object), "x-nil": nil }) as unknown as T;
 

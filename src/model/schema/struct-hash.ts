@@ -129,7 +129,10 @@ function schemaOfValue(value: unknown): FieldSchema {
   return { "x-go": Array.isArray(value) ? "list" : "map" };
 }
 
-/** The schema must have the names of Go's structs. */
+/**
+ * Returns the hash that Consul computes of a value. The schema must have the names of Go's structs,
+ * because they are hashed too.
+ */
 export function structHash<T extends TSchema>(schema: T, value: Static<T>): bigint {
   const [low, high] = hashOf(schema, value);
   return (BigInt(high) << 32n) | BigInt(low);

@@ -16,8 +16,9 @@ export function zeroFactory(schema: FieldSchema): () => unknown {
 }
 
 /**
- * Like `zeroFactory`, but creates a record even if the schema is nullable. Fields have the schema's
- * order.
+ * Returns a function that creates a record with zero values, even if the schema is nullable. Fields
+ * have the schema's order. Each record is a copy of a template, because V8 turns an object into a
+ * dictionary if many fields are added one by one.
  *
  * Records are copies of a template: V8 turns an object into a dictionary if many fields are added
  * one by one.
@@ -58,7 +59,9 @@ const ZEROS = {
  */
 export const isZeroValue = (field: TSchema, value: unknown): boolean => zeroTest(field)(value);
 
-/** Like `isZeroValue`, for many values. */
+/**
+ * Returns a test for the zero value of a schema. It is faster than `isZeroValue` for many values.
+ */
 export function zeroTest(schema: FieldSchema): (value: unknown) => boolean {
   const kind = fieldKind(schema);
   if (kind === "list" || kind === "map" || kind === "bytes") {

@@ -20,13 +20,13 @@ const NANOSECONDS_PER_MS = 1_000_000n;
 
 export interface LogFileSettings {
   readonly path: string;
-  /** 0: no limit. */
+  /** The size at which the file is rotated. 0 means no limit. */
   readonly rotateBytes: number;
-  /** 0: 24 hours. */
+  /** The age at which the file is rotated. 0 means 24 hours. */
   readonly rotateDurationMs: number;
   /** Number of old files to keep. 0: all, -1: none. */
   readonly rotateMaxFiles: number;
-  /** Of new files. Default: only the owner has access. */
+  /** The permissions of new files. By default, only the owner has access. */
   readonly mode?: number;
   /** Called with the reason when records are dropped. */
   readonly onDropped?: (reason: string) => void;
@@ -149,7 +149,10 @@ export class LogFile implements AsyncDisposable {
     this.#sizeBytes = await this.#disk.append(this.#path, lines, { mode: this.#settings.mode });
   }
 
-  /** A device such as /dev/stdout has no size, and is never full. */
+  /**
+   * Whether the file is large or old enough to be rotated. A device such as /dev/stdout has no
+   * size, and never is.
+   */
   #isFull(): boolean {
     const { rotateBytes, rotateDurationMs } = this.#settings;
     if (this.#sizeBytes === 0) return false;

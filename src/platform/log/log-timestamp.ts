@@ -4,7 +4,7 @@
  */
 /* oxlint-disable no-restricted-globals -- `Date` only converts given times in UTC here, and reads no clock */
 
-/** `2026-11-23T13:22:48Z` */
+/** Formats a time in UTC with whole seconds, such as `2026-11-23T13:22:48Z`. */
 export function secondsTimestamp(wallMs: number): string {
   return `${localTime(wallMs, 0).slice(0, -".000".length)}Z`;
 }

@@ -36,7 +36,7 @@ export const noLogger: Logger = {
   named: () => noLogger,
 };
 
-/** Sorted by severity. */
+/** The levels of log lines, from the least severe to the most severe. */
 const LOG_LEVELS = ["trace", "debug", "info", "warn", "error"] as const;
 export type LogLevel = (typeof LOG_LEVELS)[number];
 
@@ -256,8 +256,8 @@ function plainText(value: unknown): string {
 }
 
 /**
- * The keys have a fixed order. Fields that begin with `@` are omitted, so they cannot replace the
- * fixed ones.
+ * Formats a log line as JSON, with its keys in a fixed order. Fields that begin with `@` are
+ * omitted, so they cannot replace the fixed keys.
  */
 function jsonRecord(
   level: LogLevel,
@@ -278,8 +278,8 @@ function jsonRecord(
 }
 
 /**
- * A value that JSON cannot represent (a cycle, a function, a getter that throws) does not prevent
- * the record.
+ * Encodes the value of a field. One that JSON cannot represent (a cycle, a function, a getter that
+ * throws) gets a placeholder, so that the line is still logged.
  */
 function jsonValue(value: unknown): string {
   if (typeof value === "bigint") return String(value);

@@ -25,12 +25,12 @@ const LABELS_MAX = 16;
 /** Samples per name and interval that are kept for quantiles. */
 const SAMPLE_VALUES_MAX = 256;
 
-/** In the order of the caller. Names may repeat. */
+/** The labels of a metric, in the order that the caller gave. A name may occur more than once. */
 export type Labels = ReadonlyArray<readonly [name: string, value: string]>;
 const NO_LABELS: Labels = [];
 
 interface MetricId {
-  /** Includes the prefix. */
+  /** The full name of the metric, including the prefix. */
   readonly name: string;
   readonly labels: Labels;
 }
@@ -50,7 +50,7 @@ export interface Gauge {
   readonly value: number;
   readonly labels?: Labels;
 }
-/** All lists are sorted by name. */
+/** The metrics of one interval. All lists are sorted by name. */
 export interface MetricsInterval {
   /** Wall-clock time of the start of the interval. */
   readonly beginMs: number;
@@ -90,7 +90,7 @@ export function timeCall<T>(clock: Clock, meter: Meter, name: string, call: () =
 export interface DeclaredMetric {
   readonly kind: Measurement["kind"];
   readonly name: string;
-  /** Of a gauge. */
+  /** The value that a gauge reports until it is set. */
   readonly value: number;
 }
 
@@ -117,11 +117,11 @@ export interface MetricsOptions {
   /** Called whenever metrics are read: gauges are not recorded. */
   readonly readGauges: () => readonly Gauge[];
   readonly naming?: MetricsNaming;
-  /** Only `total` has them. */
+  /** The metrics that are reported even without a measurement. Only `total` includes them. */
   readonly declared?: readonly DeclaredMetric[];
   /** The idle time after which a label set can leave `total`. Default, also for 0: a minute. */
   readonly retentionMs?: number;
-  /** Default: none. */
+  /** The limit on the number of label sets. By default, there is none. */
   readonly labelLimit?: LabelLimit;
 }
 

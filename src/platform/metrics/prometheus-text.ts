@@ -101,7 +101,7 @@ function summaryLines({ name, labels, count, sum, values }: SampleAggregate): st
   return `${quantiles.join("")}${prom}_sum${own} ${numberText(sum)}\n${prom}_count${own} ${count}\n`;
 }
 
-/** Returns NaN without values. */
+/** Returns a quantile of sorted values, or NaN if there are none. */
 function quantileOf(sorted: readonly number[], quantile: number): number {
   return sorted[Math.min(sorted.length - 1, Math.floor(quantile * sorted.length))] ?? NaN;
 }

@@ -23,14 +23,17 @@ export interface Question {
   readonly name: string;
   readonly type: keyof typeof TYPES;
 }
-/** No addresses and no failure: the name has none, and other servers would say the same. */
+/**
+ * The answer of a name server. With neither addresses nor a failure, the name has no such record,
+ * and other servers would say the same.
+ */
 export interface Answer {
   readonly addresses: readonly string[];
-  /** Go's text. */
+  /** Why the query has failed, in the words of Go's resolver. */
   readonly failure?: string;
 }
 interface QueryOptions {
-  /** For UDP, and again for TCP. */
+  /** The time limit of a query in seconds. It applies to UDP, and then again to TCP. */
   readonly timeoutS: number;
   readonly usesTcp: boolean;
 }
@@ -133,7 +136,9 @@ export function readAnswer(query: Buffer, response: Buffer): Answer {
   return { addresses };
 }
 
-/** A name ends with an empty label, or with a pointer of two bytes. */
+/**
+ * Returns the offset after a name, which ends with an empty label or with a pointer of two bytes.
+ */
 function endOfName(message: Buffer, start: number): number {
   for (let at = start; ;) {
     const length = message[at] ?? 0;

@@ -29,8 +29,8 @@ export function nameMismatch(names: string | undefined, host: string): string | 
 }
 
 /**
- * A wildcard is the whole first label, and stands for one label. Invalid names match only
- * themselves.
+ * Whether a name in a certificate matches a host. A wildcard must be the whole first label, and
+ * stands for one label. An invalid host name matches only itself.
  */
 function matches(pattern: string, host: string): boolean {
   const lower = (text: string): string => text.replace(/[A-Z]+/g, (part) => part.toLowerCase());

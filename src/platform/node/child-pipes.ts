@@ -18,7 +18,7 @@ import type { Readable, Writable } from "node:stream";
 
 export interface PipedOptions extends Pick<SpawnOptions, "detached" | "env" | "windowsHide"> {
   readonly input: "pipe" | "ignore" | "inherit";
-  /** For both stdout and stderr. */
+  /** Where both stdout and stderr of the child go. */
   readonly output: "pipe" | "inherit";
   /** Prevents the start. It has no effect on a running program. */
   readonly signal?: AbortSignal;
@@ -27,7 +27,7 @@ export interface PipedChild {
   readonly child: ChildProcess;
   /** Ignores errors, because a program may exit without reading its input. */
   readonly input: Writable | undefined;
-  /** One pipe for stdout and stderr, or a socket for each. */
+  /** The streams with the child's output: one pipe for stdout and stderr, or a socket for each. */
   readonly outputs: readonly Readable[];
 }
 

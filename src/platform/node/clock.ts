@@ -4,7 +4,10 @@ import type { Clock, Instant } from "../platform.ts";
 /** Maximum of `setTimeout`, which treats longer delays as 1 ms. */
 const TIMEOUT_MAX_MS = 2 ** 31 - 1;
 
-/** As fast as `performance.now()`, but needs no module that takes 1 ms to load. */
+/**
+ * Returns the monotonic time. It is as fast as `performance.now()`, whose module takes 1 ms to
+ * load.
+ */
 function now(): Instant {
   // Destructuring would create an iterator until V8 has optimized the caller.
   const time = process.hrtime();

@@ -40,7 +40,7 @@ export class ConnectionLimit {
   }
 
   /**
-   * Can close another connection.
+   * Counts a new connection. At the limit, it closes another one.
    *
    * @param server identifies the listener
    */

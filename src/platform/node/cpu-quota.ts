@@ -6,13 +6,13 @@
 import { readFileSync } from "node:fs";
 
 /**
- * Below this many cores, a single job of the compiler or the collector can use up the quota of a
+ * The quota in cores below which a single job of the compiler or the collector can use up a whole
  * period.
  */
 const SMALL_QUOTA_CORES = 0.5;
 /**
- * Node's own modules lose their code cache when the flags of V8 change. So an agent loads these
- * first.
+ * The modules that an agent loads before it changes the flags of V8, because Node's own modules
+ * lose their code cache then.
  */
 const NEEDED_MODULES = ["node:crypto", "node:dgram", "node:tls"];
 

@@ -24,7 +24,7 @@ const ID_BYTES = 8;
 const SOCKET_PATH_BYTES_MAX = 103;
 const BOOT_ID = "/proc/sys/kernel/random/boot_id";
 
-/** For processes that cannot be reached through their sockets. */
+/** The timing of the test for a live process that cannot be reached through its socket. */
 const TIMING = {
   /**
    * Interval at which a holder looks at its file, which takes three calls on other threads. Version
@@ -56,7 +56,7 @@ interface Process {
   readonly isHolder: boolean;
 }
 
-/** Implements `Disk.lock`. */
+/** Locks a directory for this process, until the result is disposed. Implements `Disk.lock`. */
 export async function lockDirectory(
   directory: string,
   onLost: (message: string) => void,
@@ -191,8 +191,8 @@ class Announcement {
   }
 
   /**
-   * Without a socket, the modification time decides: some file systems have no sockets, and long
-   * paths are not possible.
+   * Listens on the socket that shows that this process lives. If that fails, the modification time
+   * decides instead: some file systems have no sockets, and a socket's path cannot be long.
    */
   #listen(path: string): Promise<void> {
     if (Buffer.byteLength(path) > SOCKET_PATH_BYTES_MAX) return Promise.resolve();

@@ -31,7 +31,7 @@ export class NodeDiskFile implements DiskFile {
     this.#sizeBytes = this.#isPipe ? 0 : stats.size;
   }
 
-  /** Takes ownership of `handle`. */
+  /** Wraps an open file, and takes ownership of `handle`. */
   static async from(handle: FileHandle, options: FileOptions): Promise<NodeDiskFile> {
     try {
       return new NodeDiskFile(handle, options, await handle.stat());

@@ -17,8 +17,8 @@ export function afterPromises(run: () => void): void {
 }
 
 /**
- * See `Host.onCollection`. It costs nothing between collections, and does not keep the process
- * alive.
+ * Reports each pause for a garbage collection (`Host.onCollection`). It costs nothing between
+ * collections, and does not keep the process alive.
  */
 export function onCollection(report: (pauseMs: number, startedAtMs: number) => void): Disposable {
   const { PerformanceObserver, performance } = process.getBuiltinModule("node:perf_hooks");
@@ -30,7 +30,10 @@ export function onCollection(report: (pauseMs: number, startedAtMs: number) => v
   return { [Symbol.dispose]: () => observer.disconnect() };
 }
 
-/** All agents of a process share it, as they share the event loop. */
+/**
+ * The scheduler of this process. All agents in it share the scheduler, as they share the event
+ * loop.
+ */
 export const nodeScheduler = new Scheduler({
   now: () => nodeClock.now(),
   afterEvents: (run) => void setImmediate(run),

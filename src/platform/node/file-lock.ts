@@ -11,7 +11,10 @@ import { diskError } from "../go-errors.ts";
 const CONFLICT_EXIT_CODE = 1;
 const TIMEOUT_MS = 10_000;
 
-/** Implements `Disk.isLocked`. */
+/**
+ * Resolves to whether another program has locked a file, or to undefined if that cannot be found
+ * out. Implements `Disk.isLocked`.
+ */
 export async function isLocked(path: string): Promise<boolean | undefined> {
   try {
     await using file = await fs.open(path, "r");
@@ -41,8 +44,9 @@ function askFlock(descriptor: number): Promise<boolean | undefined> {
 }
 
 /**
- * A line is `1: FLOCK ADVISORY WRITE 4711 fd:01:1234 0 EOF`, with the device in hexadecimal, and
- * the inode.
+ * Whether `/proc/locks` lists a lock on the file. A line there is
+ * `1: FLOCK ADVISORY WRITE 4711 fd:01:1234 0 EOF`, with the device in hexadecimal, followed by the
+ * inode.
  */
 async function isInProcLocks(file: fs.FileHandle): Promise<boolean> {
   const { dev, ino } = await file.stat({ bigint: true });

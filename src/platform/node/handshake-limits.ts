@@ -66,11 +66,13 @@ class LimitedStream extends Duplex implements Job {
   readonly client: string;
   readonly #stream: Duplex;
   #fail: (error: Error) => void = () => {};
-  /** Undefined after the handshake. */
+  /** Inspects the peer's handshake messages. Undefined after the handshake. */
   #reader: HandshakeReader | undefined;
   #hasTurn: boolean;
   #unread = NO_BYTES;
-  /** Of the record whose start was passed on last. */
+  /**
+   * The number of bytes that are still missing from the TLS record whose start was passed on last.
+   */
   #recordRestBytes = 0;
   #isEndUnread = false;
 

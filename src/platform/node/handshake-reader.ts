@@ -24,7 +24,7 @@ const RECORDS_MAX = 256;
  * to 2 KB and a session ticket.
  */
 const CLIENT_HELLO_MAX_BYTES = 8192;
-/** This limit and the next are Java's defaults too. */
+/** The size of the longest handshake message. This limit and the next are also Java's defaults. */
 const MESSAGE_MAX_BYTES = 32_768;
 const CERTIFICATES_MAX = 10;
 /**

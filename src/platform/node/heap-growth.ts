@@ -36,9 +36,14 @@ const LARGE_HEAP_BYTES = 128 * 1024 * 1024;
  * pages need the rest.
  */
 const GROWTH_END_RATIO = 0.7;
-/** With less growth, the process would do little else than collect garbage. */
+/**
+ * The least growth of the heap between two full collections. With less, the process would do little
+ * else than collect garbage.
+ */
 const GROWTH_MIN_PERCENT = 10;
-/** From this much memory on, the dead buffers that V8 permits fit beside two states of a server. */
+/**
+ * The memory from which the dead buffers that V8 permits fit beside two copies of a server's state.
+ */
 const AMPLE_MEMORY_BYTES = 1024 * 1024 * 1024;
 
 interface HeapState {
@@ -89,7 +94,7 @@ function flagsOf(state: HeapState): readonly string[] {
 }
 
 let lastUsage: NodeJS.CpuUsage | undefined;
-/** Undefined until the process has been busy. */
+/** The flags of V8 that are in effect. Undefined until the process has been busy. */
 let currentFlags: readonly string[] | undefined;
 
 /**

@@ -20,7 +20,10 @@ export type Addresses = readonly [string, ...string[]];
 
 export interface LookupOptions {
   readonly signal?: AbortSignal;
-  /** As Go's `ResolveIPAddr`. Otherwise the order is that of Go's dialer. */
+  /**
+   * Whether IPv4 addresses come first, as in Go's `ResolveIPAddr`. Otherwise the order is that of
+   * Go's dialer.
+   */
   readonly prefersIpv4?: boolean | undefined;
 }
 

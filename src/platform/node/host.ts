@@ -84,7 +84,10 @@ function usage(): HostUsage {
 
 let knownLimitBytes: number | undefined;
 
-/** See `Host.memoryLimitBytes`. Computed at the first call: most commands do not need `node:v8`. */
+/**
+ * Returns the memory that this process may use (`Host.memoryLimitBytes`). It is computed at the
+ * first call, because most commands do not need `node:v8`.
+ */
 export function memoryLimitBytes(): number {
   return (knownLimitBytes ??= Math.min(
     process.getBuiltinModule("node:v8").getHeapStatistics().heap_size_limit,

@@ -104,7 +104,7 @@ function completeAddresses(
 }
 
 /**
- * Also reads the output of BusyBox.
+ * Lists the addresses with the program `ip`, which may be that of BusyBox.
  *
  * @returns no addresses if the program is missing
  */
@@ -121,7 +121,10 @@ function runIpAddress(): Address[] {
   );
 }
 
-/** Sorted by scope, like the kernel's list of an interface. */
+/**
+ * Reads the IPv6 addresses from `/proc`. They are sorted by scope, as the kernel lists those of an
+ * interface.
+ */
 function readIpv6Addresses(): Address[] {
   const lines = /^([\da-f]{32}) \S+ (\S+) (\S+) \S+ +(\S+)$/gm;
   return Array.from(readTable("/proc/net/if_inet6").matchAll(lines))
@@ -154,7 +157,7 @@ function readRoutes(): { name: string; network: number; mask: number; hasGateway
   );
 }
 
-/** The bits of netdevice(7). */
+/** The bits in the flags of a network interface. See netdevice(7). */
 const LINK_FLAGS = {
   up: 0x1,
   broadcast: 0x2,

@@ -77,7 +77,7 @@ function catchLateWrites(socket: object): void {
   }
 }
 
-/** As `catchLateWrites`, for a TLS socket on a stream. */
+/** Applies `catchLateWrites` to a TLS socket that runs on a stream. */
 export function protectTlsSocket(secured: TLSSocket): void {
   catchLateWrites(Reflect.get(Reflect.get(secured, "_handle") as object, "_parentWrap") as object);
 }

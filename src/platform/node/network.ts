@@ -33,7 +33,10 @@ import { secure, secureAccepted } from "./tls.ts";
 const DATAGRAM_BUFFER_BYTES = 2 * 1024 * 1024;
 /** Limit of pending connections. The kernel reduces it to its own limit. */
 const BACKLOG = 4096;
-/** With port 0 the system picks a port that is free for IPv4, which may be taken for IPv6. */
+/**
+ * The number of attempts to bind a port. With port 0, the system picks one that is free for IPv4,
+ * which may be in use for IPv6.
+ */
 const PORT_TRIES_MAX = 10;
 
 const LAST_PORT = 65_535;
@@ -178,7 +181,10 @@ function enlargeBuffers(socket: UdpSocket): void {
   }
 }
 
-/** Of all listeners, because they share the descriptors of the process. */
+/**
+ * The one limit for the connections of all listeners, which share the file descriptors of the
+ * process.
+ */
 const connectionLimit = new ConnectionLimit();
 
 async function listen(local: IpAddress | SocketPath, accept: Accept): Promise<StreamListener> {

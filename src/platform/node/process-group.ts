@@ -33,7 +33,10 @@ export interface Watchdog {
   release(): void;
 }
 
-/** Has no effect without /bin/sh. Windows ends the children of Node by itself. */
+/**
+ * Starts the shell that ends our children if this process is killed. It has no effect without
+ * /bin/sh, but Windows ends the children of Node by itself.
+ */
 export function startWatchdog(): Watchdog {
   const { spawn } = process.getBuiltinModule("node:child_process");
   const id = process.getBuiltinModule("node:crypto").randomUUID();
@@ -65,7 +68,10 @@ export async function waitForGroup(id: number): Promise<void> {
   while (signalGroup(id, 0) && !hasOnlyZombies(id)) await setTimeout(POLL_MS);
 }
 
-/** In a container without an init process, orphans that have ended stay in their group. */
+/**
+ * Whether all processes of a group have ended. In a container without an init process, orphans that
+ * have ended stay in their group as zombies.
+ */
 function hasOnlyZombies(id: number): boolean {
   if (process.platform !== "linux") return false;
   // proc(5): the name in parentheses, the state, the parent and the group.

@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import type { ProcessResources } from "../platform.ts";
 
-/** See `Host.processResources`. */
+/** Returns the open files and the virtual memory of this process, or undefined without `/proc`. */
 export function readProcessResources(): ProcessResources | undefined {
   try {
     const status = readFileSync("/proc/self/status", "latin1");

@@ -5,11 +5,11 @@ import type { Profiles } from "../platform.ts";
 import { pause } from "../timers.ts";
 import { nodeClock } from "./clock.ts";
 
-/** As in Go: 100 samples a second. */
+/** The interval between two samples of a CPU profile: 100 a second, as in Go. */
 const CPU_INTERVAL_US = 10_000;
 /** `consul debug` records two at the same time: `profile` and `trace`. */
 const CPU_PROFILES_MAX = 2;
-/** As in Go: one sample for so many allocated bytes. */
+/** The number of allocated bytes for each sample of a heap profile, as in Go. */
 const HEAP_INTERVAL_BYTES = 512 * 1024;
 const FIRST_HEAP_PROFILE_MS = 1000;
 

@@ -8,7 +8,10 @@ import { interceptPush, readingHandleOf } from "./internals.ts";
 
 /** Records in one iteration that directly follow another record of the same socket. */
 export const RECORDS_MAX = 3000;
-/** To save timers, the count is reset only in iterations in which it has reached this number. */
+/**
+ * The count of records at which a reset is scheduled for the next iteration. Resetting only then
+ * saves timers.
+ */
 const UNTIMED_MAX = 100;
 
 export class RecordLimit {

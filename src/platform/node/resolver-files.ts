@@ -6,19 +6,19 @@ import { readFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { errnoOf } from "../go-errors.ts";
 
-/** As in Go: the time for which a file is not read again. */
+/** The time for which a file is not read again, as in Go. */
 const FILE_CACHE_MS = 5000;
 
 export interface ResolverSettings {
-  /** One to three addresses. */
+  /** The addresses of one to three name servers. */
   readonly servers: readonly string[];
   readonly search: readonly string[];
   /** A name with fewer dots is tried with the search domains first. */
   readonly ndots: number;
-  /** For each server in each attempt. */
+  /** The time limit for one server in one attempt, in seconds. */
   readonly timeoutS: number;
   readonly attempts: number;
-  /** Each query starts at the next server. */
+  /** Whether each query starts at the next server. */
   readonly rotates: boolean;
   readonly usesTcp: boolean;
   /** The query for AAAA records waits for that for A records. */
@@ -107,7 +107,7 @@ function cachedFile<T>(path: string, parse: (text: string) => T): () => T {
 }
 
 /**
- * A missing file is empty.
+ * Returns the text of a file, or "" if it is missing.
  *
  * @param fallback for other errors, such as a lack of descriptors
  */

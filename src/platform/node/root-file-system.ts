@@ -11,7 +11,7 @@ const TYPE_NAMES: ReadonlyMap<number, string> = new Map([
   [0x6969, "nfs"],
 ]);
 
-/** See `Host.rootFileSystem`. */
+/** Returns the type, the size and the use of the root file system. */
 export async function readRootFileSystem(): Promise<FileSystemUsage> {
   const { statfs } = process.getBuiltinModule("node:fs/promises");
   const { type, bsize, blocks, bfree, bavail, files, ffree } = await statfs("/");

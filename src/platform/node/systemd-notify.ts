@@ -12,8 +12,8 @@ import { readdirSync, readlinkSync, writeSync } from "node:fs";
 const HELPER_LIMIT_MS = 20_000;
 
 /**
- * Each script connects to its argument, sends the socket with its inode number to descriptor 3, and
- * waits.
+ * A script that connects to its argument, sends the socket with its inode number to descriptor 3,
+ * and waits. The script below does the same in another language.
  */
 const PYTHON = `import array, os, socket as s, sys
 peer = s.socket(s.AF_UNIX, s.SOCK_DGRAM | s.SOCK_NONBLOCK)

@@ -5,8 +5,9 @@
 import { access } from "node:fs";
 
 /**
- * More than a hung disk can occupy: 18 calls of the agent (disk-deadlines.ts), about five of Raft,
- * and one each of the log file and the lock. Node's default is 4.
+ * The size of the pool, for which Node's default is 4. It is more than a hung disk can occupy: 18
+ * calls of the agent (disk-deadlines.ts), about five of Raft, and one each of the log file and the
+ * lock.
  */
 const THREAD_COUNT = 28;
 const EXIT_WAIT_MS = 1000;

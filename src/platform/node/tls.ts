@@ -132,7 +132,7 @@ export function errorText(error: unknown): string {
   return isClosed ? "EOF" : (TLS_TEXTS[code] ?? alertText(code) ?? errnoText(error));
 }
 
-/** Go's names of alerts (RFC 8446 §6) that differ from OpenSSL's. */
+/** The names that Go gives to alerts (RFC 8446 §6), where they differ from OpenSSL's. */
 const ALERTS: Readonly<Record<string, string>> = {
   "unknown ca": "unknown certificate authority",
   "certificate expired": "expired certificate",
@@ -243,7 +243,7 @@ async function systemAuthorities(): Promise<string[]> {
   return [...blocks];
 }
 
-/** Of all connections, because they share the event loop. */
+/** The one limit for the records of all connections, which share the event loop. */
 const recordLimit = new RecordLimit();
 
 /** Call this after the handshake. */

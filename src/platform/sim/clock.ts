@@ -18,9 +18,12 @@ import { TimerHeap } from "./timer-heap.ts";
 
 /** Neither 0 nor the wall-clock time, so that code that confuses them fails. */
 const FIRST_INSTANT_MS = 1_000_000;
-/** 2026-01-01T00:00:00Z */
+/** The wall-clock time at which a simulation starts: 2026-01-01T00:00:00Z. */
 const FIRST_WALL_MS = 1_767_225_600_000;
-/** Enough iterations of the event loop for streams and servers, which defer work. */
+/**
+ * The number of iterations of the event loop that streams and servers need to finish the work that
+ * they defer.
+ */
 const SETTLE_ITERATIONS = 3;
 
 export class SimClock implements Clock {
@@ -49,8 +52,8 @@ export class SimClock implements Clock {
   }
 
   /**
-   * As `after` without a delay, for the scheduler. It belongs to the process, so its timer is no
-   * leak of the code under test.
+   * Calls `fire` without a delay, for the scheduler. Its timer belongs to the process, and so does
+   * not count as a leak of the code under test.
    */
   afterIteration(fire: () => void): void {
     this.#iterationCount += 1;

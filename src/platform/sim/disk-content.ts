@@ -95,7 +95,7 @@ export class DiskContent {
     this.#buffer.fill(0, offset, offset + count);
   }
 
-  /** Unlike `truncate`, this is damage: a crash does not undo it. */
+  /** Shortens the file as damage would. Unlike with `truncate`, a crash does not undo it. */
   cutOff(sizeBytes: number): void {
     this.#unsynced = [];
     this.#resize(Math.min(sizeBytes, this.#sizeBytes));
@@ -135,7 +135,7 @@ export class DiskContent {
     }
   }
 
-  /** New bytes are zeros. */
+  /** Changes the size of the content. New bytes are zeros. */
   #resize(sizeBytes: number): void {
     if (sizeBytes > this.#buffer.byteLength) {
       const larger = new Uint8Array(Math.max(sizeBytes, this.#buffer.byteLength * 2));

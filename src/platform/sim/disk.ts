@@ -36,9 +36,12 @@ export class SimDisk implements Disk {
   capacityBytes = Number.POSITIVE_INFINITY;
   /** Whether syncs and replacements of the file at this path fail. */
   failSyncs: (path: string) => boolean = () => false;
-  /** The answer of `isLocked`. */
+  /** Decides what `isLocked` returns for a path. */
   hasForeignLock: (path: string) => boolean | undefined = () => false;
-  /** Each call waits for this before it takes effect. */
+  /**
+   * A hook for which each call of the disk waits before it takes effect, so that a test can slow
+   * the disk down.
+   */
   pace: () => Promise<void> = () => Promise.resolve();
 
   readonly #random: SimRandom;
@@ -323,7 +326,9 @@ class SimDiskFile implements DiskFile {
     return this.#content.read(offset, count);
   }
 
-  /** On a full disk the first part is written. */
+  /**
+   * Writes bytes at an offset. On a full disk, the part that fits is written before the call fails.
+   */
   async write(offset: number, bytes: Uint8Array): Promise<void> {
     await this.#access("write");
     const growth = offset + bytes.byteLength - this.#content.sizeBytes;

@@ -20,9 +20,9 @@ export type Latency =
 
 export interface LinkConditions {
   readonly latency?: Latency;
-  /** Of datagrams and stream segments, from 0 to 1. */
+  /** The share of datagrams and stream segments that are lost, from 0 to 1. */
   readonly lossRatio?: number;
-  /** Of datagrams. */
+  /** The share of datagrams that arrive twice, from 0 to 1. */
   readonly duplicateRatio?: number;
   /** Excess packets are queued. Datagrams that would wait for more than a second are lost. */
   readonly bytesPerS?: number;
@@ -32,7 +32,9 @@ export interface Packet {
   readonly from: string;
   readonly to: string;
   readonly bytes: number;
-  /** Of a stream: the port of its listener, in both directions. */
+  /**
+   * The port of the listener, if the packet belongs to a stream. It is the same in both directions.
+   */
   readonly port?: number | undefined;
 }
 /** Called for each packet, newest fault first. The first result other than "pass" applies. */

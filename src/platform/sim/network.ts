@@ -41,7 +41,7 @@ interface Bound<T> {
 }
 
 export class SimNetwork implements Network {
-  /** The conditions between hosts. */
+  /** The links between the hosts, with their latency, losses and partitions. */
   readonly links: SimLinks;
   readonly #shared: SharedNetwork;
   /** Source address of this machine. If undefined, each address is a separate host. */
@@ -198,12 +198,15 @@ export class SimNetwork implements Network {
     return [...this.#interfaces];
   }
 
-  /** The first interface after loopback has the default route. */
+  /** Returns the interface with the default route, which is the first one that is not loopback. */
   defaultInterface(): string | undefined {
     return this.#interfaces.find(({ internal }) => !internal)?.name;
   }
 
-  /** The only routes are that of loopback and the default route. */
+  /**
+   * Returns this host's address for a destination. The only routes are that of loopback and the
+   * default route.
+   */
   async sourceAddressFor(address: string): Promise<string | undefined> {
     return this.#interfaces.find(({ internal }) => internal === address.startsWith("127."))
       ?.address;

@@ -13,7 +13,7 @@ export interface SimProcess {
   print(output: string | Uint8Array): void;
   sleep(durationMs: number): Promise<void>;
 }
-/** Returns the exit code. */
+/** A simulated program, which returns its exit code. */
 export type SimProgram = (process: SimProcess) => number | Promise<number>;
 
 export class SimProcesses implements Processes {
@@ -73,7 +73,10 @@ export class SimProcesses implements Processes {
     });
   }
 
-  /** Never resolves if the process is killed meanwhile, and then cancels its timer. */
+  /**
+   * Waits on behalf of a process. If the process is killed meanwhile, the timer is canceled, and
+   * the promise never resolves.
+   */
   #sleep(durationMs: number, signal: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
       const cancel = (): void => timer[Symbol.dispose]();

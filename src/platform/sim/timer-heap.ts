@@ -4,7 +4,7 @@
  */
 export interface Timer {
   readonly at: number;
-  /** Breaks ties. */
+  /** The sequence number of the timer, which orders those with the same instant. */
   readonly startOrder: number;
   readonly fire: () => void;
   /** Position in the heap; -1 after removal. */

@@ -22,7 +22,7 @@ import type { AcceptedTls, TlsContext, TlsOptions, TlsServerOptions } from "../p
 /** Types of TLS records (RFC 8446 §5.1). */
 const HANDSHAKE = 22;
 const ALERT = 21;
-/** Type and version, length. */
+/** The size of the header of a TLS record: its type, version and length. */
 const HEADER_BYTES = 5;
 const ALERT_BYTES = 2;
 /** Alerts by their numbers (RFC 8446 §6), with OpenSSL's names. */

@@ -82,7 +82,7 @@ const nameOf = (kind: AccessKind, record: AccessRecord): string =>
     ? tokenName({ Description: record.Description ?? "", AccessorID: record.AccessorID ?? "" })
     : (record.Name ?? "");
 
-/** Returns `in 6 days`. */
+/** Returns the time until a moment, such as `in 6 days`. */
 export const untilText = (time: string): string =>
   `in ${duration(Math.max(0, parseTimeMs(time) - wallMs()))}`;
 
@@ -300,7 +300,7 @@ function Editor({ page: { dc, kind, id }, loaded, reload }: EditorProps) {
   );
 }
 
-/** More names are only counted. */
+/** The largest number of names that are listed. Further ones are only counted. */
 const USES_MAX = 8;
 const listOf = (uses: readonly string[]): string =>
   uses.length > USES_MAX

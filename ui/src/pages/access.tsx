@@ -70,7 +70,7 @@ function NoAccessControl({ dc }: { readonly dc: string }) {
 
 interface AccessLists {
   readonly own: ACLToken | undefined;
-  /** Undefined without the permission `acl:read`. */
+  /** All tokens, policies and roles. Undefined without the permission `acl:read`. */
   readonly all:
     | Readonly<{
         tokens: readonly ACLTokenListStub[];
@@ -161,7 +161,7 @@ const questionOfUrl = (): AccessQuestion => {
 
 interface Answers {
   readonly explanation: ACLExplanation;
-  /** Undefined without `acl:read`. */
+  /** The answer for each token. Undefined without the permission `acl:read`. */
   readonly tokens: readonly ACLExplanation[] | undefined;
 }
 
@@ -349,7 +349,7 @@ const COLUMNS: Readonly<Record<AccessKind, readonly Column[]>> = {
 };
 
 /**
- * The first step for the roles. The other lists are never empty, because they have built-in
+ * Shows how to create the first role. The other lists are never empty, because they have built-in
  * records.
  */
 function FirstRole() {

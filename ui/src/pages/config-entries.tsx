@@ -28,7 +28,10 @@ async function readKind(kind: ConfigKind, options: ReadOptions) {
   }
 }
 
-/** A change of any entry ends the blocking query for one kind. */
+/**
+ * Reads the entries of all kinds. It waits with a blocking query for one kind, which a change of
+ * any entry ends.
+ */
 async function readEntries(options: ReadOptions) {
   const { index } = await readKind("proxy-defaults", options);
   const kinds = Object.keys(CONFIG_KINDS) as ConfigKind[];

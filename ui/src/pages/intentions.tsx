@@ -33,7 +33,7 @@ type IntentionsPageOf = Extract<Page, { name: "intentions" }>;
 
 interface Answer {
   readonly intentions: readonly Intention[];
-  /** Undefined if the token may not ask. */
+  /** Whether the connection is allowed. Undefined if the token may not ask. */
   readonly isAllowed: boolean | undefined;
 }
 

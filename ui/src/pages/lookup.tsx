@@ -290,8 +290,8 @@ function Question({ label, value, options, choose }: QuestionProps) {
 }
 
 /**
- * A name without instances: a typing error, a service of another datacenter, or one that the token
- * may not see.
+ * Shows the page of a name without instances: a typing error, a service of another datacenter, or
+ * one that the token may not see.
  */
 function Unknown({ request: { service, dc } }: { readonly request: LookupRequest }) {
   const names = [...(overview.value?.all.keys() ?? [])];
@@ -342,7 +342,7 @@ function Unknown({ request: { service, dc } }: { readonly request: LookupRequest
   );
 }
 
-/** More would be too many requests. */
+/** The largest number of other datacenters that are searched, each with a request of its own. */
 const DATACENTERS_MAX = 10;
 
 function useElsewhere(

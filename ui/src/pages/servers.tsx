@@ -24,7 +24,10 @@ import {
 } from "../../../src/health-rules/index.ts";
 import { duration } from "../time.ts";
 
-/** After an election, the new leader reports all servers as unhealthy until it has asked them. */
+/**
+ * The time for which unhealthy servers are not shown after an election. The new leader reports all
+ * servers as unhealthy until it has asked them.
+ */
 const ELECTION_MS = 10_000;
 
 export function ServersPage() {
@@ -230,7 +233,10 @@ function Replications() {
   );
 }
 
-/** The gossip pool is the only source without a leader. It also shows why there is none. */
+/**
+ * Shows the servers from the gossip pool, which is the only source without a leader, and also shows
+ * why there is none.
+ */
 function NoLeader() {
   const dc = datacenter.value;
   const { value, error } = useLive(`members ${dc}`, (options) =>

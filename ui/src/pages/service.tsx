@@ -277,7 +277,10 @@ function GoneInstances({ gone }: { readonly gone: readonly Gone[] }) {
   );
 }
 
-/** More open instances would hide the others. */
+/**
+ * Whether an instance's row starts expanded. Only failing ones do, because more open rows would
+ * hide the others.
+ */
 const isOpenAtFirst = ({ status }: Instance): boolean =>
   status === "critical" || status === "warning";
 

@@ -175,7 +175,9 @@ function ServiceList({ found }: { readonly found: Overview }) {
   );
 }
 
-/** All groups get the same widths, and a filter does not change them. */
+/**
+ * Returns the widths of the columns. All groups get the same, and a filter does not change them.
+ */
 function widthsOf({ all }: Overview, failOpen: ReturnType<typeof useFailOpen>) {
   const services = [...all.values()];
   const stripPx = services.reduce((widest, one) => Math.max(widest, stripWidthPx(one)), 0);
@@ -193,7 +195,10 @@ const hasNoPassingInstance = (lowerCaseName: string): boolean =>
     ({ name, passing }) => passing === 0 && name.toLowerCase() === lowerCaseName,
   );
 
-/** The line of a failing node can stand for such a service, and a filter can hide it. */
+/**
+ * Shows a notice about the services that fail open now. Their own rows may not be visible, because
+ * the row of a failing node can stand for them, and a filter can hide them.
+ */
 function FailingOpen({
   states,
   dc,
@@ -229,7 +234,8 @@ const ORDERS: Readonly<Record<keyof typeof SORT, (a: ServiceHealth, b: ServiceHe
   };
 
 /**
- * All rows in their groups. Sorted once for each change of the catalog, not for each typed letter.
+ * Returns all rows in their groups. They are sorted once for each change of the catalog, not for
+ * each typed letter.
  */
 function sortedItems(found: Overview, sort: string): readonly Item[] {
   const order = ORDERS[sort as keyof typeof SORT] ?? worstFirst;
@@ -257,7 +263,7 @@ function sortedItems(found: Overview, sort: string): readonly Item[] {
   ];
 }
 
-/** Nodes match no filter. */
+/** Returns the test for the rows that match the filters. The rows of nodes match no filter. */
 function matcher({
   filter,
   status,
@@ -382,7 +388,7 @@ function NoMatch({ filter }: { readonly filter: string }) {
   );
 }
 
-/** The problems as text, for a chat. */
+/** Returns the problems as text for a chat. */
 function textOf({ nodes, attention }: Overview, title: string, dc: string): string {
   return [
     `${title} in ${dc}`,

@@ -337,7 +337,7 @@ interface ChangeProps {
   readonly dc: string;
 }
 
-/** The button that reverses the verdict of one edge. */
+/** Shows the button that reverses the verdict of one edge. */
 function Change({ edge: { verdict }, connection, intentions, dc }: ChangeProps) {
   const { source, destination, peer } = connection;
   const mayWrite = useAllowed("intention", destination, "write");

@@ -18,9 +18,9 @@ export interface ConfirmButtonProps {
   /** Whether the consequences are still loading. The user cannot confirm meanwhile. */
   readonly isLoading?: boolean;
   readonly onToggle?: (isOpen: boolean) => void;
-  /** Its error is shown, and the dialog stays open. */
+  /** Makes the change. If it fails, its error is shown, and the dialog stays open. */
   readonly run: () => Promise<void>;
-  /** The consequences. */
+  /** The description of the change's consequences. */
   readonly children?: ComponentChildren;
 }
 

@@ -3,7 +3,7 @@ import { copy } from "./messages.tsx";
 
 export interface CopyButtonProps {
   readonly label: string;
-  /** What the message says is copied. */
+  /** The name of the copied thing, for the message that confirms the copy. */
   readonly what: string;
   readonly text: () => string;
 }

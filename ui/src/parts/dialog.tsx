@@ -12,7 +12,7 @@ export interface DialogProps {
   readonly class?: string;
 }
 
-/** The heading of a dialog that is closed without a choice. */
+/** Shows the heading of a dialog that asks for no choice, with a button that closes it. */
 export function DialogHeading({
   text,
   close,

@@ -37,7 +37,7 @@ interface ChoiceProps {
   readonly options: readonly (readonly [value: string, text: string])[];
 }
 
-/** A filter with one of several values. */
+/** Shows a filter that selects one of several values. */
 export function Choice({ name, label, options }: ChoiceProps) {
   const chosen = queryValue(name);
   return (

@@ -55,8 +55,8 @@ export function FirstStep({ title, text, command, needs, guide }: FirstStepProps
 }
 
 /**
- * The first step for a command that only an agent of the shown datacenter can run, because agents
- * do not forward it.
+ * Shows the first step for a command that only an agent of the shown datacenter can run, because
+ * agents do not forward it.
  */
 export function LocalFirstStep({
   words,

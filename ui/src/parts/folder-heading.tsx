@@ -48,7 +48,10 @@ export function FolderHeading({
   );
 }
 
-/** For more keys, the user types the name of the folder. */
+/**
+ * The largest number of keys that need no confirmation. For more, the user types the name of the
+ * folder.
+ */
 const UNCONFIRMED_MAX = 20;
 /** The values stay in this tab for Undo, up to this size. */
 const UNDO_MAX_BYTES = 10 * 1024 * 1024;

@@ -134,7 +134,7 @@ function Header() {
   );
 }
 
-/** Not shown without the permission for it. */
+/** Shows the health of the servers in the header, unless the token may not read it. */
 function ServerState() {
   const { value } = serverHealth.value;
   if (value === undefined || connection.value !== "connected") return null;
@@ -194,7 +194,7 @@ function NavigationLink({ entry }: { readonly entry: Entry }) {
   );
 }
 
-/** The servers report their storage only when it is nearly full. */
+/** Shows a warning about the servers' storage, which they report only when it is nearly full. */
 function StorageBanner() {
   const storage = serverHealth.value.value?.Storage;
   if (!storage) return null;

@@ -23,7 +23,7 @@ export interface GraphEdge {
   readonly to: string;
   /** `closed` is like `denied`, but needs no work. */
   readonly kind?: "plain" | "denied" | "closed" | "dashed";
-  /** From 0 to 1; makes the line wider. */
+  /** The weight of the edge, from 0 to 1. A higher one makes the line wider. */
   readonly weight?: number;
 }
 interface GraphProps {
@@ -112,8 +112,8 @@ function measure(root: HTMLElement): Anchors {
 }
 
 /**
- * Each line turns in the gap before its target. The lines of one card share a vertical part, and
- * those of others have their own.
+ * Returns the lines of the edges. Each turns in the gap before its target. The lines of one card
+ * share a vertical part, and those of other cards have their own.
  */
 function linesOf(edges: readonly GraphEdge[], anchors: Anchors) {
   const degrees = new Map<string, number>();

@@ -19,7 +19,7 @@ interface HealthChartProps {
   readonly select: (atMs: number) => void;
 }
 
-/** In pixels from the top. */
+/** The vertical positions in the chart, in pixels from the top. */
 const [TOP, AXIS, MARKS, HEIGHT] = [28, 228, 243, 276];
 /** A click this near to a drop selects it. */
 const NEAR_PX = 12;

@@ -7,7 +7,7 @@ import { useRef, useState } from "preact/hooks";
 export interface Hold {
   /** Whether the pointer or the focus is in the list. */
   readonly isHeld: boolean;
-  /** For the element around the list. */
+  /** The event handlers for the element around the list. */
   readonly handlers: Readonly<{
     onPointerEnter: () => void;
     onPointerLeave: () => void;

@@ -45,7 +45,10 @@ function ActionsDialog({ instance, close }: ActionsProps) {
   );
 }
 
-/** For a failed node and one without an agent, the catalog is the only record. */
+/**
+ * Shows the form that deregisters an instance. That happens at its agent, or in the catalog if the
+ * node has failed or has no agent.
+ */
 function Deregistration({ instance, close }: ActionsProps) {
   const { id, node, record } = instance;
   const { catalog } = client.value;

@@ -47,7 +47,7 @@ interface KeyHistoryProps {
   readonly restore: ((entry: KvEntry) => void) | undefined;
 }
 
-/** Each version is shown as its difference to the one before it. */
+/** Shows the versions of a key, each as its difference from the one before. */
 export function KeyHistory({ versions, keyExists, restore }: KeyHistoryProps) {
   return (
     <section class="history">

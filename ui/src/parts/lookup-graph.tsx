@@ -15,7 +15,7 @@ import { withCode } from "./states.tsx";
 import { StatusIcon } from "./status-icon.tsx";
 import { Coverage, NodeName, PeriodSelect, selectedPeriod } from "./used-by.tsx";
 
-/** This many cards fit on a screen. A column shows more after a click. */
+/** The number of cards that fit on a screen. A column shows more after a click. */
 const CARDS_MAX = 6;
 const SELF = "self";
 

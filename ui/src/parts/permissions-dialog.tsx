@@ -125,7 +125,7 @@ export function PermissionsDialog({ connection, intentions, close }: DialogProps
   );
 }
 
-/** The servers name a permission by its place in the config entry. */
+/** Rewords an error of the servers, which name a permission by its place in the config entry. */
 function errorText({ message }: Error, { destination }: Connection): string {
   if (/\bprotocol\b/.test(message)) {
     return `${message}. Set Protocol = "http" in the service-defaults of ${destination}.`;

@@ -17,7 +17,7 @@ import { Graph, type GraphColumn, type GraphEdge } from "./graph.tsx";
 import { InstanceStrip, StatusIcon } from "./status-icon.tsx";
 import "./routing-graph.css";
 
-/** By the ID of the target. A text tells why the health is not known. */
+/** The health of each target, by its ID. A text in its place tells why the health is not known. */
 type Healths = ReadonlyMap<string | undefined, TargetHealth | string>;
 
 export function RoutingGraph({ service, dc }: { readonly service: string; readonly dc: string }) {

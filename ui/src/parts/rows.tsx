@@ -12,8 +12,8 @@ const COMPLETE_MAX = 150;
 /** Rendered rows above and below the visible ones. */
 const MARGIN_ROWS = 15;
 /**
- * More new or removed rows than this are rendered in two steps, of which the first creates at most
- * `CREATED_MAX`.
+ * The number of new or removed rows above which they are rendered in two steps. The first step
+ * creates at most `CREATED_MAX`.
  */
 const CHANGED_MAX = 12;
 const CREATED_MAX = 4;
@@ -25,7 +25,8 @@ const renderedCount = (heightPx: number): number => screenCount(heightPx) + 3 * 
 export type Column = string | readonly [heading: string, className: string];
 
 /**
- * The first row of a list. Phones hide it, because their rows have two lines instead of columns.
+ * Shows the headings of a list's columns. Phones hide them, because their rows have two lines
+ * instead of columns.
  */
 export function Headings({ columns }: { readonly columns: readonly Column[] }) {
   return (

@@ -104,7 +104,7 @@ function OpenSearch() {
 
 const KEYS_AFTER_MS = 150;
 
-/** The keys and folders that start with the text, then those that contain it. */
+/** Returns the keys and folders that start with the text, then those that contain it. */
 function useKeys(text: string): readonly string[] {
   const [keys, setKeys] = useState<readonly string[]>([]);
   useEffect(() => {
@@ -141,7 +141,7 @@ interface FoundById {
   readonly token?: ACLToken | undefined;
 }
 
-/** The session with this ID, which locked keys show, or the token with this accessor ID. */
+/** Returns the session with this ID, which locked keys show, or the token with this accessor ID. */
 function useFoundById(text: string): FoundById {
   const [found, setFound] = useState<FoundById>({});
   useEffect(() => {
@@ -243,7 +243,9 @@ function newKeyResult(key: string, dc: string): Result {
   return { group: "Keys", name: `Create ${key}`, detail: "", run: () => open(to) };
 }
 
-/** By name, or by address. */
+/**
+ * Returns the nodes whose name matches the text, or whose address does if the text looks like one.
+ */
 function nodeResults(text: string, dc: string): readonly Result[] {
   const broken = new Set(brokenNodes.value);
   const isAddress = /^[\d.]+$|:/.test(text);
@@ -279,7 +281,7 @@ function tagResults(text: string, dc: string): readonly Result[] {
   }));
 }
 
-/** All commands for an empty text. */
+/** Returns the commands that match the text. An empty text matches all. */
 function commands(text: string): readonly Result[] {
   const isDark = preferences.value.theme === "dark";
   const all: readonly Omit<Result, "group" | "detail">[] = [

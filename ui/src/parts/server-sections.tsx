@@ -11,7 +11,7 @@ import { Command, PartialNote } from "./states.tsx";
 import { StatusIcon } from "./status-icon.tsx";
 import "./server-sections.css";
 
-/** More names are only counted. */
+/** The largest number of names that are listed. Further ones are only counted. */
 const NAMES_MAX = 8;
 const listOf = (names: readonly string[]): string =>
   names.slice(0, NAMES_MAX).join(", ") +
@@ -46,7 +46,9 @@ export function Migration({ members, isPartial }: MigrationProps) {
   );
 }
 
-/** The text beside it has the same numbers. */
+/**
+ * Shows a share as a bar. Screen readers skip it, because the text beside it has the same numbers.
+ */
 function Bar({ share, class: name = "" }: { readonly share: number; readonly class?: string }) {
   return (
     <div class={`bar ${name}`} aria-hidden="true">

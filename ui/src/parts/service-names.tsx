@@ -1,7 +1,7 @@
 /** The suggestions of the input fields that take the name of a service. */
 import { useEffect, useState } from "preact/hooks";
 
-/** More names would make the browser's list slow. */
+/** The largest number of suggestions. More would make the browser's list slow. */
 const SHOWN_MAX = 200;
 
 /**

@@ -16,7 +16,7 @@ import { copy } from "./messages.tsx";
 /** A faster response replaces the page without a flash. */
 const OUTLINE_AFTER_MS = 150;
 
-/** The outline of a page with its heading. */
+/** Shows the outline of a page with its heading, once loading takes noticeably long. */
 export function Loading({ title }: { readonly title: string }) {
   const [isShown, setShown] = useState(false);
   useEffect(() => after(OUTLINE_AFTER_MS, () => setShown(true)), []);
@@ -42,7 +42,10 @@ export interface FailureProps {
   readonly needs: string;
 }
 
-/** A page without data. If there is older data, the page shows it with the banner of the frame. */
+/**
+ * Shows why a page has no data. A page with older data shows that instead, with the banner of the
+ * frame.
+ */
 export function Failure({ title, error, needs }: FailureProps) {
   if (error instanceof NoAnswerError) {
     return (
@@ -106,8 +109,8 @@ function Denied({ title, needs }: Pick<FailureProps, "title" | "needs">) {
 }
 
 /**
- * An empty list, with access control: the agent leaves out what the token may not read, without
- * saying so.
+ * Explains an empty list under access control, where the agent leaves out what the token may not
+ * read, without saying so.
  */
 export function NothingVisible({ title, needs }: Pick<FailureProps, "title" | "needs">) {
   return (
@@ -126,7 +129,7 @@ export function NothingVisible({ title, needs }: Pick<FailureProps, "title" | "n
   );
 }
 
-/** Below the heading of a list that the token may read only in part. */
+/** Shows a note below the heading of a list that the token may read only in part. */
 export function PartialNote({ isPartial }: { readonly isPartial: boolean }) {
   return isPartial ? (
     <p class="detail">Some entries are hidden, because your token may not read them.</p>
@@ -153,7 +156,10 @@ export function Notice({ title, text, children }: NoticeProps) {
 export const withCode = (text: string): ComponentChildren =>
   text.split("`").map((part, at) => (at % 2 === 0 ? part : <code key={at}>{part}</code>));
 
-/** A command that creates the first entry of an empty list. */
+/**
+ * Shows a command with a button that copies it, such as the one that creates the first entry of an
+ * empty list.
+ */
 export function Command({ text }: { readonly text: string }) {
   return (
     <div class="command">

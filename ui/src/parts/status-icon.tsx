@@ -46,7 +46,7 @@ export function StatusIcon({
   );
 }
 
-/** More bars are hard to tell apart. */
+/** The largest number of bars. More would be hard to tell apart. */
 const BARS_MAX = 30;
 
 /**
@@ -56,7 +56,10 @@ const BARS_MAX = 30;
 export const stripWidthPx = ({ total, passing }: Readonly<Record<"total" | "passing", number>>) =>
   total > BARS_MAX ? 6 * Math.min(BARS_MAX, total - passing) + 40 : 6 * total;
 
-/** One bar for each instance, worst first: low when passing, full height when critical. */
+/**
+ * Shows one bar for each instance, worst first. A passing instance has a low bar, and a critical
+ * one the full height.
+ */
 export function InstanceStrip({ counts }: { readonly counts: Readonly<Record<Status, number>> }) {
   const total = STATUSES.reduce((sum, status) => sum + counts[status], 0);
   const isLong = total > BARS_MAX;

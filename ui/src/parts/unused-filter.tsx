@@ -35,7 +35,10 @@ interface UnknownNoteProps {
   readonly noun: readonly [one: string, many: string];
 }
 
-/** Without this note, a short list of unused entries would suggest that all others are in use. */
+/**
+ * Shows how many entries have an unknown use. Without this note, a short list of unused entries
+ * would suggest that all others are in use.
+ */
 export function UnknownNote({ usage, verdicts, noun }: UnknownNoteProps) {
   const isFiltered = unusedPeriod() !== "";
   if (usage === undefined) {

@@ -87,7 +87,7 @@ export function UsedBy(record: UsedRecord) {
 }
 
 /**
- * For the dialog that deletes the record.
+ * Shows the recent users of a record, in the dialog that deletes it.
  *
  * @param usage of `DEFAULT_PERIOD`
  */
@@ -200,7 +200,10 @@ export function Coverage({
 const subjectOf = ({ Kind, Name, IsPrefix }: Use): string =>
   Kind === "" ? "other requests" : `${Kind} ${Name}${IsPrefix ? "*" : ""}`;
 
-/** A use can also name an IP address, or a placeholder such as `(hidden)`. */
+/**
+ * Shows the node of a use, as a link if the catalog has it. A use can also name an IP address, or a
+ * placeholder such as `(hidden)`.
+ */
 export function NodeName({ node }: { readonly node: string }) {
   const isKnown = catalog.value.value?.Nodes?.some(({ Node }) => Node === node) === true;
   return isKnown ? (

@@ -25,12 +25,12 @@ import {
   type Platform,
 } from "../../platform/index.ts";
 import type { CliHost, Command, CommandContext } from "../command.ts";
+import { PidFile } from "./pid-file.ts";
 import { openReloadSocket } from "./reload-socket.ts";
 import { openSyslog, type Syslog } from "./syslog.ts";
 
 /** Maximum time to stop the agent before the process exits. */
 const STOP_LIMIT_MS = 15_000;
-const PID_FILE_MODE = 0o644;
 /** The permissions of the log file, as in Consul. Log shippers read the file through its group. */
 const LOG_FILE_MODE = 0o640;
 const WILDCARDS = new Set(["0.0.0.0", "::"]);
@@ -114,26 +114,34 @@ interface Start {
   readonly isReloadPending: boolean;
 }
 
-/** @returns the exit code, and whether the agent stopped in time */
+interface Outcome {
+  /** The exit code of the process. */
+  readonly code: number;
+  /** Whether the agent has stopped in time. */
+  readonly isStopped: boolean;
+}
+
+/** Starts the agent with its log and its signal handlers, and returns after it has stopped. */
 async function runLogged(
   context: CommandContext,
   { loaded, readConfig, sinks, isReloadPending }: Start,
-): Promise<{ readonly code: number; readonly isStopped: boolean }> {
+): Promise<Outcome> {
   const { platform } = context;
   const { config } = loaded;
   const output = new AgentOutput(context, config, sinks);
   const { logger } = output;
   const log = logger.named("agent");
   const stopRequest = new StopRequest();
+  const pidFile = new PidFile(platform, config.pidFile, log);
 
   let running: Agent | undefined;
-  let hasPidFile = false;
   using _hangup = context.onSignal("SIGHUP", () => {
     log.info("Caught", { signal: GO_SIGNAL_NAMES.SIGHUP });
     if (running === undefined) isReloadPending = true;
     else void reload(running, log);
   });
   using _dump = context.onSignal("SIGUSR1", () => context.stderr(running?.dumpMetrics() ?? ""));
+
   let isStarting = true;
   const onStop = async (name: StopSignal): Promise<void> => {
     log.info("Caught", { signal: GO_SIGNAL_NAMES[name] });
@@ -143,11 +151,12 @@ async function runLogged(
     }
     // The start can wait for servers without a limit.
     output.startLog();
-    if (hasPidFile) await removePid(platform, config.pidFile, log);
+    await pidFile.remove();
     context.exit(1);
   };
   using _interrupt = context.onSignal("SIGINT", () => void onStop("SIGINT"));
   using _terminate = context.onSignal("SIGTERM", () => void onStop("SIGTERM"));
+
   output.print("==> Starting Rollcall agent...");
   log.info("Memory limit", { bytes: platform.host.memoryLimitBytes });
   try {
@@ -166,18 +175,16 @@ async function runLogged(
       onWaiting: () => output.startLog(),
       readWebUi: context.readWebUi,
     });
-    if (config.pidFile !== "") {
-      await writePid(platform, config.pidFile);
-      hasPidFile = true;
-    }
+    await pidFile.write();
     await joinConfigured(running, output);
   } catch (error) {
     output.startLog();
     log.error("Error starting agent", { error: messageOf(error) });
     await running?.[Symbol.asyncDispose]();
-    if (hasPidFile) await removePid(platform, config.pidFile, log);
+    await pidFile.remove();
     return { code: 1, isStopped: true };
   }
+
   const started = running;
   await using _reloads = await openReloadSocket(platform, log, () => reload(started, log));
   output.print(banner(running));
@@ -187,14 +194,31 @@ async function runLogged(
   void reportReady(context, log);
   if (isReloadPending) void reload(running, log);
 
+  return await stopOnRequest(context, { running, stopRequest, pidFile, log });
+}
+
+interface RunningAgent {
+  readonly running: Agent;
+  readonly stopRequest: StopRequest;
+  readonly pidFile: PidFile;
+  readonly log: LineLogger;
+}
+
+/** Waits for a request to stop, and then stops the agent within `STOP_LIMIT_MS`. */
+async function stopOnRequest(
+  context: CommandContext,
+  { running, stopRequest, pidFile, log }: RunningAgent,
+): Promise<Outcome> {
   const reason = await stopRequest.first;
   if (reason === "graceful") log.info("Gracefully shutting down agent...");
   if (reason === "immediate") log.info("Graceful shutdown disabled. Exiting");
+
   const stopped = stop(running, reason, log).then(() => true as const);
   const isStopped = await withinStopLimit(context, [stopped, stopRequest.second]);
-  if (hasPidFile) await removePid(platform, config.pidFile, log);
+  await pidFile.remove();
+
   log.info("shutdown complete");
-  const code = isStopped && isSuccess(reason, platform) ? 0 : 1;
+  const code = isStopped && isSuccess(reason, context.platform) ? 0 : 1;
   log.info("Exit code", { code });
   return { code, isStopped };
 }
@@ -360,26 +384,6 @@ function uiAddress({ httpAddrs, httpsAddrs, ports, ui }: RuntimeConfig): string 
   if (!ui.isEnabled || ports[scheme] <= 0 || address === undefined) return "";
   const host = WILDCARDS.has(address) ? "127.0.0.1" : address;
   return `${scheme}://${hostPort({ host, port: ports[scheme] })}${ui.contentPath}`;
-}
-
-async function writePid({ disk, host }: Platform, path: string): Promise<void> {
-  const text = new TextEncoder().encode(`${host.pid}`);
-  if ((await disk.read(path)) === undefined) {
-    await disk.replace(path, text, { mode: PID_FILE_MODE });
-    return;
-  }
-  // Write in place: the agent may not be allowed to create files in this directory.
-  await using file = await disk.open(path);
-  await file.truncate(0);
-  await file.write(0, text);
-}
-
-async function removePid({ disk }: Platform, path: string, log: LineLogger): Promise<void> {
-  try {
-    await disk.remove(path);
-  } catch (error) {
-    log.error("Could not delete pid file", { error: messageOf(error) });
-  }
 }
 
 const GO_SIGNAL_NAMES = { SIGINT: "interrupt", SIGTERM: "terminated", SIGHUP: "hangup" } as const;

@@ -77,27 +77,11 @@ export function bootstrap(options: BootstrapOptions): string {
 }
 
 function defaultBootstrap(options: BootstrapOptions) {
-  const { config, admin, nodeName, ready, service, prometheus } = options;
-  const backend = { host: "127.0.0.1", port: prometheus.backendPort };
-  const metrics = scrapeListener("prometheus_metrics", config, "envoy_prometheus_bind_addr", {
-    match: { path: prometheus.path },
-    cluster: backend.port === 0 ? ADMIN : BACKEND,
-    rewrite: "/stats/prometheus",
-    hasTls: prometheus.tls !== undefined,
-  });
-  const listeners = [
-    ...metrics,
-    ...scrapeListener("metrics", config, "envoy_stats_bind_addr", {
-      match: { prefix: "/stats" },
-      rewrite: "/stats",
-    }),
-    ...(ready === undefined
-      ? []
-      : [adminListener("ready", ready, { match: { path: "/ready" }, rewrite: "/ready" })]),
-  ];
-  const extraClusters = jsonList(config, "envoy_extra_static_clusters_json");
+  const { config, admin, nodeName, service } = options;
+  const resources = staticResources(options);
   const sinks = statsSinks(options);
   const flushInterval = textOf(config, "envoy_stats_flush_interval");
+
   return {
     admin: {
       access_log: [
@@ -124,19 +108,7 @@ function defaultBootstrap(options: BootstrapOptions) {
     layered_runtime: {
       layers: [{ name: "base", static_layer: { "re2.max_program_size.error_level": 1_048_576 } }],
     },
-    static_resources: {
-      clusters: [
-        agentCluster(options.grpc),
-        ...(listeners.length === (backend.port === 0 ? 0 : metrics.length) ||
-        extraClusters.some(({ name }) => name === ADMIN)
-          ? []
-          : [staticCluster(ADMIN, socketAddress(admin))]),
-        ...(backend.port === 0 ? [] : [staticCluster(BACKEND, socketAddress(backend))]),
-        ...extraClusters,
-      ],
-      listeners: [...listeners, ...jsonList(config, "envoy_extra_static_listeners_json")],
-      ...(prometheus.tls && { secrets: metricsSecrets(prometheus.tls) }),
-    },
+    static_resources: resources,
     ...(sinks.length === 0 ? {} : { stats_sinks: sinks }),
     stats_config: statsConfig(options),
     ...(flushInterval === "" ? {} : { stats_flush_interval: flushInterval }),
@@ -158,36 +130,49 @@ function defaultBootstrap(options: BootstrapOptions) {
   };
 }
 
-function agentCluster({ address, authorities, client }: GrpcAddress): Json {
-  const cluster = staticCluster(
-    AGENT,
-    "path" in address ? { pipe: address } : socketAddress(address),
-  );
+/** Returns the listeners for metrics and readiness, and the clusters that Envoy starts with. */
+function staticResources(options: BootstrapOptions) {
+  const { config, admin, ready, prometheus } = options;
+  const backend = { host: "127.0.0.1", port: prometheus.backendPort };
+  const metrics = scrapeListener("prometheus_metrics", config, "envoy_prometheus_bind_addr", {
+    match: { path: prometheus.path },
+    cluster: backend.port === 0 ? ADMIN : BACKEND,
+    rewrite: "/stats/prometheus",
+    hasTls: prometheus.tls !== undefined,
+  });
+  const listeners = [
+    ...metrics,
+    ...scrapeListener("metrics", config, "envoy_stats_bind_addr", {
+      match: { prefix: "/stats" },
+      rewrite: "/stats",
+    }),
+    ...(ready === undefined
+      ? []
+      : [adminListener("ready", ready, { match: { path: "/ready" }, rewrite: "/ready" })]),
+  ];
+
+  const extraClusters = jsonList(config, "envoy_extra_static_clusters_json");
+  // Each listener forwards to the admin interface, except that for Prometheus if it has a backend.
+  const backendListenerCount = backend.port === 0 ? 0 : metrics.length;
+  const needsAdminCluster =
+    listeners.length > backendListenerCount && !extraClusters.some(({ name }) => name === ADMIN);
+
   return {
-    ...cluster,
-    ...(authorities === undefined
-      ? {}
-      : {
-          transport_socket: {
-            name: "tls",
-            typed_config: {
-              "@type": `${TLS}.UpstreamTlsContext`,
-              common_tls_context: {
-                validation_context: { trusted_ca: { inline_string: authorities } },
-                ...(client === undefined
-                  ? {}
-                  : {
-                      tls_certificates: [
-                        {
-                          certificate_chain: { inline_string: client.cert },
-                          private_key: { inline_string: client.key },
-                        },
-                      ],
-                    }),
-              },
-            },
-          },
-        }),
+    clusters: [
+      agentCluster(options.grpc),
+      ...(needsAdminCluster ? [staticCluster(ADMIN, socketAddress(admin))] : []),
+      ...(backend.port === 0 ? [] : [staticCluster(BACKEND, socketAddress(backend))]),
+      ...extraClusters,
+    ],
+    listeners: [...listeners, ...jsonList(config, "envoy_extra_static_listeners_json")],
+    ...(prometheus.tls && { secrets: metricsSecrets(prometheus.tls) }),
+  };
+}
+
+function agentCluster({ address, authorities, client }: GrpcAddress): Json {
+  return {
+    ...staticCluster(AGENT, "path" in address ? { pipe: address } : socketAddress(address)),
+    ...(authorities !== undefined && { transport_socket: agentTlsSocket(authorities, client) }),
     typed_extension_protocol_options: {
       [HTTP_OPTIONS]: {
         "@type": `type.googleapis.com/${HTTP_OPTIONS}`,
@@ -199,6 +184,24 @@ function agentCluster({ address, authorities, client }: GrpcAddress): Json {
     },
   };
 }
+
+const agentTlsSocket = (authorities: string, client: GrpcAddress["client"]): Json => ({
+  name: "tls",
+  typed_config: {
+    "@type": `${TLS}.UpstreamTlsContext`,
+    common_tls_context: {
+      validation_context: { trusted_ca: { inline_string: authorities } },
+      ...(client && {
+        tls_certificates: [
+          {
+            certificate_chain: { inline_string: client.cert },
+            private_key: { inline_string: client.key },
+          },
+        ],
+      }),
+    },
+  },
+});
 
 const staticCluster = (name: string, address: Json): Json => ({
   name,

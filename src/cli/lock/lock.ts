@@ -26,7 +26,7 @@ import {
 } from "./distributed-lock.ts";
 import { createKeyLock } from "./key-lock.ts";
 import { GRACE_MS, LEASE_MS, startLease } from "./lease.ts";
-import { createSemaphore } from "./semaphore.ts";
+import { Semaphore } from "./semaphore.ts";
 import { openSession } from "./session.ts";
 
 const MONITOR_RETRIES = 3;
@@ -88,7 +88,7 @@ Usage: rollcall lock [options] prefix child...
       nextWaitMs: acquireTimeout(clock, timeoutMs),
     };
     const distributedLock =
-      limit === 1 ? createKeyLock(options) : createSemaphore(options, { limit });
+      limit === 1 ? createKeyLock(options) : new Semaphore(options, { limit });
     const log = verboseLog(context);
 
     log(distributedLock.announcement);

@@ -20,7 +20,12 @@ import {
   type DirEntry,
 } from "../../model/index.ts";
 import { deleteKeys, putKey, readKey, readPrefix } from "../kv/kv-api.ts";
-import { prefixMessage, type DistributedLock, type LockOptions } from "./distributed-lock.ts";
+import {
+  prefixMessage,
+  type AcquiredLock,
+  type DistributedLock,
+  type LockOptions,
+} from "./distributed-lock.ts";
 import { EXCLUSIVE_MS } from "./lease.ts";
 
 const SEMAPHORE_FLAGS = 16210313421097356768n;
@@ -55,97 +60,123 @@ function findEarlier(
     .at(-1);
 }
 
-export function createSemaphore(
-  { api, prefix, nextWaitMs }: LockOptions,
-  { limit }: { readonly limit: number },
-): DistributedLock {
-  const lockKey = `${prefix}/.lock`;
-  const contenderKey = (session: string): string => `${prefix}/${session}`;
+export class Semaphore implements DistributedLock {
+  readonly announcement: string;
+  // A semaphore has no lock delay. So a failed check of the node must not end the session before
+  // its TTL.
+  readonly session: DistributedLock["session"] = {
+    Behavior: "delete",
+    Checks: [],
+    TTL: `${EXCLUSIVE_MS / 1000}s`,
+  };
+  readonly #options: LockOptions;
+  readonly #limit: number;
+  readonly #lockKey: string;
 
-  const stateOf = (entries: readonly DirEntry[]): State => {
-    const entry = entries.find(({ Key }) => Key === lockKey);
+  constructor(options: LockOptions, { limit }: { readonly limit: number }) {
+    this.announcement = `Setting up semaphore (limit ${limit}) at prefix: ${options.prefix}`;
+    this.#options = options;
+    this.#limit = limit;
+    this.#lockKey = `${options.prefix}/.lock`;
+  }
+
+  async acquire(session: string, signal: AbortSignal): Promise<AcquiredLock | undefined> {
+    const { api, prefix, nextWaitMs } = this.#options;
+    await this.#contend(session, WAITING);
+
+    let lastIndex = 0n;
+    for (;;) {
+      const waitMs = nextWaitMs();
+      if (waitMs === undefined || signal.aborted) return undefined;
+
+      const request = readPrefix(api, prefix, { lastIndex, waitMs, signal });
+      const { entries, index } = await prefixMessage("failed to read prefix", request);
+      const { entry, lockLimit, holders } = this.#stateOf(entries);
+      if (lockLimit !== this.#limit) {
+        throw refused(`semaphore limit conflict (lock: ${lockLimit}, local: ${this.#limit})`);
+      }
+
+      const earlier = findEarlier(entries, holders, session);
+      if (earlier !== undefined) {
+        const unchanged = { lastIndex: BigInt(earlier.ModifyIndex), waitMs, signal };
+        await prefixMessage("failed to read contender", readKey(api, earlier.Key, unchanged));
+        lastIndex = 0n;
+        continue;
+      }
+      if (holders.length >= lockLimit) {
+        lastIndex = index;
+        continue;
+      }
+
+      if (await this.#writeHolders([...holders, session], lockLimit, entry?.ModifyIndex ?? 0)) {
+        // Wakes the next waiting session.
+        await this.#contend(session, new Uint8Array());
+        return { lastIndex: 0n };
+      }
+      // Another contender has changed the lock: read it again.
+      lastIndex = 0n;
+    }
+  }
+
+  async waitForChange(session: string, lastIndex: bigint, signal: AbortSignal) {
+    const { api, prefix } = this.#options;
+    const read = await readPrefix(api, prefix, { lastIndex, signal, consistent: true });
+    return { isHeld: this.#stateOf(read.entries).holders.includes(session), lastIndex: read.index };
+  }
+
+  async release(session: string): Promise<void> {
+    for (;;) {
+      const { entry, lockLimit, holders } = await this.#readState();
+      if (entry === undefined || !holders.includes(session)) break;
+      const others = holders.filter((holder) => holder !== session);
+      if (await this.#writeHolders(others, lockLimit, entry.ModifyIndex)) break;
+    }
+    await deleteKeys(this.#options.api, this.#contenderKey(session));
+  }
+
+  async removeUnused(): Promise<boolean> {
+    const { entry, holders } = await this.#readState();
+    if (entry === undefined) return true;
+    if (holders.length > 0) return false;
+    return deleteKeys(this.#options.api, this.#lockKey, { cas: BigInt(entry.ModifyIndex) });
+  }
+
+  #contenderKey(session: string): string {
+    return `${this.#options.prefix}/${session}`;
+  }
+
+  /** Acquires the contender key of the session, and sets its value. */
+  async #contend(session: string, value: Uint8Array): Promise<void> {
+    const contender = { acquire: session, flags: SEMAPHORE_FLAGS };
+    const writing = putKey(this.#options.api, this.#contenderKey(session), value, contender);
+    if (!(await prefixMessage(NO_CONTENDER, writing))) throw refused(NO_CONTENDER);
+  }
+
+  async #readState(): Promise<State> {
+    const { entries } = await readPrefix(this.#options.api, this.#options.prefix);
+    return this.#stateOf(entries);
+  }
+
+  #stateOf(entries: readonly DirEntry[]): State {
+    const limit = this.#limit;
+    const entry = entries.find(({ Key }) => Key === this.#lockKey);
     if (entry === undefined) return { lockLimit: limit, holders: [] };
     if (entry.Flags !== SEMAPHORE_FLAGS) {
       throw refused("Existing key does not match semaphore use");
     }
+
     const text = Buffer.from(entry.Value ?? "").toString("utf8");
     const { Limit, Holders } = text === "" ? { Limit: limit, Holders: {} } : decodeLock(text);
     const sessions = new Set(entries.map(({ Session }) => Session));
     const holders = Object.keys(Holders ?? {}).filter((holder) => sessions.has(holder));
     return { entry, lockLimit: Limit, holders };
-  };
-  const write = (holders: readonly string[], lockLimit: number, cas: number): Promise<boolean> => {
+  }
+
+  /** Returns false if the lock's key has changed since the index `cas`. */
+  #writeHolders(holders: readonly string[], lockLimit: number, cas: number): Promise<boolean> {
     const Holders = Object.fromEntries(holders.map((session) => [session, true]));
-    const text = encodeLock({ Limit: lockLimit, Holders });
-    return putKey(api, lockKey, Buffer.from(text), { cas: BigInt(cas), flags: SEMAPHORE_FLAGS });
-  };
-
-  return {
-    announcement: `Setting up semaphore (limit ${limit}) at prefix: ${prefix}`,
-    // A semaphore has no lock delay. So a failed check of the node must not end the session before
-    // its TTL.
-    session: { Behavior: "delete", Checks: [], TTL: `${EXCLUSIVE_MS / 1000}s` },
-
-    async acquire(session, signal) {
-      const contend = async (value: Uint8Array): Promise<void> => {
-        const contender = { acquire: session, flags: SEMAPHORE_FLAGS };
-        const writing = putKey(api, contenderKey(session), value, contender);
-        if (await prefixMessage(NO_CONTENDER, writing)) return;
-        throw refused(NO_CONTENDER);
-      };
-      await contend(WAITING);
-      let lastIndex = 0n;
-      for (;;) {
-        const waitMs = nextWaitMs();
-        if (waitMs === undefined || signal.aborted) return undefined;
-        const request = readPrefix(api, prefix, { lastIndex, waitMs, signal });
-        const { entries, index } = await prefixMessage("failed to read prefix", request);
-        const { entry, lockLimit, holders } = stateOf(entries);
-        if (lockLimit !== limit) {
-          const limits = `(lock: ${lockLimit}, local: ${limit})`;
-          throw refused(`semaphore limit conflict ${limits}`);
-        }
-        const earlier = findEarlier(entries, holders, session);
-        if (earlier !== undefined) {
-          const unchanged = { lastIndex: BigInt(earlier.ModifyIndex), waitMs, signal };
-          await prefixMessage("failed to read contender", readKey(api, earlier.Key, unchanged));
-          lastIndex = 0n;
-          continue;
-        }
-        if (holders.length >= limit) {
-          lastIndex = index;
-          continue;
-        }
-        if (await write([...holders, session], limit, entry?.ModifyIndex ?? 0)) {
-          // Wakes the next waiting session.
-          await contend(new Uint8Array());
-          return { lastIndex: 0n };
-        }
-        // Another contender has changed the lock: read it again.
-        lastIndex = 0n;
-      }
-    },
-
-    async waitForChange(session, lastIndex, signal) {
-      const read = await readPrefix(api, prefix, { lastIndex, signal, consistent: true });
-      return { isHeld: stateOf(read.entries).holders.includes(session), lastIndex: read.index };
-    },
-
-    async release(session) {
-      for (;;) {
-        const { entry, lockLimit, holders } = stateOf((await readPrefix(api, prefix)).entries);
-        if (entry === undefined || !holders.includes(session)) break;
-        const others = holders.filter((holder) => holder !== session);
-        if (await write(others, lockLimit, entry.ModifyIndex)) break;
-      }
-      await deleteKeys(api, contenderKey(session));
-    },
-
-    async removeUnused() {
-      const { entry, holders } = stateOf((await readPrefix(api, prefix)).entries);
-      if (entry === undefined) return true;
-      if (holders.length > 0) return false;
-      return deleteKeys(api, lockKey, { cas: BigInt(entry.ModifyIndex) });
-    },
-  };
+    const value = Buffer.from(encodeLock({ Limit: lockLimit, Holders }));
+    const write = { cas: BigInt(cas), flags: SEMAPHORE_FLAGS };
+    return putKey(this.#options.api, this.#lockKey, value, write);
+  }
 }

@@ -31,33 +31,9 @@ export async function deriveAddresses(
   network: Network,
 ): Promise<AddressFields> {
   const bindAddr = bindAddress(expand);
-  const clientAddrs = expand.addresses("client_addr", "ip");
-  const listenerAddresses = (key: AddressKey): string[] => {
-    const own = expand.addresses(key, "ip or socket");
-    if (own.length > 0) return own;
-    // Consul uses all of `client_addr` if a template finds nothing, which opens the port to
-    // networks that it should exclude.
-    return expand.hasTemplate(key) ? clientAddrs.filter(isLoopbackIp) : clientAddrs;
-  };
-  const listeners = {
-    httpAddrs: listenerAddresses("addresses.http"),
-    httpsAddrs: listenerAddresses("addresses.https"),
-    grpcAddrs: listenerAddresses("addresses.grpc"),
-    grpcTlsAddrs: listenerAddresses("addresses.grpc_tls"),
-    dnsAddrs: listenerAddresses("addresses.dns"),
-  };
-  const pools: PoolAddresses = {
-    lan: {
-      bindAddr: expand.single("serf_lan") ?? bindAddr,
-      startJoin: [...new Set(expand.list("start_join"))],
-      retryJoin: [...new Set(expand.list("retry_join"))],
-    },
-    wan: {
-      bindAddr: expand.single("serf_wan") ?? bindAddr,
-      startJoin: [...new Set(expand.list("start_join_wan"))],
-      retryJoin: [...new Set(expand.list("retry_join_wan"))],
-    },
-  };
+  const listeners = listenerAddresses(expand);
+  const pools = poolAddresses(expand, bindAddr);
+
   const advertiseAddr =
     expand.single("advertise_addr") ??
     (isAnyAddress(bindAddr)
@@ -69,6 +45,60 @@ export async function deriveAddresses(
         )
       : bindAddr);
   const advertiseAddrWan = expand.single("advertise_addr_wan") ?? advertiseAddr;
+  const tagged = advertisedByTag(expand, { advertiseAddr, advertiseAddrWan });
+
+  return {
+    bindAddr,
+    advertiseAddr,
+    advertiseAddrWan,
+    // Advertised addresses override tagged ones, like in Consul.
+    taggedAddresses: { ...settings.textMap("tagged_addresses"), ...tagged },
+    ...listeners,
+    pools,
+  };
+}
+
+/** Returns the addresses of each listener for clients. They default to `client_addr`. */
+function listenerAddresses(expand: AddressSettings) {
+  const clientAddrs = expand.addresses("client_addr", "ip");
+  const addressesOf = (key: AddressKey): string[] => {
+    const own = expand.addresses(key, "ip or socket");
+    if (own.length > 0) return own;
+    // Consul uses all of `client_addr` if a template finds nothing, which opens the port to
+    // networks that it should exclude.
+    return expand.hasTemplate(key) ? clientAddrs.filter(isLoopbackIp) : clientAddrs;
+  };
+
+  return {
+    clientAddrs,
+    httpAddrs: addressesOf("addresses.http"),
+    httpsAddrs: addressesOf("addresses.https"),
+    grpcAddrs: addressesOf("addresses.grpc"),
+    grpcTlsAddrs: addressesOf("addresses.grpc_tls"),
+    dnsAddrs: addressesOf("addresses.dns"),
+  };
+}
+
+function poolAddresses(expand: AddressSettings, bindAddr: string): PoolAddresses {
+  return {
+    lan: {
+      bindAddr: expand.single("serf_lan") ?? bindAddr,
+      startJoin: [...new Set(expand.list("start_join"))],
+      retryJoin: [...new Set(expand.list("retry_join"))],
+    },
+    wan: {
+      bindAddr: expand.single("serf_wan") ?? bindAddr,
+      startJoin: [...new Set(expand.list("start_join_wan"))],
+      retryJoin: [...new Set(expand.list("retry_join_wan"))],
+    },
+  };
+}
+
+/** Returns the advertised addresses by their tag, such as `lan` or `wan_ipv6`. */
+function advertisedByTag(
+  expand: AddressSettings,
+  { advertiseAddr, advertiseAddrWan }: Pick<AddressFields, "advertiseAddr" | "advertiseAddrWan">,
+): Record<string, string> {
   const addressOfFamily = (
     key: AddressKey,
     family: "ipv4" | "ipv6",
@@ -82,6 +112,7 @@ export async function deriveAddresses(
     }
     return given;
   };
+
   const tagged = Object.entries({
     lan: advertiseAddr,
     lan_ipv4: addressOfFamily("advertise_addr_ipv4", "ipv4", advertiseAddr),
@@ -90,16 +121,7 @@ export async function deriveAddresses(
     wan_ipv4: addressOfFamily("advertise_addr_wan_ipv4", "ipv4", advertiseAddrWan),
     wan_ipv6: addressOfFamily("advertise_addr_wan_ipv6", "ipv6", advertiseAddrWan),
   }).filter((entry): entry is [string, string] => entry[1] !== undefined);
-  return {
-    bindAddr,
-    advertiseAddr,
-    advertiseAddrWan,
-    // Advertised addresses override tagged ones, like in Consul.
-    taggedAddresses: { ...settings.textMap("tagged_addresses"), ...Object.fromEntries(tagged) },
-    clientAddrs,
-    ...listeners,
-    pools,
-  };
+  return Object.fromEntries(tagged);
 }
 
 /**

@@ -187,6 +187,11 @@ const list = (value: Plain | undefined): readonly Plain[] =>
   Array.isArray(value) ? (value as readonly Plain[]) : [];
 const texts = (value: Plain | undefined): readonly string[] | null =>
   value === undefined || value === null ? null : list(value).map(textOf);
+const mapOrNull = (value: Plain | undefined): Readonly<Record<string, unknown>> | null =>
+  isMap(value) ? value : null;
+/** Converts each block of a list. Returns null if the list is not set. */
+const blocks = <T>(value: Plain | undefined, convert: (block: PlainMap) => T): T[] | null =>
+  value === undefined ? null : list(value).map((item) => convert(map(item)));
 const mapped = <T>(
   value: Plain | undefined,
   each: (item: Plain) => T,
@@ -338,51 +343,17 @@ function proxyConfig(block: PlainMap): ConnectProxyConfig {
   const expose = map(block["expose"]);
   const transparent = map(block["transparent_proxy"]);
   const logs = map(block["access_logs"]);
-  const anyMap = (value: Plain | undefined): Readonly<Record<string, unknown>> | null =>
-    isMap(value) ? value : null;
-  const meshGateway = (value: Plain | undefined) => ({ Mode: textOf(map(value)["mode"]) });
   return {
     DestinationServiceName: textOf(block["destination_service_name"]),
     DestinationServiceID: textOf(block["destination_service_id"]),
     LocalServiceAddress: textOf(block["local_service_address"]),
     LocalServicePort: intOf(block["local_service_port"]),
-    Config: anyMap(block["config"]),
-    Upstreams:
-      block["upstreams"] === undefined
-        ? null
-        : list(block["upstreams"])
-            .map(map)
-            .map((upstream) => ({
-              DestinationType: textOf(upstream["destination_type"]) || "service",
-              DestinationNamespace: textOf(upstream["destination_namespace"]),
-              DestinationName: textOf(upstream["destination_name"]),
-              Datacenter: textOf(upstream["datacenter"]),
-              LocalBindAddress: textOf(upstream["local_bind_address"]),
-              LocalBindPort: intOf(upstream["local_bind_port"]),
-              Config: anyMap(upstream["config"]),
-              MeshGateway: meshGateway(upstream["mesh_gateway"]),
-              DestinationPeer: textOf(upstream["destination_peer"]),
-              DestinationPort: textOf(upstream["destination_port"]),
-              DestinationPartition: textOf(upstream["destination_partition"]),
-              LocalBindSocketPath: textOf(upstream["local_bind_socket_path"]),
-              LocalBindSocketMode: textOf(upstream["local_bind_socket_mode"]),
-              CentrallyConfigured: false,
-            })),
-    MeshGateway: meshGateway(block["mesh_gateway"]),
+    Config: mapOrNull(block["config"]),
+    Upstreams: blocks(block["upstreams"], upstreamOf),
+    MeshGateway: meshGatewayOf(block["mesh_gateway"]),
     Expose: {
       Checks: flag(expose["checks"]),
-      Paths:
-        expose["paths"] === undefined
-          ? null
-          : list(expose["paths"])
-              .map(map)
-              .map((path) => ({
-                ListenerPort: intOf(path["listener_port"]),
-                Path: textOf(path["path"]),
-                LocalPathPort: intOf(path["local_path_port"]),
-                Protocol: textOf(path["protocol"]),
-                ParsedFromCheck: false,
-              })),
+      Paths: blocks(expose["paths"], exposedPathOf),
     },
     LocalServiceSocketPath: textOf(block["local_service_socket_path"]),
     Mode: textOf(block["mode"]),
@@ -399,20 +370,44 @@ function proxyConfig(block: PlainMap): ConnectProxyConfig {
       JSONFormat: textOf(logs["json_format"]),
       TextFormat: textOf(logs["text_format"]),
     },
-    EnvoyExtensions:
-      block["envoy_extensions"] === undefined
-        ? null
-        : list(block["envoy_extensions"])
-            .map(map)
-            .map((extension) => ({
-              Name: textOf(extension["name"]),
-              Required: flag(extension["required"]),
-              Arguments: anyMap(extension["arguments"]),
-              ConsulVersion: textOf(extension["consul_version"]),
-              EnvoyVersion: textOf(extension["envoy_version"]),
-            })),
+    EnvoyExtensions: blocks(block["envoy_extensions"], envoyExtensionOf),
   };
 }
+
+const upstreamOf = (upstream: PlainMap) => ({
+  DestinationType: textOf(upstream["destination_type"]) || "service",
+  DestinationNamespace: textOf(upstream["destination_namespace"]),
+  DestinationName: textOf(upstream["destination_name"]),
+  Datacenter: textOf(upstream["datacenter"]),
+  LocalBindAddress: textOf(upstream["local_bind_address"]),
+  LocalBindPort: intOf(upstream["local_bind_port"]),
+  Config: mapOrNull(upstream["config"]),
+  MeshGateway: meshGatewayOf(upstream["mesh_gateway"]),
+  DestinationPeer: textOf(upstream["destination_peer"]),
+  DestinationPort: textOf(upstream["destination_port"]),
+  DestinationPartition: textOf(upstream["destination_partition"]),
+  LocalBindSocketPath: textOf(upstream["local_bind_socket_path"]),
+  LocalBindSocketMode: textOf(upstream["local_bind_socket_mode"]),
+  CentrallyConfigured: false,
+});
+
+const exposedPathOf = (path: PlainMap) => ({
+  ListenerPort: intOf(path["listener_port"]),
+  Path: textOf(path["path"]),
+  LocalPathPort: intOf(path["local_path_port"]),
+  Protocol: textOf(path["protocol"]),
+  ParsedFromCheck: false,
+});
+
+const envoyExtensionOf = (extension: PlainMap) => ({
+  Name: textOf(extension["name"]),
+  Required: flag(extension["required"]),
+  Arguments: mapOrNull(extension["arguments"]),
+  ConsulVersion: textOf(extension["consul_version"]),
+  EnvoyVersion: textOf(extension["envoy_version"]),
+});
+
+const meshGatewayOf = (value: Plain | undefined) => ({ Mode: textOf(map(value)["mode"]) });
 
 /**
  * Returns a warning for each ID of several services or checks: the agent registers only one of

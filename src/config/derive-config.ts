@@ -74,47 +74,19 @@ export async function deriveConfig({
       findings.warnings,
     ),
   };
+
+  // Most settings are copied as they are. The steps after the copy replace single values in it.
   const copied = copySettings(settings, findings.errors);
   if (settings.number("http_config.max_header_bytes") <= 0) {
     putAt(copied, "http.maxHeaderBytes", keyRow("http_config.max_header_bytes")?.default);
   }
-  if (
-    settings.texts("primary_gateways").length > 0 &&
-    !settings.flag("connect.enable_mesh_gateway_wan_federation")
-  ) {
-    findings.warnings.push(
-      "primary_gateways has no effect without connect.enable_mesh_gateway_wan_federation",
-    );
-  }
-  // A template that finds no address has a warning of its own.
-  if (settings.text("client_addr").trim() === "") {
-    findings.warnings.push(
-      'client_addr is empty: the agent serves HTTP, DNS and gRPC only where "addresses" has an address for them',
-    );
-  }
+  warnOfIneffectiveAddresses(settings, findings);
   putAt(copied, "dns.recursion.recursors", [...new Set(expand.list("recursors"))]);
   putAt(copied, "gatewayFederation.primaryGateways", expand.list("primary_gateways"));
-  const tls = deriveTls(settings, derived.nodeName);
-  if (derived.connect.signsClientAgents && !tls.rpc.verifyIncoming) {
-    findings.warnings.push(
-      "if auto_encrypt.allow_tls is turned on, either verify_incoming or verify_incoming_rpc should be enabled. It is necessary to turn it off during a migration to TLS, but it should definitely be turned on afterwards.",
-    );
-  }
-  for (const [field, value] of Object.entries(tls)) {
-    putAt(copied, `tls.${field}` as RuntimePath, value);
-  }
-  const isTlsWanted = wantsGrpcTls(tls, settings);
-  const acceptsPeers = settings.flag("peering.enabled") && derived.connect.isEnabled;
-  const grpcPorts = defaultGrpcPorts(settings, { isTlsWanted, acceptsPeers, devMode });
-  putAt(copied, "isGrpcTlsOnlyForPeers", grpcPorts.grpcTls !== undefined && !isTlsWanted);
-  for (const [name, port] of Object.entries(grpcPorts)) {
-    putAt(copied, `ports.${name}` as RuntimePath, port);
-  }
-  for (const [pool, poolAddresses] of Object.entries(pools)) {
-    for (const [field, value] of Object.entries(poolAddresses)) {
-      putAt(copied, `gossip.${pool}.${field}` as RuntimePath, value);
-    }
-  }
+  putTlsAndGrpcPorts(copied, settings, derived, findings);
+  putFields(copied, "gossip.lan", pools.lan);
+  putFields(copied, "gossip.wan", pools.wan);
+
   warnAboutFilterRules(settings, findings);
   if (findings.errors.length > 0) throw combineErrors(findings.errors);
   return {
@@ -151,6 +123,45 @@ type Derived = Pick<
   | "checks"
   | "replicate"
 >;
+
+function warnOfIneffectiveAddresses(settings: Settings, { warnings }: Diagnostics): void {
+  if (
+    settings.texts("primary_gateways").length > 0 &&
+    !settings.flag("connect.enable_mesh_gateway_wan_federation")
+  ) {
+    warnings.push(
+      "primary_gateways has no effect without connect.enable_mesh_gateway_wan_federation",
+    );
+  }
+  // A template that finds no address has a warning of its own.
+  if (settings.text("client_addr").trim() === "") {
+    warnings.push(
+      'client_addr is empty: the agent serves HTTP, DNS and gRPC only where "addresses" has an address for them',
+    );
+  }
+}
+
+/** Puts the TLS settings into `copied`, and the default ports of gRPC, which depend on them. */
+function putTlsAndGrpcPorts(
+  copied: Record<string, unknown>,
+  settings: Settings,
+  { nodeName, connect, devMode }: Derived,
+  { warnings }: Diagnostics,
+): void {
+  const tls = deriveTls(settings, nodeName);
+  if (connect.signsClientAgents && !tls.rpc.verifyIncoming) {
+    warnings.push(
+      "if auto_encrypt.allow_tls is turned on, either verify_incoming or verify_incoming_rpc should be enabled. It is necessary to turn it off during a migration to TLS, but it should definitely be turned on afterwards.",
+    );
+  }
+  putFields(copied, "tls", tls);
+
+  const isTlsWanted = wantsGrpcTls(tls, settings);
+  const acceptsPeers = settings.flag("peering.enabled") && connect.isEnabled;
+  const grpcPorts = defaultGrpcPorts(settings, { isTlsWanted, acceptsPeers, devMode });
+  putAt(copied, "isGrpcTlsOnlyForPeers", grpcPorts.grpcTls !== undefined && !isTlsWanted);
+  putFields(copied, "ports", grpcPorts);
+}
 
 function deriveIdentity(
   settings: Settings,
@@ -371,4 +382,11 @@ function putAt(target: Record<string, unknown>, path: RuntimePath, value: unknow
     name = part;
   }
   at[name] = value;
+}
+
+/** Puts each field of `fields` below the path `parent`, and keeps the other fields there. */
+function putFields(target: Record<string, unknown>, parent: string, fields: object): void {
+  for (const [name, value] of Object.entries(fields)) {
+    putAt(target, `${parent}.${name}` as RuntimePath, value);
+  }
 }

@@ -86,95 +86,126 @@ const SERVER_FAILURE: CompiledReply = compileReply(reply({ rcode: "SERVFAIL" }),
 const COMPILED_RECURSION_FAILED: CompiledReply = compileReply(RECURSION_FAILED, undefined);
 
 export function createHandler(options: HandlerOptions): Handle {
-  const { config, delegate, clock, random, logger, meter, recursors, waitForStart } = options;
-  const randomInt = createRandomInt(random);
-  const encoder = new MessageEncoder();
-  const cache = new QueryCache<QueryPlan>();
-  const reportFailure = createFailureReporter(clock, (line, fields) => logger.error(line, fields));
-  const report = (error: unknown): void => reportFailure("rpc error", error);
-  const limitLog = new LimitLog({ clock, logger, meter });
-  const resolver = new Resolver({
-    delegate,
-    clock,
-    memory: options.memory,
-    randomInt,
-    recursors,
-    report,
-    waitForStart,
-  });
-  let validSettings = parseSettings(config());
-  let invalidConfig: RuntimeConfig | undefined;
+  const handler = new MessageHandler(options);
+  return handler.handle.bind(handler);
+}
 
-  /** Keeps the previous settings if a reloaded configuration is invalid. */
-  const currentSettings = (): DnsSettings => {
-    const current = config();
-    if (current === validSettings.config || current === invalidConfig) return validSettings;
-    try {
-      validSettings = parseSettings(current);
-      cache.clear();
-    } catch (error) {
-      invalidConfig = current;
-      logger.error("Failed to reload the DNS configuration", { error: messageOf(error) });
-    }
-    return validSettings;
-  };
+class MessageHandler {
+  readonly #options: HandlerOptions;
+  readonly #randomInt: RandomInt;
+  readonly #encoder = new MessageEncoder();
+  readonly #plans = new QueryCache<QueryPlan>();
+  readonly #report: (error: unknown) => void;
+  readonly #limitLog: LimitLog;
+  readonly #resolver: Resolver;
+  #validSettings: DnsSettings;
+  /** The last configuration that could not be parsed, so that its error is logged only once. */
+  #invalidConfig: RuntimeConfig | undefined;
 
-  const counted = (plan: QueryPlan, incoming: IncomingQuery, bytes: Uint8Array): Uint8Array => {
-    if (options.recorder?.isRecording) options.recorder.count(describe(plan, incoming, bytes));
-    options.recorder?.usage?.end(useOf(plan, incoming));
-    return bytes;
-  };
+  constructor(options: HandlerOptions) {
+    const { delegate, clock, logger, meter, memory, recursors, waitForStart } = options;
+    const reportFailure = createFailureReporter(clock, (line, fields) =>
+      logger.error(line, fields),
+    );
+    this.#options = options;
+    this.#randomInt = createRandomInt(options.random);
+    this.#report = (error) => reportFailure("rpc error", error);
+    this.#limitLog = new LimitLog({ clock, logger, meter });
+    this.#resolver = new Resolver({
+      delegate,
+      clock,
+      memory,
+      randomInt: this.#randomInt,
+      recursors,
+      report: this.#report,
+      waitForStart,
+    });
+    this.#validSettings = parseSettings(options.config());
+  }
 
-  const relay = async (plan: QueryPlan, incoming: IncomingQuery): Promise<Uint8Array> => {
-    const { id, message, transport, settings } = incoming;
-    const query = { ...plan.query, id };
-    const response = await recursors.relay(message, query, transport, settings.recursion);
-    if (response !== undefined) return counted(plan, incoming, frameMessage(response, transport));
-    const failure = encodeReply(encoder, plan, COMPILED_RECURSION_FAILED, incoming, randomInt);
-    return counted(plan, incoming, failure);
-  };
-
-  const resolve = async (plan: QueryPlan, incoming: IncomingQuery): Promise<Uint8Array> => {
-    const startedAt = clock.now();
-    let resolution: Resolution = SERVER_FAILURE;
-    try {
-      const client = plan.subnetAddress ?? incoming.client;
-      const answerMax = srvAnswerMax(plan.limits[incoming.transport]);
-      resolution = await resolver.resolve(
-        plan.parsed,
-        incoming.settings,
-        client,
-        answerMax,
-        incoming.token,
-      );
-    } catch (error) {
-      limitLog.report(error, incoming.client);
-      report(error);
-    }
-    const name = plan.parsed.lookup.kind === "reverse" ? "dns.ptr_query" : "dns.domain_query";
-    meter.sample(name, clock.now() - startedAt, incoming.settings.metricLabels);
-    if (resolution === "recurse") return relay(plan, incoming);
-    return counted(plan, incoming, encodeReply(encoder, plan, resolution, incoming, randomInt));
-  };
-
-  return (message, transport, client = "", token = "") => {
-    const settings = currentSettings();
-    let plan = cache.get(message);
+  handle(message: Uint8Array, transport: Transport, client = "", token = ""): ReturnType<Handle> {
+    const settings = this.#currentSettings();
+    let plan = this.#plans.get(message);
     if (plan === undefined) {
       const decoded = decodeQuery(message);
       if (decoded.kind === "ignored") return undefined;
       if (decoded.kind === "refusal") return encodeRefusal(decoded.refusal, transport);
       plan = planQuery(decoded.query, settings);
-      cache.set(message, plan);
+      this.#plans.set(message, plan);
     }
+
     const id = ((message[0] ?? 0) << 8) | (message[1] ?? 0);
     const incoming = { id, message, transport, client, token, settings };
-    if (plan.parsed.lookup.kind !== "out-of-zone") return resolve(plan, incoming);
-    if (settings.recursion.recursors.length > 0) return relay(plan, incoming);
+    if (plan.parsed.lookup.kind !== "out-of-zone") return this.#resolve(plan, incoming);
+    if (settings.recursion.recursors.length > 0) return this.#relay(plan, incoming);
+
     const { echoedFlags, question } = plan.query;
     const refusal = encodeRefusal({ id, echoedFlags, rcode: "REFUSED", question }, transport);
-    return counted(plan, incoming, refusal);
-  };
+    return this.#count(plan, incoming, refusal);
+  }
+
+  /** Keeps the previous settings if a reloaded configuration is invalid. */
+  #currentSettings(): DnsSettings {
+    const config = this.#options.config();
+    if (config === this.#validSettings.config || config === this.#invalidConfig) {
+      return this.#validSettings;
+    }
+
+    try {
+      this.#validSettings = parseSettings(config);
+      this.#plans.clear();
+    } catch (error) {
+      this.#invalidConfig = config;
+      const { logger } = this.#options;
+      logger.error("Failed to reload the DNS configuration", { error: messageOf(error) });
+    }
+    return this.#validSettings;
+  }
+
+  /** Answers a query from the catalog. */
+  async #resolve(plan: QueryPlan, incoming: IncomingQuery): Promise<Uint8Array> {
+    const { clock, meter } = this.#options;
+    const { settings, token } = incoming;
+    const startedAt = clock.now();
+
+    let resolution: Resolution = SERVER_FAILURE;
+    try {
+      const client = plan.subnetAddress ?? incoming.client;
+      const answerMax = srvAnswerMax(plan.limits[incoming.transport]);
+      resolution = await this.#resolver.resolve(plan.parsed, settings, client, answerMax, token);
+    } catch (error) {
+      this.#limitLog.report(error, incoming.client);
+      this.#report(error);
+    }
+    const name = plan.parsed.lookup.kind === "reverse" ? "dns.ptr_query" : "dns.domain_query";
+    meter.sample(name, clock.now() - startedAt, settings.metricLabels);
+
+    if (resolution === "recurse") return this.#relay(plan, incoming);
+    return this.#reply(plan, incoming, resolution);
+  }
+
+  /** Passes a query to the recursors, and returns their response. */
+  async #relay(plan: QueryPlan, incoming: IncomingQuery): Promise<Uint8Array> {
+    const { recursors } = this.#options;
+    const { id, message, transport, settings } = incoming;
+    const query = { ...plan.query, id };
+    const response = await recursors.relay(message, query, transport, settings.recursion);
+    if (response === undefined) return this.#reply(plan, incoming, COMPILED_RECURSION_FAILED);
+    return this.#count(plan, incoming, frameMessage(response, transport));
+  }
+
+  #reply(plan: QueryPlan, incoming: IncomingQuery, compiled: CompiledReply): Uint8Array {
+    const bytes = encodeReply(this.#encoder, plan, compiled, incoming, this.#randomInt);
+    return this.#count(plan, incoming, bytes);
+  }
+
+  /** Reports an answered query to the recorder of calls, and returns the reply. */
+  #count(plan: QueryPlan, incoming: IncomingQuery, bytes: Uint8Array): Uint8Array {
+    const { recorder } = this.#options;
+    if (recorder?.isRecording) recorder.count(describe(plan, incoming, bytes));
+    recorder?.usage?.end(useOf(plan, incoming));
+    return bytes;
+  }
 }
 
 function describe({ parsed }: QueryPlan, incoming: IncomingQuery, bytes: Uint8Array): AnsweredCall {

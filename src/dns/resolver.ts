@@ -6,6 +6,7 @@
  */
 import type { RuntimeConfig } from "../config/index.ts";
 import { unreachable } from "../errors/index.ts";
+import type { IpBytes } from "../go/index.ts";
 import type { Account, MemoryBudget } from "../limits/index.ts";
 import { CONSUL_SERVICE, type CheckServiceNode } from "../model/index.ts";
 import type { Clock } from "../platform/index.ts";
@@ -414,10 +415,8 @@ export class Resolver {
   ): Promise<BuiltReply> {
     const { name, type, lookup } = parsed;
     const { config } = settings;
-    const uncached = (built: Reply): BuiltReply => ({ reply: built, reusable: false });
-    const resolvedRecordsMax = parsed.hasEdns
-      ? Number.POSITIVE_INFINITY
-      : RESOLVED_RECORDS_PLAIN_MAX;
+    const resolvedRecordsMax = parsed.hasEdns ? Infinity : RESOLVED_RECORDS_PLAIN_MAX;
+
     switch (lookup.kind) {
       case "service":
       case "ingress":
@@ -446,13 +445,8 @@ export class Resolver {
         const question = { zone, config, name, type, port, resolvedRecordsMax, answerMax };
         return uncached(await queryReply(found, question, resolveName, this.#randomInt));
       }
-      case "address": {
-        const record = addressRecord(name, lookup.address, config.dns.nodeTtlS);
-        const isAnswer = type === RECORD_TYPES[record.type].code || type === QUERY_TYPES.ANY;
-        return uncached(
-          reply(isAnswer ? { answers: [toAnswer(record)] } : { additional: [record] }),
-        );
-      }
+      case "address":
+        return uncached(addressReply(lookup.address, parsed, config));
       case "start-of-authority":
       case "name-servers": {
         const servers = await this.#servers(delegate, config);
@@ -562,4 +556,17 @@ export class Resolver {
     }
     return records;
   }
+}
+
+const uncached = (built: Reply): BuiltReply => ({ reply: built, reusable: false });
+
+/** Replies to a name that encodes an IP address. A query for another type gets no answer. */
+function addressReply(
+  address: IpBytes,
+  { name, type }: ParsedQuestion,
+  { dns }: RuntimeConfig,
+): Reply {
+  const record = addressRecord(name, address, dns.nodeTtlS);
+  const isAnswer = type === RECORD_TYPES[record.type].code || type === QUERY_TYPES.ANY;
+  return reply(isAnswer ? { answers: [toAnswer(record)] } : { additional: [record] });
 }

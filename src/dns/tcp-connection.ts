@@ -27,40 +27,79 @@ export interface ConnectionOptions {
   readonly onClose: () => void;
 }
 
-export interface Connection {
+/** Serves a stream until it closes. */
+export const serveConnection = (options: ConnectionOptions): Connection => new Connection(options);
+
+export class Connection {
+  readonly #options: ConnectionOptions;
+  /** Received bytes that are not handled yet. They start with the length of a message. */
+  #pending: Uint8Array = EMPTY;
+  /** The number of queries without a reply yet. */
+  #outstanding = 0;
+  /** Whether the next message waits for the scheduler. */
+  #isWaiting = false;
+  #lastActiveAt: Instant;
+  #idleTimer: Disposable;
+
+  constructor(options: ConnectionOptions) {
+    const { stream, clock, onClose } = options;
+    this.#options = options;
+    this.#lastActiveAt = clock.now();
+    this.#idleTimer = clock.after(IDLE_TIMEOUT_MS, this.#checkIdle);
+
+    stream.on("data", (chunk: Uint8Array) => {
+      this.#pending = this.#pending.length === 0 ? chunk : Buffer.concat([this.#pending, chunk]);
+      this.#handleMessages();
+    });
+    // A client can close its side before it has all replies.
+    stream.allowHalfOpen = true;
+    stream.once("end", () => this.#handleMessages());
+    stream.on("drain", () => {
+      this.#lastActiveAt = clock.now();
+      this.#handleMessages();
+    });
+    stream.on("error", () => stream.destroy());
+    stream.once("close", () => {
+      this.#pending = EMPTY;
+      this.#idleTimer[Symbol.dispose]();
+      onClose();
+    });
+  }
+
   /** Time of the last query or reply. */
-  readonly lastActiveAt: Instant;
+  get lastActiveAt(): Instant {
+    return this.#lastActiveAt;
+  }
+
   /**
    * Whether all queries have been answered and all replies sent, or the client has closed its side.
    */
-  readonly isIdle: boolean;
-  readonly end: () => void;
-}
-
-export function serveConnection({
-  stream,
-  clock,
-  handle,
-  scheduler,
-  client,
-  onClose,
-}: ConnectionOptions): Connection {
-  let pending: Uint8Array = EMPTY;
-  let outstanding = 0;
-  let isWaiting = false;
-  let lastActiveAt: Instant = clock.now();
-  let timer = clock.after(IDLE_TIMEOUT_MS, checkIdle);
-
-  function checkIdle(): void {
-    const idleMs = clock.now() - lastActiveAt;
-    if (idleMs >= IDLE_TIMEOUT_MS) stream.destroy();
-    else timer = clock.after(IDLE_TIMEOUT_MS - idleMs, checkIdle);
+  get isIdle(): boolean {
+    const { stream } = this.#options;
+    return stream.readableEnded || (this.#outstanding === 0 && stream.writableLength === 0);
   }
 
-  function resume(): void {
-    isWaiting = false;
-    handleMessages(true);
+  end(): void {
+    this.#options.stream.destroy();
   }
+
+  /** Whether the next message must wait for the scheduler, for replies, or for the client. */
+  get #isBusy(): boolean {
+    const { stream } = this.#options;
+    return this.#isWaiting || this.#outstanding >= OUTSTANDING_MAX || stream.writableNeedDrain;
+  }
+
+  readonly #checkIdle = (): void => {
+    const { clock } = this.#options;
+    const idleMs = clock.now() - this.#lastActiveAt;
+    if (idleMs >= IDLE_TIMEOUT_MS) this.end();
+    else this.#idleTimer = clock.after(IDLE_TIMEOUT_MS - idleMs, this.#checkIdle);
+  };
+
+  readonly #resume = (): void => {
+    this.#isWaiting = false;
+    this.#handleMessages(true);
+  };
 
   /**
    * Handles complete messages until there are none, too many queries are outstanding, or the
@@ -68,80 +107,54 @@ export function serveConnection({
    *
    * @param isScheduled whether the scheduler has started the first message
    */
-  function handleMessages(isScheduled = false): void {
+  #handleMessages(isScheduled = false): void {
+    const { stream, scheduler, client } = this.#options;
     let at = 0;
-    while (
-      !isWaiting &&
-      outstanding < OUTSTANDING_MAX &&
-      !stream.writableNeedDrain &&
-      !stream.destroyed
-    ) {
+    while (!this.#isBusy && !stream.destroyed) {
+      const pending = this.#pending;
       if (pending.length - at < LENGTH_BYTES) break;
       const end = at + LENGTH_BYTES + (((pending[at] ?? 0) << 8) | (pending[at + 1] ?? 0));
       if (end > pending.length) break;
+
       if (!(isScheduled && at === 0) && !scheduler.mayStart("normal")) {
-        isWaiting = true;
-        scheduler.add({ kind: "dns streams", client, run: resume });
+        this.#isWaiting = true;
+        scheduler.add({ kind: "dns streams", client, run: this.#resume });
         break;
       }
-      handleMessage(pending.subarray(at + LENGTH_BYTES, end));
+      this.#handleMessage(pending.subarray(at + LENGTH_BYTES, end));
       at = end;
     }
-    pending = at === pending.length ? EMPTY : pending.subarray(at);
-    const isBusy = isWaiting || outstanding >= OUTSTANDING_MAX || stream.writableNeedDrain;
+    this.#pending = at === this.#pending.length ? EMPTY : this.#pending.subarray(at);
+
+    const isBusy = this.#isBusy;
     if (isBusy && !stream.isPaused()) stream.pause();
     else if (!isBusy && stream.isPaused()) stream.resume();
-    if (stream.readableEnded && stream.writable && !isBusy && outstanding === 0) stream.end();
+    if (stream.readableEnded && stream.writable && !isBusy && this.#outstanding === 0) stream.end();
   }
 
-  function handleMessage(message: Uint8Array): void {
-    lastActiveAt = clock.now();
+  #handleMessage(message: Uint8Array): void {
+    const { clock, handle, client } = this.#options;
+    this.#lastActiveAt = clock.now();
     const reply = handle(message, "tcp", client);
     // After an invalid message, the following ones cannot be trusted either.
-    if (reply === undefined) stream.destroy();
+    if (reply === undefined) this.end();
     else if (reply instanceof Promise) {
-      outstanding += 1;
+      this.#outstanding += 1;
       reply.then(
         (bytes) => {
-          outstanding -= 1;
-          send(bytes);
-          handleMessages();
+          this.#outstanding -= 1;
+          this.#send(bytes);
+          this.#handleMessages();
         },
-        () => stream.destroy(),
+        () => this.end(),
       );
-    } else send(reply);
+    } else this.#send(reply);
   }
 
-  function send(bytes: Uint8Array): void {
+  #send(bytes: Uint8Array): void {
+    const { stream, clock } = this.#options;
     if (stream.destroyed || !stream.writable) return;
-    lastActiveAt = clock.now();
+    this.#lastActiveAt = clock.now();
     stream.write(bytes);
   }
-
-  stream.on("data", (chunk: Uint8Array) => {
-    pending = pending.length === 0 ? chunk : Buffer.concat([pending, chunk]);
-    handleMessages();
-  });
-  // A client can close its side before it has all replies.
-  stream.allowHalfOpen = true;
-  stream.once("end", () => handleMessages());
-  stream.on("drain", () => {
-    lastActiveAt = clock.now();
-    handleMessages();
-  });
-  stream.on("error", () => stream.destroy());
-  stream.once("close", () => {
-    pending = EMPTY;
-    timer[Symbol.dispose]();
-    onClose();
-  });
-  return {
-    get lastActiveAt() {
-      return lastActiveAt;
-    },
-    get isIdle() {
-      return stream.readableEnded || (outstanding === 0 && stream.writableLength === 0);
-    },
-    end: () => stream.destroy(),
-  };
 }

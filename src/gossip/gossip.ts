@@ -10,7 +10,13 @@
  * push-pull.ts repairs missed ones.
  */
 import { invalidConfig, refused, RollcallError } from "../errors/index.ts";
-import { noMeter, type Clock, type IpAddress, type Logger } from "../platform/index.ts";
+import {
+  noMeter,
+  type Clock,
+  type IpAddress,
+  type Logger,
+  type Random,
+} from "../platform/index.ts";
 import { META_BYTES_MAX, type GossipMessage, type Ping, type StreamMessage } from "./wire/index.ts";
 import { Awareness } from "./awareness.ts";
 import { advertisedAddress, bindUdpAndTcp, type Binding } from "./binding.ts";
@@ -23,7 +29,7 @@ import { GossipRounds } from "./gossip-rounds.ts";
 import { joinAll } from "./join.ts";
 import { LoopLag } from "./loop-lag.ts";
 import { addressOf, isPresent, NAME_MAX_CHARS, VSN_BYTES, type GossipMember } from "./member.ts";
-import { Membership, type Effect } from "./membership.ts";
+import { Membership, type Effect, type MembershipOptions } from "./membership.ts";
 import { MovedMembers } from "./moved-members.ts";
 import { Packets } from "./packets.ts";
 import { IndirectMembers } from "./indirect-members.ts";
@@ -70,6 +76,38 @@ export async function startGossip(options: GossipOptions): Promise<Gossip> {
   }
 }
 
+/** Creates the state that most components use: the membership, and the health of this node. */
+function createSharedParts(
+  { platform, profile, delegate, logger, meter = noMeter, sharedMembers }: GossipOptions,
+  random: Random,
+  self: MembershipOptions["self"],
+  isAt: (member: GossipMember) => boolean,
+) {
+  const { clock, scheduler } = platform;
+  const awareness = new Awareness(profile.awarenessMax);
+  const lag = new LoopLag({
+    clock,
+    awareness,
+    probeTimeoutMs: profile.probeTimeoutMs,
+    probeIntervalMs: profile.probeIntervalMs,
+    mode: profile.loopLag,
+    onLag: (lateMs) => {
+      logger.warn(
+        `memberlist: event loop blocked for ${Math.round(lateMs)} ms; skipping failure detection`,
+      );
+    },
+  });
+  const membership = new Membership({
+    ...profile,
+    self,
+    random: random.fork("members"),
+    sharedMembers,
+    isAdmitted: admissionCheck(delegate, logger),
+    isAt,
+  });
+  return { clock, scheduler, logger, meter, profile, delegate, awareness, lag, membership };
+}
+
 class GossipNode implements Gossip {
   readonly address: IpAddress;
   readonly #options: GossipOptions;
@@ -94,8 +132,8 @@ class GossipNode implements Gossip {
   readonly #stopping = new AbortController();
 
   constructor(options: GossipOptions, binding: Binding) {
-    const { platform, profile, delegate, logger, meter = noMeter, name, vsn } = options;
-    const { clock, scheduler, network } = platform;
+    const { platform, profile, delegate, logger, name, vsn } = options;
+    const { clock, network } = platform;
     const random = platform.random.fork("gossip");
     this.#options = options;
     this.#binding = binding;
@@ -105,39 +143,13 @@ class GossipNode implements Gossip {
     const addr = parseZonedIp(this.address.host);
     if (addr === undefined) throw invalidConfig("advertise an IP address");
 
-    const { probeTimeoutMs, probeIntervalMs, tcpTimeoutMs } = profile;
-    this.#awareness = new Awareness(profile.awarenessMax);
-    this.#lag = new LoopLag({
-      clock,
-      awareness: this.#awareness,
-      probeTimeoutMs,
-      probeIntervalMs,
-      mode: profile.loopLag,
-      onLag: (lateMs) => {
-        logger.warn(
-          `memberlist: event loop blocked for ${Math.round(lateMs)} ms; skipping failure detection`,
-        );
-      },
-    });
-    this.#membership = new Membership({
-      ...profile,
-      self: { name, addr, port: this.address.port, vsn },
-      random: random.fork("members"),
-      sharedMembers: options.sharedMembers,
-      isAdmitted: admissionCheck(delegate, logger),
-      isAt: (member) => this.#moved.respondsAt(member),
-    });
-    const shared = {
-      clock,
-      scheduler,
-      logger,
-      meter,
-      profile,
-      delegate,
-      awareness: this.#awareness,
-      lag: this.#lag,
-      membership: this.#membership,
-    };
+    const self = { name, addr, port: this.address.port, vsn };
+    const shared = createSharedParts(options, random, self, (one) => this.#moved.respondsAt(one));
+    this.#awareness = shared.awareness;
+    this.#lag = shared.lag;
+    this.#membership = shared.membership;
+
+    // These components send and receive messages.
     const wrapPolicy = new WrapPolicy(options, random.fork("nonces"));
     this.#broadcasts = new Broadcasts(delegate, {
       retransmitMult: profile.retransmitMult,
@@ -157,13 +169,15 @@ class GossipNode implements Gossip {
       ...shared,
       network,
       wrapPolicy,
-      timeoutMs: tcpTimeoutMs,
+      timeoutMs: profile.tcpTimeoutMs,
       onMessage: (message) => this.#onStreamMessage(message),
     });
+
+    // These components spread the changes of the membership.
     this.#membershipDriver = new MembershipDriver({
       ...shared,
       broadcasts: this.#broadcasts,
-      graceMs: probeIntervalMs,
+      graceMs: profile.probeIntervalMs,
       onMoved: (former) => this.#moved.moved(former),
     });
     this.#pushPulls = new PushPulls({
@@ -173,9 +187,11 @@ class GossipNode implements Gossip {
       port: binding.port,
     });
     this.#rounds = new GossipRounds({ ...shared, packets: this.#packets });
+
+    // These components detect failures with pings.
     const source = pingSourceOf(name, this.address);
     const pinging = { ...shared, packets: this.#packets, pending: this.#pending, source };
-    this.#indirectPings = new IndirectPings({ ...pinging, probeTimeoutMs });
+    this.#indirectPings = new IndirectPings({ ...pinging, probeTimeoutMs: profile.probeTimeoutMs });
     this.#moved = new MovedMembers({
       ...pinging,
       random: random.fork("moved"),

@@ -1,5 +1,5 @@
 /** Creates and connects the components of a Serf node. */
-import { hostPort, noMeter } from "../../platform/index.ts";
+import { hostPort, noMeter, type Clock, type Logger, type Random } from "../../platform/index.ts";
 import { addressOf, type Gossip } from "../index.ts";
 import type { Tags } from "./wire/index.ts";
 import { QueryResponder, RESPONSE_BYTES_MAX } from "./incoming-query.ts";
@@ -46,10 +46,27 @@ interface ComponentsContext {
   readonly snapshot: Snapshot | undefined;
 }
 
+/** The parts through which the components for members, user events and queries are connected. */
+interface Wiring extends ComponentsContext {
+  readonly shared: {
+    /** The name of this node. */
+    readonly self: string;
+    readonly clock: Clock;
+    readonly random: Random;
+    readonly logger: Logger;
+    readonly metrics: NonNullable<SerfOptions["metrics"]>;
+  };
+  readonly table: SerfMemberTable;
+  readonly broadcasts: BroadcastQueues;
+  /** Passes an event to the listeners, through the coalescer if there is one. */
+  readonly emit: (event: SerfEvent) => void;
+}
+
 export function createComponents(
   options: SerfOptions & SerfSettings,
-  { self, clocks, snapshot }: ComponentsContext,
+  context: ComponentsContext,
 ): Components {
+  const { self, clocks } = context;
   const { platform, logger, name, profile, metrics = noMeter } = options;
   const { clock } = platform;
   const random = platform.random.fork("serf");
@@ -77,58 +94,12 @@ export function createComponents(
     members: () => table.list(),
     send: (to, bytes) => self.gossip?.sendUser(to, bytes),
   });
-  const membership = new SerfMembership({
-    ...shared,
-    table,
-    lamportClock: clocks.members,
-    broadcasts,
-    leavePropagateDelayMs: options.leavePropagateDelayMs,
-    reconnectTimeoutMs: options.reconnectTimeoutMs,
-    reconnectTimeoutMsOf: options.reconnectTimeoutMsOf,
-    tombstoneTimeoutMs: options.tombstoneTimeoutMs,
-    onChange: ({ kind, member }: MemberChange) => {
-      if (kind === "join") snapshot?.recordAlive(member.name, hostPort(addressOf(member)));
-      if (kind === "leave" || kind === "failed") snapshot?.recordNotAlive(member.name);
-      if (kind === "reap") coordinates?.remove(member.name);
-      emit({ kind, members: [member] });
-    },
-  });
-  const userEvents = new UserEvents({
-    lamportClock: clocks.events,
-    sizeLimit: options.eventSizeLimit,
-    broadcasts,
-    logger,
-    metrics,
-    onEvent: (event) => {
-      snapshot?.recordEventTime(event.ltime);
-      emit(event);
-    },
-  });
-  const { keyring, keyringFile } = options;
-  const internal = {
-    self: name,
-    memberNamed: (member: string) => table.get(member),
-    keyring,
-    file: keyringFile === undefined ? undefined : new KeyringFile(platform.disk, keyringFile),
-    responseBytesMax: RESPONSE_BYTES_MAX,
-    logger,
-  };
-  const queries = new Queries({
-    ...shared,
-    tags: () => self.tags,
-    address: () => self.gossip?.local ?? { addr: new Uint8Array(4), port: 0 },
-    aliveCount: () => self.gossip?.aliveCount ?? 1,
-    gossipIntervalMs: profile.gossipIntervalMs,
-    lamportClock: clocks.queries,
-    broadcasts,
-    responder,
-    compilePattern: options.compilePattern,
-    onSeen: (time) => snapshot?.recordQueryTime(time),
-    onQuery: (query) => {
-      if (isInternalQuery(query.name)) void handleInternalQuery(query, internal);
-      else emit({ kind: "query", query });
-    },
-  });
+
+  const wiring = { ...context, shared, table, broadcasts, emit };
+  const membership = createMembership(options, wiring, coordinates);
+  const userEvents = createUserEvents(options, wiring);
+  const queries = createQueries(options, wiring, responder);
+
   return {
     clocks,
     listeners,
@@ -151,4 +122,77 @@ export function createComponents(
       membership[Symbol.dispose]();
     },
   };
+}
+
+function createMembership(
+  options: SerfOptions & SerfSettings,
+  { shared, table, clocks, broadcasts, snapshot, emit }: Wiring,
+  coordinates: Coordinates | undefined,
+): SerfMembership {
+  return new SerfMembership({
+    ...shared,
+    table,
+    lamportClock: clocks.members,
+    broadcasts,
+    leavePropagateDelayMs: options.leavePropagateDelayMs,
+    reconnectTimeoutMs: options.reconnectTimeoutMs,
+    reconnectTimeoutMsOf: options.reconnectTimeoutMsOf,
+    tombstoneTimeoutMs: options.tombstoneTimeoutMs,
+    onChange: ({ kind, member }: MemberChange) => {
+      if (kind === "join") snapshot?.recordAlive(member.name, hostPort(addressOf(member)));
+      if (kind === "leave" || kind === "failed") snapshot?.recordNotAlive(member.name);
+      if (kind === "reap") coordinates?.remove(member.name);
+      emit({ kind, members: [member] });
+    },
+  });
+}
+
+function createUserEvents(
+  options: SerfSettings,
+  { shared: { logger, metrics }, clocks, broadcasts, snapshot, emit }: Wiring,
+): UserEvents {
+  return new UserEvents({
+    lamportClock: clocks.events,
+    sizeLimit: options.eventSizeLimit,
+    broadcasts,
+    logger,
+    metrics,
+    onEvent: (event) => {
+      snapshot?.recordEventTime(event.ltime);
+      emit(event);
+    },
+  });
+}
+
+function createQueries(
+  options: SerfOptions & SerfSettings,
+  { shared, self, table, clocks, broadcasts, snapshot, emit }: Wiring,
+  responder: QueryResponder,
+): Queries {
+  const { platform, logger, name, profile, keyring, keyringFile } = options;
+  const internal = {
+    self: name,
+    memberNamed: (member: string) => table.get(member),
+    keyring,
+    file: keyringFile === undefined ? undefined : new KeyringFile(platform.disk, keyringFile),
+    responseBytesMax: RESPONSE_BYTES_MAX,
+    logger,
+  };
+
+  return new Queries({
+    ...shared,
+    tags: () => self.tags,
+    address: () => self.gossip?.local ?? { addr: new Uint8Array(4), port: 0 },
+    aliveCount: () => self.gossip?.aliveCount ?? 1,
+    gossipIntervalMs: profile.gossipIntervalMs,
+    lamportClock: clocks.queries,
+    broadcasts,
+    responder,
+    compilePattern: options.compilePattern,
+    onSeen: (time) => snapshot?.recordQueryTime(time),
+    onQuery: (query) => {
+      if (isInternalQuery(query.name)) void handleInternalQuery(query, internal);
+      else emit({ kind: "query", query });
+    },
+  });
 }

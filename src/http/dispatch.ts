@@ -20,6 +20,7 @@ import {
   clientMessageOf,
   hostPort,
   RepeatLimit,
+  type Instant,
   type Job,
   type Labels,
   type LogFields,
@@ -115,12 +116,12 @@ export class Dispatcher {
   async #run(route: Route, exchange: Exchange, target: Target): Promise<void> {
     const settings = settingsOf(this.#context.config());
     const { recorder, platform } = this.#context;
-    const { clock } = platform;
-    const startedAt = clock.now();
+    const startedAt = platform.clock.now();
     const parsed = parseQuery(target.rawQuery);
     const query = parsed ?? EMPTY_QUERY;
     const pretty = settings.alwaysPretty || query.has("pretty");
     const logged: LoggedRequest = { route, exchange, target };
+
     let response: HttpResponse;
     let request: HttpRequest | undefined;
     if (parsed === undefined) {
@@ -128,17 +129,7 @@ export class Dispatcher {
       const refusal = text === "" ? respondEmpty(500) : respond(textBody(text), [], 400);
       response = this.#reject(refusal, logged, text || "Failed to decode query");
     } else {
-      request = new HttpRequest(exchange, {
-        context: SAFE_METHODS.has(exchange.method)
-          ? this.#context
-          : this.#writes.contextFor(exchange),
-        config: settings.config,
-        watches: this.#watches,
-        largeEncodings: isWatch(exchange, target) ? this.#watchEncodings : this.#largeEncodings,
-        path: target.path,
-        pathParameter: target.path.slice(route.prefix.length),
-        query,
-      });
+      request = this.#createRequest(logged, settings, query);
       recorder.usage?.start((request.use = useOfRequest(route, request)));
       try {
         if (this.#context.memory.isHeapFull && !isVitalRequest(logged)) throw heapFull();
@@ -161,6 +152,7 @@ export class Dispatcher {
     }
     const use = request?.use;
     if (use && !response.stream) recorder.usage?.end(use, response.status === 403);
+
     // A stream can outlast the start of a recording.
     const isCounted = recorder.isRecording || response.stream !== undefined;
     const options: ResponseOptions = {
@@ -179,11 +171,36 @@ export class Dispatcher {
       await this.#handleWriteError(error, logged, options);
     }
     if (use && response.stream) recorder.usage?.end(use);
-    const timer = route.timers.get(exchange.method);
+
+    this.#reportLatency(logged, settings, startedAt);
+  }
+
+  #createRequest(
+    { route, exchange, target }: LoggedRequest,
+    settings: HttpSettings,
+    query: Query,
+  ): HttpRequest {
+    return new HttpRequest(exchange, {
+      context: SAFE_METHODS.has(exchange.method)
+        ? this.#context
+        : this.#writes.contextFor(exchange),
+      config: settings.config,
+      watches: this.#watches,
+      largeEncodings: isWatch(exchange, target) ? this.#watchEncodings : this.#largeEncodings,
+      path: target.path,
+      pathParameter: target.path.slice(route.prefix.length),
+      query,
+    });
+  }
+
+  #reportLatency(logged: LoggedRequest, settings: HttpSettings, startedAt: Instant): void {
+    const { meter, platform } = this.#context;
+    const { clock } = platform;
+    const timer = logged.route.timers.get(logged.exchange.method);
     if (timer !== undefined) {
       const tookMs = clock.now() - startedAt;
-      this.#context.meter.sample("api.http", tookMs, timer.labels);
-      if (options.generation === "1.8") this.#context.meter.sample(timer.legacyName, tookMs);
+      meter.sample("api.http", tookMs, timer.labels);
+      if (settings.config.http.apiCompatibility === "1.8") meter.sample(timer.legacyName, tookMs);
     }
     if (settings.logsRequests) {
       const latency = formatDuration((clock.now() - startedAt) * MILLISECOND);

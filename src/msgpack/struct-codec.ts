@@ -26,40 +26,56 @@ interface Field {
   readonly isOptional: boolean;
 }
 type Values = Record<string, unknown>;
+type StructCodec = ValueCodec<Readonly<Values>>;
+
+/** The fields of a struct, prepared for reading and writing. */
+interface Layout {
+  /** The fields in the order of the schema, which is the order of a struct encoded as a list. */
+  readonly declared: readonly Field[];
+  /** The fields sorted by name, which is the order of a struct encoded as a map. */
+  readonly sorted: readonly Field[];
+  readonly zero: Readonly<Values>;
+  readonly keepsUnknown: boolean;
+}
 
 /** Returns the codec of a struct. It does not decode nil. */
 export function structCodec(
   { fields, keepsUnknown = false }: Struct,
   compile: (schema: Schema) => ValueCodec<unknown>,
-): ValueCodec<Readonly<Values>> {
-  const declared = Object.entries(fields).map(([name, schema]): Field => {
-    const key = new MsgpackWriter();
-    key.text(name);
-    const isOmittedIfZero = schema.kind === "omitEmpty";
-    const isSparse = schema.kind === "sparse";
-    const isOptional = schema.kind === "sparse" && schema.of.kind === "omitEmpty";
-    const codec = compile(schema);
-    return {
-      name,
-      key: key.finish(),
-      codec,
-      zeroByte: zeroByteOf(schema),
-      isOmittedIfZero,
-      isSparse,
-      isOptional,
-    };
-  });
+): StructCodec {
+  const declared = Object.entries(fields).map(([name, schema]) => fieldOf(name, schema, compile));
   const sorted = [...declared].sort((a, b) => (a.name < b.name ? -1 : 1));
-  const byName = new Map(declared.map((field) => [field.name, field]));
-  /** Fields that messages have only if the value has them. */
-  const optional = sorted.filter(({ isOptional }) => isOptional);
-  const required = sorted.filter(({ isOptional }) => !isOptional);
-  const mayOmit = declared.some(({ isOmittedIfZero }) => isOmittedIfZero);
   const zero: Readonly<Values> = Object.freeze(
     Object.fromEntries(
       declared.filter((field) => !field.isSparse).map((field) => [field.name, field.codec.zero]),
     ),
   );
+
+  const layout = { declared, sorted, zero, keepsUnknown };
+  return { zero, read: createRead(layout), write: createWrite(layout) };
+}
+
+function fieldOf(
+  name: string,
+  schema: Schema,
+  compile: (schema: Schema) => ValueCodec<unknown>,
+): Field {
+  const key = new MsgpackWriter();
+  key.text(name);
+  return {
+    name,
+    key: key.finish(),
+    codec: compile(schema),
+    zeroByte: zeroByteOf(schema),
+    isOmittedIfZero: schema.kind === "omitEmpty",
+    isSparse: schema.kind === "sparse",
+    isOptional: schema.kind === "sparse" && schema.of.kind === "omitEmpty",
+  };
+}
+
+function createRead({ declared, sorted, zero, keepsUnknown }: Layout): StructCodec["read"] {
+  const byName = new Map(declared.map((field) => [field.name, field]));
+  const requiredCount = sorted.filter(({ isOptional }) => !isOptional).length;
 
   /**
    * Reads the next key, and returns the position of its field. Go sorts the keys, so it is usually
@@ -76,13 +92,15 @@ export function structCodec(
     from.onUnknownField?.(name, from);
     return -1;
   };
+
   /**
    * A struct counts with all of its fields: otherwise a message of few bytes could fill the memory.
    */
   const countFields = (from: MsgpackReader, count: number): number => {
-    if (count < required.length) from.countOmitted(required.length - count);
+    if (count < requiredCount) from.countOmitted(requiredCount - count);
     return count;
   };
+
   const readFields = (from: MsgpackReader, count: number, values: Values): Values => {
     let expected = 0;
     let kept: Uint8Array[] | undefined;
@@ -104,6 +122,7 @@ export function structCodec(
     if (kept !== undefined) values[KEPT_FIELDS] = joinKeptFields(kept);
     return values;
   };
+
   const readList = (from: MsgpackReader): Values => {
     const count = countFields(from, from.listHeader());
     const values = { ...zero };
@@ -114,6 +133,22 @@ export function structCodec(
     }
     return values;
   };
+
+  const read = (from: MsgpackReader): Values =>
+    from.isList()
+      ? readList(from)
+      : readFields(from, countFields(from, from.mapHeader()), { ...zero });
+  return specialize<MsgpackReader, void, Values>(read, () =>
+    generateRead(declared, sorted, { readList, readFields, countFields }),
+  );
+}
+
+function createWrite({ sorted, keepsUnknown }: Layout): StructCodec["write"] {
+  /** Fields that messages have only if the value has them. */
+  const optional = sorted.filter(({ isOptional }) => isOptional);
+  const required = sorted.filter(({ isOptional }) => !isOptional);
+  const mayOmit = sorted.some(({ isOmittedIfZero }) => isOmittedIfZero);
+
   const write = (into: MsgpackWriter, values: Readonly<Values>): void => {
     const hasOptional = optional.some(({ name }) => values[name] !== undefined);
     const present = hasOptional ? sorted : required;
@@ -121,6 +156,7 @@ export function structCodec(
       !isOmitted(field, values) && !(into.omitsZeros && isZero(field, values));
     const written = mayOmit || into.omitsZeros ? present.filter(isWritten) : present;
     const kept = values[KEPT_FIELDS] as KeptFields | undefined;
+
     into.mapHeader(written.length + (kept?.count ?? 0));
     for (const { name, key, codec, isSparse } of written) {
       into.bytes(key);
@@ -130,18 +166,7 @@ export function structCodec(
     }
     if (kept !== undefined) into.bytes(kept.encoded);
   };
-  const read = (from: MsgpackReader): Values =>
-    from.isList()
-      ? readList(from)
-      : readFields(from, countFields(from, from.mapHeader()), { ...zero });
-  const readParts = { readList, readFields, countFields };
-  return {
-    zero,
-    read: specialize<MsgpackReader, void, Values>(read, () =>
-      generateRead(declared, sorted, readParts),
-    ),
-    write: specialize(write, () => generateWrite(sorted, keepsUnknown ? write : undefined)),
-  };
+  return specialize(write, () => generateWrite(sorted, keepsUnknown ? write : undefined));
 }
 
 const ZERO_BYTES: Partial<Record<Schema["kind"], number>> = {

@@ -164,10 +164,12 @@ async function startChild({ argv, env, stdin, isSupervised }: ChildRequest): Pro
     watchdog?.release();
     throw error;
   });
+
   const { pid = 0 } = child;
   watchdog?.watch(hasGroup ? -pid : pid);
   // Ctrl-Z would suspend only this process, and not the group.
   if (hasGroup) process.on("SIGTSTP", () => {});
+
   let isTerminating = false;
   const exited = new Promise<ChildEnd>((resolve) =>
     child.once("exit", (code, signal) =>
@@ -180,6 +182,7 @@ async function startChild({ argv, env, stdin, isSupervised }: ChildRequest): Pro
     return end;
   });
   if (stdin instanceof Uint8Array) input?.end(stdin);
+
   return {
     pid,
     kill: (signal) => {

@@ -41,10 +41,12 @@ export class LiveConfig<T> implements AsyncDisposable {
   ) {
     const { runtime, timeoutMs } = transport;
     const request = { ...options, path: folder, recurse: true };
+
     let hasValue = false;
     const warn = (error: Error): void => {
       if (hasValue && error instanceof InvalidConfigError) runtime.warn?.(error.message);
     };
+
     this.#follower = new Follower({
       runtime,
       timeoutMs: options.timeoutMs ?? timeoutMs,
@@ -62,6 +64,7 @@ export class LiveConfig<T> implements AsyncDisposable {
             `${folder}: the token may not read all keys`,
           ]));
         }
+
         const conflicts: string[] = [];
         const result = await validate(schema, folder, entries, conflicts);
         const issues = (result.issues ?? []).map(
@@ -71,6 +74,7 @@ export class LiveConfig<T> implements AsyncDisposable {
         if (result.issues !== undefined || conflicts.length > 0) {
           throw (this.#error = new InvalidConfigError([...conflicts, ...issues]));
         }
+
         hasValue = true;
         this.#listeners.notify((this.#value = result.value));
       },

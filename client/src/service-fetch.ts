@@ -60,6 +60,8 @@ export function createServiceFetch(
       resolvers.get(key)?.resolver ?? createResolver(target.service, optionsFor(target, options));
     resolvers.delete(key);
     resolvers.set(key, { resolver, usedAtMs: nowMs });
+
+    // Closes the resolvers that have not been used for a while.
     for (const [name, other] of resolvers) {
       if (other.usedAtMs + UNUSED_MS > nowMs) break;
       other.resolver.close();
@@ -67,12 +69,14 @@ export function createServiceFetch(
     }
     return resolver;
   };
+
   const serviceFetch = async (input: string | URL | Request, init: RequestInit = {}) => {
     const request = new Request(input, init);
     const target = targetOf(new URL(request.url));
     if (target === undefined) {
       return transport.serviceFetch(request.url, await initOf(request, init));
     }
+
     const { service } = target;
     const resolver = resolverOf(target);
     const attributes = { "http.request.method": request.method, "peer.service": service };
@@ -80,6 +84,7 @@ export function createServiceFetch(
       send(transport, { service, resolver }, request.url, await initOf(request, init)),
     );
   };
+
   const close = (): void => {
     for (const { resolver } of resolvers.values()) resolver.close();
     resolvers.clear();

@@ -91,11 +91,14 @@ export async function planUndo(api: Api, index: number, options: UndoOptions): P
   const { prefix = "", skipChanged = false, ignoreGaps = false, ...call } = options;
   const rows = await readRequest(api, index, { ...call, prefix });
   const keys = rows.filter(({ Kind }) => Kind === "key").map(({ Name }) => Name);
+
+  // An older server accepts fewer operations in a transaction, and responds with 413.
   let opsMax = TXN_OPS_MAX;
   const entries = await readKeys(api, keys, opsMax, call).catch((error: unknown) => {
     if (!(error instanceof ApiError) || error.status !== 413) throw error;
     return readKeys(api, keys, (opsMax = OLD_TXN_OPS_MAX), call);
   });
+
   const all = await Promise.all(
     rows.map(async (row) => {
       if (row.Kind === "key") return keyStep(row, entries.get(row.Name));
@@ -105,6 +108,7 @@ export async function planUndo(api: Api, index: number, options: UndoOptions): P
   const pending = all.filter(
     (one) => one.currentFlags !== one.restoredFlags || !isSame(one.current, one.restored),
   );
+
   const unproven = pending.filter((one) => !one.obstacle && one.modifyIndex !== index);
   const { ids, gap, aclRows } = await readLaterChanges(api, index, unproven, { call, ignoreGaps });
   const isOpen = (one: Write): boolean => !one.obstacle && !ids.has(idOf(one));
@@ -114,14 +118,17 @@ export async function planUndo(api: Api, index: number, options: UndoOptions): P
     const more = skipped.length > 1 ? `, and ${skipped.length - 1} more are changed or locked` : "";
     throw new UndoError("changed", `${kind} ${name} ${obstacle}${more}`);
   }
+
   const aclSteps = steps.filter(({ kind }) => kind === "acl");
   // The leader knows the other obstacles: a missing permission, a name that is taken, a secondary
   // datacenter.
   for (const step of aclSteps) await restoreAcl(api.transport, step, { ...call, DryRun: true });
+
   const writes = [
     ...inTransactions(steps.filter(isKey), opsMax, (one) => sizeOf(one.name, one.restored)),
     ...steps.filter((one) => !isKey(one)).map((one) => [one]),
   ];
+
   const warnings = [
     gap !== undefined &&
       `The undo may restore records that were deleted again on purpose, because ${gap}.`,
@@ -139,6 +146,7 @@ export async function planUndo(api: Api, index: number, options: UndoOptions): P
       ),
     ]),
   ].filter((text) => text !== false);
+
   const names = skipped.map(({ name }) => name);
   const isAtomic = writes.length <= 1;
   return { index, steps, isAtomic, warnings, skipped: names, writes, call, ignoreGaps };

@@ -102,11 +102,13 @@ export class Watch<T> implements AsyncIterableIterator<T>, AsyncDisposable {
     const stopped = this.#stopped.signal;
     const abort = (): void => this.#stopped.abort();
     callerSignal?.addEventListener("abort", abort, { once: true });
+
     let index = firstIndex;
     let lastText: string | undefined;
     let failureCount = 0;
     /** Successive queries that returned the same state at once. */
     let immediateCount = 0;
+
     try {
       while (!stopped.aborted) {
         callerSignal?.throwIfAborted();
@@ -122,8 +124,11 @@ export class Watch<T> implements AsyncIterableIterator<T>, AsyncDisposable {
           failureCount = 0;
           // A query with index 0 does not block.
           index = answer.index === "0" || answer.index === "" ? "1" : answer.index;
+
           const text = `${answer.isPartial} ${answer.text}`;
           if (text === lastText) {
+            // A server that returns the same state without blocking would cause a busy loop, so the
+            // pause grows with each such response.
             immediateCount = runtime.nowMs() - startedMs < IMMEDIATE_MS ? immediateCount + 1 : 0;
             if (immediateCount === 0) continue;
             await pause(
@@ -133,6 +138,7 @@ export class Watch<T> implements AsyncIterableIterator<T>, AsyncDisposable {
             ).catch(() => {});
             continue;
           }
+
           immediateCount = 0;
           lastText = text;
           yield answer.value;
@@ -143,6 +149,7 @@ export class Watch<T> implements AsyncIterableIterator<T>, AsyncDisposable {
           if (this.#isBlocking && wasConnected) this.#confirmedMs = runtime.nowMs();
           this.#isBlocking = false;
           index = "";
+
           if (!isTransient(error)) throw error;
           this.#error = error as Error;
           onFailure?.(error as Error);
@@ -151,6 +158,7 @@ export class Watch<T> implements AsyncIterableIterator<T>, AsyncDisposable {
           await pause(runtime, longestMs * (0.5 + runtime.random() / 2), stopped).catch(() => {});
         }
       }
+
       callerSignal?.throwIfAborted();
       return undefined;
     } finally {

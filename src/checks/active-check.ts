@@ -141,6 +141,7 @@ function createResultHandler(context: CheckContext): (result: CheckResult) => vo
   const startedAt = clock.now();
   let isStarting = startPeriodMs > 0 && context.isUnconfirmed !== true;
   let streak = initialStreak(thresholds);
+
   return (result) => {
     const { status } = result;
     isStarting &&= status === "critical" && clock.now() - startedAt < startPeriodMs;
@@ -148,6 +149,7 @@ function createResultHandler(context: CheckContext): (result: CheckResult) => vo
       logger.debug("Check failed in its start period", { check, output: result.output });
       return;
     }
+
     const counted = countResult(streak, status, thresholds);
     streak = counted.streak;
     if (counted.decision === "accept") {

@@ -67,6 +67,7 @@ Usage: rollcall members [options]
     const { flags, stdout } = context;
     const matches = compileStatusPattern(flags.has("status") ? flags.text("status") : ".*");
     const segment = flags.has("segment") ? flags.text("segment") : ALL_SEGMENTS;
+
     using api = await createApiClient(context);
     const all = await prefixErrors(
       "Error retrieving members",
@@ -84,6 +85,7 @@ Usage: rollcall members [options]
     if (all?.length === 0 && !flags.has("filter")) {
       context.stderr("The token may read no member. It needs node:read.\n");
     }
+
     const listed = (all ?? [])
       .filter((member) => matches(statusOf(member)))
       .map((member) => withScope(member, segment))
@@ -94,6 +96,7 @@ Usage: rollcall members [options]
           compare(a.Name, b.Name),
       );
     if (listed.length === 0) return NO_MATCH;
+
     const table = flags.bool("detailed") ? detailedRows(listed) : rows(listed);
     const isLikeConsul = context.isCalledAsConsul === true || flags.bool("detailed");
     for (const [title, cellOf] of isLikeConsul ? [] : Object.entries(OWN_COLUMNS)) {

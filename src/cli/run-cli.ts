@@ -125,6 +125,7 @@ async function dispatch(line: Line, host: CliHost): Promise<number> {
       `The command "${unsupported}" is not supported: ${UNSUPPORTED_COMMANDS[unsupported]}.`,
     );
   }
+
   if (line.name === undefined) {
     await rejectUnknownCommand(line, host, NO_SUCH_COMMAND);
     if (!line.wantsHelp || line.rest.length > 0) {
@@ -134,12 +135,14 @@ async function dispatch(line: Line, host: CliHost): Promise<number> {
     host.stdout(formatMainHelp(painterFor(host, "stdout")));
     return 0;
   }
+
   const group = GROUPS[line.name];
   const row = COMMANDS[line.name];
   const command = await row?.load();
   if (command !== undefined && !line.hasLeadingFlags && !line.wantsHelp) {
     return runCommand(command, line.rest, host);
   }
+
   const usage = group === undefined ? "" : formatGroupHelp(line.name, group);
   const help = command === undefined ? usage : formatCommandUsage(command);
   if (line.hasLeadingFlags) {

@@ -204,6 +204,7 @@ export function checkDefinition(block: PlainMap, findings: Diagnostics): CheckDe
       `check[${textOf(block["id"])}].${key}`,
       findings.errors,
     );
+
   return {
     CheckID: textOf(block["id"]),
     Name: textOf(block["name"]),
@@ -291,22 +292,14 @@ function serviceFieldsOf(
     })),
     Meta: mapped(block["meta"], textOf),
     Port: intOf(block["port"]),
-    Ports:
-      block["ports"] === undefined
-        ? null
-        : list(block["ports"])
-            .map(map)
-            .map((port) => ({
-              Name: textOf(port["name"]),
-              Port: intOf(port["port"]),
-              Default: flag(port["default"]),
-            })),
+    Ports: blocks(block["ports"], (port) => ({
+      Name: textOf(port["name"]),
+      Port: intOf(port["port"]),
+      Default: flag(port["default"]),
+    })),
     SocketPath: textOf(block["socket_path"]),
     Check: isMap(block["check"]) ? checkDefinition(block["check"], findings) : null,
-    Checks:
-      block["checks"] === undefined
-        ? null
-        : list(block["checks"]).map((check) => checkDefinition(map(check), findings)),
+    Checks: blocks(block["checks"], (check) => checkDefinition(check, findings)),
     Weights: {
       Passing: weights["passing"] === undefined ? 1 : intOf(weights["passing"]),
       Warning: weights["warning"] === undefined ? 1 : intOf(weights["warning"]),

@@ -15,17 +15,20 @@ export function deriveAcl(settings: Settings, errors: string[]): AclConfig {
   /** The type of the keys has been checked. */
   const durationMs = (key: string): number =>
     toMs(parseDurationSetting(settings.text(key), key, []));
+
   // Without `acl.enabled`, `acl_datacenter` enables ACLs (Consul: agent/config/builder.go).
   const enabled = settings.has("acl.enabled")
     ? settings.flag("acl.enabled")
     : settings.has("acl_datacenter");
   const replicationKey = keyOf("acl.enable_token_replication", "enable_acl_replication");
+
   /** Returns the value of the first of these keys that is not empty. Later ones are older names. */
   const firstOf = (keys: string): string =>
     keys
       .split(" ")
       .map((key) => settings.text(key))
       .find((value) => value !== "") ?? "";
+
   /**
    * Returns a setting that must be one of `choices`. As in Consul, an invalid value is an error
    * only if ACLs are enabled.
@@ -36,6 +39,7 @@ export function deriveAcl(settings: Settings, errors: string[]): AclConfig {
     if (chosen === undefined && enabled) errors.push(`${key}: invalid value ${goQuote(value)}`);
     return chosen ?? (choices[0] as T);
   };
+
   return {
     enabled,
     defaultPolicy: choice(keyOf("acl.default_policy", "acl_default_policy"), DEFAULT_POLICIES),

@@ -61,6 +61,7 @@ async function logIn(
     argumentOr(cloud, args, name, ...variables);
   const authUrl = valueOf("auth_url", "OS_AUTH_URL").replace(/\/+(v3\/?)?$/, "");
   if (authUrl === "") throw new Error("auth_url or OS_AUTH_URL is required");
+
   const oldToken = valueOf("token", "OS_AUTH_TOKEN");
   const domainId = valueOf("domain_id", "OS_DOMAIN_ID", "OS_USER_DOMAIN_ID");
   const domainName = valueOf("domain_name", "OS_DOMAIN_NAME", "OS_USER_DOMAIN_NAME");
@@ -75,6 +76,7 @@ async function logIn(
     oldToken === ""
       ? { methods: ["password"], password: { user } }
       : { methods: ["token"], token: { id: oldToken } };
+
   const url = `${authUrl}/v3/auth/tokens`;
   const { headers, body } = await request(cloud, {
     method: "POST",
@@ -83,6 +85,7 @@ async function logIn(
     headers: { "content-type": ["application/json"] },
     body: JSON.stringify({ auth: { identity, scope: { project: { id: project } } } }),
   });
+
   const region = valueOf("region", "OS_REGION_NAME") || "RegionOne";
   const endpoint = listAt(parseJson(body, url), "token", "catalog")
     .filter((service) => textAt(service, "type") === "compute")

@@ -146,6 +146,7 @@ async function serveAddress(
   const release = (): void => {
     datagrams.outstanding -= 1;
   };
+
   const answer = (bytes: Uint8Array, from: IpAddress): void => {
     const reply = handle(bytes, "udp", from.host);
     if (reply === undefined) return;
@@ -160,6 +161,7 @@ async function serveAddress(
       socket.send(message, to);
     }, release);
   };
+
   const answerLater = (bytes: Uint8Array, from: IpAddress): void => {
     datagrams.outstanding += 1;
     const run = (): void => {
@@ -168,6 +170,7 @@ async function serveAddress(
     };
     scheduler.add({ kind: "dns datagrams", client: from.host, run });
   };
+
   const socket: DatagramSocket = await network.bindDatagram(
     local,
     (bytes, from) => {

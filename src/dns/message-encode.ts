@@ -87,6 +87,7 @@ export class MessageEncoder {
     // Compression pointers count from the header, so the message starts at offset 0.
     const out = this.#scratch;
     out.set(echo.question, QUESTION_OFFSET);
+
     const answersStart = QUESTION_OFFSET + echo.question.length;
     let at = answersStart;
     const { order, packed, starts } = reply;
@@ -96,6 +97,7 @@ export class MessageEncoder {
       for (let from = starts[answer] ?? 0; from < end; from++) out[at++] = packed[from] ?? 0;
     }
     for (const block of reply.authority.list) at = copy(block.bytes, out, at);
+
     let additionalCount = 0;
     let answerAt = answersStart;
     const brief = selection.additional === "brief";
@@ -123,6 +125,8 @@ export class MessageEncoder {
       at = copy(echo.opt, out, at);
       additionalCount++;
     }
+
+    // The header comes last, because it contains the number of additional records.
     putU16(out, 0, id);
     putU16(out, 2, flagsOf(echo, reply, encoding));
     putU16(out, 4, 1);

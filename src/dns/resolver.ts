@@ -264,6 +264,7 @@ export class Resolver {
       this.#clearCache();
       this.#cacheSettings = settings;
     }
+
     // Fast path for the most frequent negative reply.
     if (result.kind === "service" && (result.value?.Nodes.length ?? 0) === 0) {
       return this.#compileNegative("NXDOMAIN", question, settings);
@@ -272,6 +273,7 @@ export class Resolver {
     const cached = value === undefined ? undefined : this.#cache.get(value);
     const known = cached?.get(question.cacheKey);
     if (known !== undefined) return known;
+
     const built = await this.#build(question, result, settings, {
       delegate,
       names: new ResolvedNames(answerMax, () => this.#waitForStart?.(client)),
@@ -282,6 +284,7 @@ export class Resolver {
       const rcode = built.reply.rcode === "NXDOMAIN" ? "NXDOMAIN" : "NOERROR";
       return this.#compileNegative(rcode, question, settings);
     }
+
     const compiled = compileReply(built.reply, compressTo(question, settings));
     if (built.reusable && value !== undefined && this.#cacheSettings === settings) {
       const replies = cached ?? new Map<string, CompiledReply>();

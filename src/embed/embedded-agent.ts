@@ -128,6 +128,7 @@ async function start(
     write: log ?? (() => {}),
     zoneOffsetMinutes: (wallMs) => platform.host.zoneOffsetMinutes(wallMs),
   });
+
   let closing: Promise<void> | undefined;
   const handleEnd = (reason: EndReason): void => {
     if (closing !== undefined) return;
@@ -141,6 +142,7 @@ async function start(
       () => {},
     );
   };
+
   const starting: Promise<Agent> = startAgent({
     platform,
     logger,
@@ -157,6 +159,7 @@ async function start(
     await agent[Symbol.asyncDispose]();
     throw error;
   }
+
   const close = (): Promise<void> => {
     closing ??= stop(agent);
     return closing;

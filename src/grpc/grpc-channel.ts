@@ -62,6 +62,7 @@ export class GrpcChannel implements Disposable {
   /** @throws {GrpcError} if the channel is not usable */
   start({ path, metadata }: ChannelRequest, handler: ResponseHandler): ClientCall {
     if (!this.isUsable) throw this.#closedError();
+
     const reader = new FrameReader(this.#options.messageMaxBytes);
     let first: Headers | undefined;
     let last: Headers | undefined;
@@ -75,6 +76,7 @@ export class GrpcChannel implements Disposable {
       te: "trailers",
       ...metadata,
     });
+
     stream.handler = {
       headers: (headers) => {
         first ??= headers;
@@ -98,6 +100,7 @@ export class GrpcChannel implements Disposable {
         handler.closed(failure ?? error, first ?? new Map());
       },
     };
+
     return {
       send: (message) => stream.send(toFrames([message])),
       finish: () => stream.finish(),

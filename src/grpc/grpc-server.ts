@@ -46,18 +46,21 @@ export class GrpcServer implements Disposable {
   accept(socket: Duplex, from = ""): void {
     socket.on("error", () => {});
     if (this.#isClosed || socket.destroyed) return void socket.destroy();
+
     const { clock, scheduler, memory, callsMax } = this.#options;
     // With `closesUnaccepted`, `#awaitCaller` charges the connection to the memory budget. Without
     // it, the connection is charged here.
     const isCounted = this.#options.closesUnaccepted === true;
     if (!isCounted && !new StreamMemory(memory, socket, from).add(CONNECTION_BYTES)) return;
     const unsent = memory.open("replies", from, () => void socket.destroy());
+
     let pending = this.#awaitCaller(socket, from);
     socket.once("close", () => {
       this.#connections.delete(socket);
       pending?.[Symbol.dispose]();
       unsent[Symbol.dispose]();
     });
+
     let acceptedCount = 0;
     const owner: CallOwner = {
       ...this.#options,
@@ -70,6 +73,7 @@ export class GrpcServer implements Disposable {
         pending = acceptedCount > 0 ? undefined : this.#awaitCaller(socket, from);
       },
     };
+
     readFairly(socket, scheduler, from);
     const connection = new Http2Connection(socket, {
       clock,

@@ -65,6 +65,7 @@ export function overviewOf(
   const merged = new Set([...proxies.values()].flat());
   const services = (Services ?? []).filter((service) => !merged.has(service));
   const partsOf = (service: ServiceState) => [service, ...(proxies.get(service.Name) ?? [])];
+
   const doubts = doubtsOf(faults);
   const healths = services.map((service) => {
     const health = healthOf(service, partsOf(service), causes);
@@ -74,14 +75,17 @@ export function overviewOf(
       : { ...health, status: "warning" as const, reason };
   });
   const all = new Map(healths.map((health) => [health.name, health]));
+
   const withOwnProblem = new Set(
     services.filter((service) => partsOf(service).some(hasOwnProblem)).map(({ Name }) => Name),
   );
   const affected = healths.filter(({ status }) => isProblem(status));
+
   const targets = new Map([...merged].map(({ Name, ProxyFor }) => [Name, ProxyFor ?? []]));
   const ofNodes = (FailingChecks ?? []).filter(({ ServiceID }) => ServiceID === undefined);
   // The first check of a node is its worst one.
   const checks = new Map(ofNodes.toReversed().map((check) => [check.Node, check]));
+
   return {
     nodes: (Nodes ?? [])
       .flatMap((node) => {

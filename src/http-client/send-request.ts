@@ -62,6 +62,7 @@ export async function sendRequest(
   if (typeof endpoint === "string") throw new Error(endpoint);
   const isTls = url.scheme === "https";
   const tls = isTls ? { tls: tlsOptions } : {};
+
   const proxy = ignoresProxy ? undefined : selectProxy(url, endpoint, (name) => machine.env(name));
   if (proxy !== undefined && permitted !== undefined) {
     await permitted(endpoint.host);
@@ -77,12 +78,14 @@ export async function sendRequest(
     const resolve = (name: string) => network.resolve(name).catch(() => [name] as const);
     await withoutLoopback(resolve)(endpoint.host);
   }
+
   const direct = request.refusesLoopback
     ? withoutLoopback(permitted ?? ((name) => network.resolve(name)))
     : permitted;
   const stream = await (proxy === undefined
     ? connectPermitted(network, endpoint, { signal, ...tls }, direct)
     : connectThroughProxy(proxy, network, { endpoint, signal, ...tls }));
+
   const hostHeader = host ?? url.authority;
   const isReadByProxy = proxy !== undefined && !usesTunnel(proxy, isTls);
   const hasContentLength = body.length > 0 || ["POST", "PUT", "PATCH"].includes(method);
@@ -98,6 +101,7 @@ export async function sendRequest(
     headers: headersToSend(hostHeader, allHeaders, request.writtenNames),
     body,
   };
+
   if (scheduler !== undefined) readFairly(stream, scheduler, "checks");
   return roundTrip(stream, httpRequest, options);
 }

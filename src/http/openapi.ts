@@ -128,6 +128,7 @@ function operationDoc(
             schema: { type: "string" },
           },
         ];
+
   return {
     tags: [route.tag],
     operationId: operationId(route, method),

@@ -174,6 +174,7 @@ export function defineRoute<Body = Names>(
   const methods = new Map(
     Object.entries(operations).map(([method, one]) => [method, { scope, ...one }]),
   );
+
   const name = path.slice(1).replace(/:.*/, "_").replaceAll("/", ".");
   const label = path.slice(1).replace(/:.*/, "").replaceAll("/", "_");
   const timerOf = (method: string) => ({
@@ -183,6 +184,7 @@ export function defineRoute<Body = Names>(
     ] as const,
     legacyName: `http.${method}.${name}`,
   });
+
   return {
     path,
     tag,

@@ -194,6 +194,7 @@ class RaftServer<Result> implements Raft<Result> {
     const { clock, scheduler, wal, snapshots, stateMachine, transport, logger, random } = options;
     const onFailure = (error: Error): void => this.#fail(error);
     this.#refusals = new RepeatLimit(clock);
+
     this.#writer = new DiskWriter({
       wal,
       onDurable: (ticket) => this.#step({ kind: "persisted", ticket }),
@@ -213,9 +214,11 @@ class RaftServer<Result> implements Raft<Result> {
       },
       { index: core.state.log.snapshot.index, term: core.state.log.snapshot.term },
     );
+
     this.#batch = new CallBatch(clock, (input) => this.#step(input));
     this.#followerReads = new FollowerReads(options, this, this.#applier);
     this.#calls = new PendingCalls((at) => this.#applier.waitForResult(at));
+
     this.#receiver = new SnapshotReceiver({ ...options, gate: this.#gate });
     this.#snapshotter = new Snapshotter({
       clock,
@@ -230,6 +233,7 @@ class RaftServer<Result> implements Raft<Result> {
       log: core.state.log,
       onTaken: (snapshot) => this.#step({ kind: "snapshotTaken", snapshot }),
     });
+
     const parts = { core, applier: this.#applier, snapshotter: this.#snapshotter };
     this.#repair = new Repair(options, { ...parts, restart: (work) => this.#restart(work) }, mark);
     this.#tracker = new ConditionTracker(options, {
@@ -238,6 +242,7 @@ class RaftServer<Result> implements Raft<Result> {
       earlierContact,
     });
     this.#announced = this.condition;
+
     this.#serving = transport.serve((request, body) => {
       if (this.#stopped !== undefined) return Promise.reject(this.#stopped);
       // The request was meant for the previous owner of this address, so it must not be answered.
@@ -249,6 +254,7 @@ class RaftServer<Result> implements Raft<Result> {
         this.#step({ kind: "request", rpc, request });
       });
     });
+
     this.#walSubscription = wal.subscribe((state) => this.#onWalState(state));
     this.#review();
     this.#scheduleTick();

@@ -34,6 +34,7 @@ export function clientDelegate(options: ClientDelegateOptions): Delegate {
   const failures = new RepeatLimit(clock);
   const targetOf = ({ Datacenter = "" }: { readonly Datacenter?: string }) =>
     Datacenter === "" || Datacenter === options.datacenter ? "own" : "remote";
+
   const retries: LeaderRetryOptions = {
     ...options,
     onChange: (listener) => servers.onJoinProgress(listener),
@@ -48,6 +49,7 @@ export function clientDelegate(options: ClientDelegateOptions): Delegate {
       );
     },
   };
+
   const send = async <M extends MethodName>(
     server: RemoteServer,
     method: M,
@@ -73,6 +75,7 @@ export function clientDelegate(options: ClientDelegateOptions): Delegate {
       throw error;
     }
   };
+
   return {
     call: (method, args, { signal } = {}) =>
       callWithLeaderRetry(retries, {

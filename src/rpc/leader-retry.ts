@@ -66,6 +66,7 @@ export async function callWithLeaderRetry<M extends MethodName>(
   /** The last error after which a write may have taken effect. */
   let unknown: unknown;
   let pauseMaxMs = holdTimeoutMs / RETRIES_PER_TIMEOUT;
+
   for (;;) {
     signal?.throwIfAborted();
     let failure: unknown;
@@ -79,6 +80,7 @@ export async function callWithLeaderRetry<M extends MethodName>(
       }
       if (options.isOverloaded(error)) pauseMaxMs *= 2;
       failure = error;
+
       const { MinQueryIndex = 0 } = args as Partial<QueryOptions>;
       const mayHaveBlocked =
         MinQueryIndex > 0 && (outcomeOf(error) === "unknown" || clock.now() >= deadline);
@@ -90,6 +92,7 @@ export async function callWithLeaderRetry<M extends MethodName>(
         deadline = clock.now() + Math.max(1, holdTimeoutMs - (options.waitedMs?.(error) ?? 0));
       }
     }
+
     const leftMs = deadline - clock.now();
     if (isLeaving() || leftMs <= 0) {
       if (unknown !== undefined) throw withUnknownEffect(unknown);

@@ -25,6 +25,7 @@ export function firstRecordType(stream: Duplex, signal: AbortSignal): Promise<nu
       stream.off("close", closed);
       signal.removeEventListener("abort", aborted);
     };
+
     let neededBytes = HEADER_BYTES;
     const read = (): void => {
       const bytes = stream.read(neededBytes) as Buffer | null;
@@ -43,6 +44,7 @@ export function firstRecordType(stream: Duplex, signal: AbortSignal): Promise<nu
         read();
       }
     };
+
     const closed = (): void => {
       settled();
       reject(new RollcallError("net/dial", "EOF"));
@@ -51,6 +53,7 @@ export function firstRecordType(stream: Duplex, signal: AbortSignal): Promise<nu
       settled();
       reject(signal.reason);
     };
+
     stream.on("readable", read);
     stream.on("close", closed);
     signal.addEventListener("abort", aborted);

@@ -394,6 +394,7 @@ export class TlsConfigurator {
       handshake[Symbol.dispose]();
     };
     stream.on("close", settled);
+
     try {
       const type = await firstRecordType(stream, deadline.signal);
       if (port === "HTTPS" && type !== HANDSHAKE_RECORD) {

@@ -58,6 +58,7 @@ export async function readTlsFiles(
   const pair = hasCertificate ? await readPair(disk, certFile, keyFile) : undefined;
   const authorities =
     caFile === "" ? await readDirectory(disk, caPath) : await readCa(disk, caFile);
+
   const version = Object.hasOwn(VERSIONS, minVersion) ? VERSIONS[minVersion] : undefined;
   if (version === undefined) {
     throw invalidConfig(
@@ -76,6 +77,7 @@ export async function readTlsFiles(
       "VerifyIncoming requires either a Cert and Key pair in the configuration file, or auto_encrypt/auto_config be enabled",
     );
   }
+
   return {
     hasCertificate,
     context: {

@@ -104,6 +104,7 @@ function formatPermissions(
     const details = [`ID: ${ID}`, `Description: ${policy?.Description ?? ""}`];
     return withRules(`Policy Name: ${policy?.Name ?? ""}`, details, policy?.Rules ?? "");
   };
+
   const sections: readonly [title: string, items: readonly string[]][] = [
     ["Policies", (links.Policies ?? []).flatMap(policyLines)],
     [
@@ -137,6 +138,7 @@ function formatPermissions(
       }),
     ],
   ];
+
   return sections
     .filter(([, items]) => items.length > 0)
     .flatMap(([title, items]) => [`${title}:`, ...tabbed(items)]);

@@ -65,6 +65,7 @@ async function run(given: CommandContext): Promise<number> {
   context.ignoreReader();
   let isReloadPending = false;
   using _hangup = context.onSignal("SIGHUP", () => void (isReloadPending = true));
+
   const readConfig = (received?: ReceivedSettings): Promise<LoadedConfig> =>
     loadConfig({ argv, platform, received });
   let loaded: LoadedConfig;
@@ -74,6 +75,7 @@ async function run(given: CommandContext): Promise<number> {
     context.stderr(`==> ${messageOf(error)}\n`);
     return 1;
   }
+
   const { config } = loaded;
   let file: LogFile | undefined;
   try {
@@ -84,6 +86,7 @@ async function run(given: CommandContext): Promise<number> {
     context.stderr(`==> Failed to setup logging: ${messageOf(error)}\n`);
     return 1;
   }
+
   let syslog: Syslog | undefined;
   try {
     if (config.syslog.isEnabled) syslog = await openSyslog(config.syslog.facility, context);
@@ -92,6 +95,7 @@ async function run(given: CommandContext): Promise<number> {
     await file?.[Symbol.asyncDispose]();
     return 1;
   }
+
   const sinks = [file, syslog].filter((sink) => sink !== undefined);
   const { code, isStopped } = await runLogged(context, {
     loaded,
@@ -99,6 +103,7 @@ async function run(given: CommandContext): Promise<number> {
     sinks,
     isReloadPending,
   });
+
   syslog?.[Symbol.dispose]();
   await file?.[Symbol.asyncDispose]();
   if (!isStopped) context.exit(code);

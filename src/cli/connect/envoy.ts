@@ -217,21 +217,8 @@ async function findService(context: CommandContext, api: ApiClient): Promise<Ser
   if (node !== "" && flags.bool("register")) {
     throw new Failure("'-register' cannot be used with '-node-name'");
   }
-  if (flags.bool("mesh-gateway") && flags.has("gateway")) {
-    throw new Failure(
-      "The mesh-gateway flag is deprecated and cannot be used alongside the gateway flag",
-    );
-  }
-  const gateway = flags.bool("mesh-gateway") ? "mesh" : flags.text("gateway");
-  if (flags.bool("expose-servers")) {
-    if (gateway !== "mesh") {
-      throw new Failure("'-expose-servers' can only be used for mesh gateways");
-    }
-    if (!flags.bool("register")) throw new Failure("'-expose-servers' requires '-register'");
-  }
-  if (gateway === "" && flags.bool("register")) {
-    throw new Failure("Auto-Registration can only be used for gateways");
-  }
+  const gateway = readGatewayType(context);
+
   let id = proxyId;
   if (gateway !== "") {
     const kind = GATEWAYS[gateway];
@@ -262,10 +249,32 @@ async function findService(context: CommandContext, api: ApiClient): Promise<Ser
       "No proxy ID specified. One of -proxy-id, -sidecar-for, or -gateway is required",
     );
   }
+
   const service = await (node === "" ? readLocalService(api, id) : readInstance(api, node, id));
   const isProxy = service.Kind === "connect-proxy" || service.Kind.endsWith("-gateway");
   if (!isProxy) throw new Failure("service is not a Connect proxy or gateway");
   return service;
+}
+
+/** Returns the type of gateway that the flags select, or "" for a sidecar proxy. */
+function readGatewayType({ flags }: CommandContext): string {
+  if (flags.bool("mesh-gateway") && flags.has("gateway")) {
+    throw new Failure(
+      "The mesh-gateway flag is deprecated and cannot be used alongside the gateway flag",
+    );
+  }
+
+  const gateway = flags.bool("mesh-gateway") ? "mesh" : flags.text("gateway");
+  if (flags.bool("expose-servers")) {
+    if (gateway !== "mesh") {
+      throw new Failure("'-expose-servers' can only be used for mesh gateways");
+    }
+    if (!flags.bool("register")) throw new Failure("'-expose-servers' requires '-register'");
+  }
+  if (gateway === "" && flags.bool("register")) {
+    throw new Failure("Auto-Registration can only be used for gateways");
+  }
+  return gateway;
 }
 
 async function readLocalService(api: ApiClient, id: string): Promise<ServiceRecord> {
@@ -407,6 +416,7 @@ async function runEnvoy(
   const unique = Buffer.from(platform.random.bytes(8)).toString("hex");
   const path = `${platform.host.env("TMPDIR") || "/tmp"}/envoy-${unique}-bootstrap.json`;
   await platform.disk.replace(path, Buffer.from(json), { mode: 0o600 });
+
   try {
     using interrupted = abortOnSignal(context);
     let running: Child | undefined;
@@ -414,6 +424,7 @@ async function runEnvoy(
     // after SIGUSR1.
     using _hangup = context.onSignal("SIGHUP", () => running?.kill("SIGHUP"));
     using _reopen = context.onSignal("SIGUSR1", () => running?.kill("SIGUSR1"));
+
     // Envoy refuses a flag that is given twice.
     const draining = args.includes(DRAIN_STRATEGY) ? [] : [DRAIN_STRATEGY, "immediate"];
     const given = ["--config-path", path, "--use-dynamic-base-id", ...draining, ...args];
@@ -429,11 +440,13 @@ async function runEnvoy(
     });
     running = child;
     interrupted.signal.addEventListener("abort", () => child.kill("SIGTERM"), { once: true });
+
     const ended = new AbortController();
     // It contains the token, and can contain a private key.
     void waitUntilListening(platform, admin, ended.signal).then(() => platform.disk.remove(path));
     const end = await child.ended;
     ended.abort();
+
     if (interrupted.signal.aborted) return 0;
     const reason = describeExitError(end);
     if (reason !== undefined) throw new Failure(`Envoy for ${proxyId} has ended: ${reason}`);

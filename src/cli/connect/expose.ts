@@ -89,6 +89,7 @@ async function addService(
     api.fetchIfFound(`/v1/config/ingress-gateway/${gateway}`),
   );
   const { Hash: _hash, ...entry } = JSON.parse(json ?? "{}") as IngressEntry & { Hash?: number };
+
   const Port = flags.int("port");
   const Protocol = flags.text("protocol") || "tcp";
   const existing = entry.Listeners?.find((listener) => listener.Port === Port);
@@ -97,6 +98,7 @@ async function addService(
       `Listener on port ${Port} already configured with conflicting protocol ${goQuote(existing.Protocol)}`,
     );
   }
+
   const previous = existing?.Services?.find((service) => service.Name === Name);
   if (previous !== undefined) {
     stdout(`Updating service definition for ${goQuote(Name)} on listener with port ${Port}\n`);
@@ -109,6 +111,7 @@ async function addService(
     Protocol,
     Services,
   });
+
   const writing = api.fetch("PUT", "/v1/config", {
     query: [["cas", String(entry.ModifyIndex ?? 0)]],
     body: JSON.stringify({ ...entry, Kind: "ingress-gateway", Name: gateway, Listeners }),

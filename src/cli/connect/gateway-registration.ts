@@ -39,6 +39,7 @@ export async function registerGateway(
     if (label === "") throw new Failure(`Invalid -bind-address ${given}: expected name=host:port`);
     bound.push([label, await parseGatewayAddress(context, address)]);
   }
+
   const tagged = { ...(lan.Address !== "" && { lan }), ...(wan.Address !== "" && { wan }) };
   const isOwn = (given: ServiceAddress | undefined): boolean =>
     platform.network.interfaces().some(({ address }) => address === given?.Address);
@@ -46,6 +47,7 @@ export async function registerGateway(
     bound.length > 0
       ? { envoy_gateway_bind_addresses: Object.fromEntries(bound) }
       : isOwn(tagged.lan) && isOwn(tagged.wan) && { envoy_gateway_bind_tagged_addresses: true };
+
   const host = lan.Address || (platform.host.env("HOST_IP") ?? "127.0.0.1");
   const body = JSON.stringify({
     Kind: kind,
@@ -68,6 +70,7 @@ export async function registerGateway(
               flags.text("deregister-after-critical") || DEREGISTER_AFTER,
           },
   });
+
   const registered = api.fetch("PUT", "/v1/agent/service/register", { body });
   await prefixErrors(`Error registering service "${name}"`, registered);
   return id;

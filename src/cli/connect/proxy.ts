@@ -214,6 +214,7 @@ async function configure(
     ] as const;
     return { first, settings, needsRegistration: false, summary: withListeners(summary, first) };
   }
+
   const first = settingsFromFlags(context);
   const settings = (async function* () {
     yield first;
@@ -344,6 +345,7 @@ async function register(
     },
   });
   await client.fetch("PUT", "/v1/agent/service/register", { body });
+
   const stopped = new AbortController();
   const heartbeat = async (): Promise<void> => {
     while (!stopped.signal.aborted) {
@@ -359,6 +361,7 @@ async function register(
     }
   };
   void heartbeat();
+
   return {
     [Symbol.asyncDispose]: async () => {
       stopped.abort();

@@ -73,6 +73,7 @@ export async function runUndo(
     (url, init) => send(api, url, init),
     context.platform.clock,
   );
+
   const plan = await history
     .planUndo(index, {
       prefix,
@@ -85,6 +86,7 @@ export async function runUndo(
         `Error! Cannot undo ${index}: ${describe(error)}. Nothing was changed.${advice}`,
       );
     });
+
   for (const { kind, name, current, restored, currentFlags, restoredFlags } of plan.steps) {
     stdout(`${restored === undefined ? "Delete" : "Restore"} ${kind} ${printable(name)}\n`);
     stdout(formatDifference(linesOf(current, currentFlags), linesOf(restored, restoredFlags)));
@@ -97,6 +99,7 @@ export async function runUndo(
     );
     return 0;
   }
+
   const count = plan.steps.length === 1 ? "1 change" : `${plan.steps.length} changes`;
   stdout(
     `\n${[`This reverts ${count} of the request ${index}.`, ...plan.warnings.map(printable)].join("\n")}\n`,
@@ -105,6 +108,7 @@ export async function runUndo(
     stdout('Type "yes" to continue: ');
     if ((await context.readLine()).trim() !== "yes") throw new Failure("\nNothing was changed.");
   }
+
   await history.undo(plan).catch((error: unknown) => {
     throw new Failure(
       `Error! The undo has stopped: ${describe(error)}. Repeat the command to see what is left.`,

@@ -53,6 +53,7 @@ Usage: rollcall kv put [options] KEY [DATA]
       throw new Failure("Error! Missing -session (required with -acquire and -release)");
     }
     const cas = flags.bool("cas");
+
     using api = await createApiClient(context);
     const numbered: WriteOptions = { flags: flags.uint("flags") };
     if (cas) {
@@ -67,6 +68,7 @@ Usage: rollcall kv put [options] KEY [DATA]
       stdout(`Success! Data written to: ${key}\n`);
       return 0;
     }
+
     const write: WriteOptions = {
       ...numbered,
       ...(acquire ? { acquire: session } : {}),

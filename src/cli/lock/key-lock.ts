@@ -42,6 +42,7 @@ export function createKeyLock({ api, clock, prefix, nextWaitMs }: LockOptions): 
       for (;;) {
         const waitMs = nextWaitMs();
         if (waitMs === undefined || signal.aborted) return undefined;
+
         const found = await prefixMessage(
           "failed to read lock",
           readKey(api, key, { lastIndex, waitMs, signal }),
@@ -49,6 +50,7 @@ export function createKeyLock({ api, clock, prefix, nextWaitMs }: LockOptions): 
         const holder = holderOf(found.entry);
         lastIndex = found.index;
         if (holder === session) return { lastIndex, fence: found.entry?.ModifyIndex };
+
         const startedAt = clock.now();
         const write = { acquire: session, flags: LOCK_FLAGS, waitMs, signal };
         const acquiring = putKey(api, key, new Uint8Array(), write);
@@ -65,6 +67,7 @@ export function createKeyLock({ api, clock, prefix, nextWaitMs }: LockOptions): 
             fence: entry?.Session === session ? entry.ModifyIndex : undefined,
           };
         }
+
         if (clock.now() - startedAt >= waitMs) {
           lastIndex = 0n;
           continue;

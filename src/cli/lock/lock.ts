@@ -180,6 +180,7 @@ async function runProgram(
 ): Promise<number> {
   const { flags, stderr } = context;
   const log = verboseLog(context);
+
   log("Starting handler");
   let child: Child;
   try {
@@ -197,6 +198,7 @@ async function runProgram(
     stderr(`${error.message}\n`);
     return flags.bool("child-exit-code") ? CHILD_FAILED : 0;
   }
+
   const exited = child.ended.then((end) => {
     const error = describeExitError(end);
     if (error !== undefined) stderr(`Error running handler: ${error}\n`);
@@ -207,6 +209,7 @@ async function runProgram(
     log("Child terminated, releasing lock");
     return (await exited) !== undefined && flags.bool("child-exit-code") ? CHILD_FAILED : 0;
   }
+
   log(`${reason}, killing child`);
   // Forwards the signal that interrupted this process before SIGTERM.
   const caught = stop.interrupted.caught();

@@ -108,6 +108,7 @@ export async function readCluster(api: ApiClient, aliveNodes: readonly string[])
   const health = decodeHealth(await readOperator("autopilot/health")).Servers ?? [];
   const peers = decodePeers(await readOperator("raft/configuration")).Servers ?? [];
   const members = decodeMembers(await api.fetch("GET", "/v1/agent/members")) ?? [];
+
   const names = new Set(members.map(({ Name }) => Name));
   const hidden = aliveNodes.find((name) => !names.has(name));
   const hasAcls = members.every(({ Tags }) => Tags?.["acls"] !== "0");
@@ -116,10 +117,12 @@ export async function readCluster(api: ApiClient, aliveNodes: readonly string[])
       `the agent ${hidden} is in the catalog, but not among the members. Let it join again; otherwise the token needs the rule node_prefix "" { policy = "read" } to list it`,
     );
   }
+
   const agents = members
     .filter(({ Status }) => Status === ALIVE || Status === FAILED)
     .map(({ Name, Status, Tags }) => agentOf(Name, Status === ALIVE, Tags ?? {}))
     .toSorted(byName);
+
   const inRaft = peers.map(({ ID, Address, Leader, Voter }): ClusterServer => {
     const agent = agents.find(({ isServer, tags }) => isServer && tags["id"] === ID);
     const isHealthy = agent?.isAlive === true && health.some((one) => one.ID === ID && one.Healthy);
@@ -137,6 +140,7 @@ export async function readCluster(api: ApiClient, aliveNodes: readonly string[])
       role: "joining",
       isHealthy: false,
     }));
+
   const datacenter = agents[0]?.tags["dc"] ?? "";
   const datacenters = decodeNames(await api.fetch("GET", "/v1/catalog/datacenters")) ?? [];
   const hasGates = agents.some(({ isServer, version }) => isServer && isAtLeast(version, "2.1.0"));

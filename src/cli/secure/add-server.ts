@@ -51,6 +51,7 @@ Usage: rollcall secure add-server [options] ADDRESS [DIRECTORY]
     if (given === undefined) throw new Failure("Missing ADDRESS argument");
     checkAddress(given);
     const address = canonicalAddress(given);
+
     const { authority, issued, configDir } = await readClusterDirectory(context, root);
     const servers = issued.filter(({ request }) => request.kind === "server");
     const [template] = servers;
@@ -66,6 +67,7 @@ Usage: rollcall secure add-server [options] ADDRESS [DIRECTORY]
       throw new Failure(`Invalid name ${quote(node)}: use letters, digits and hyphens`);
     }
     await checkGossipKeys(platform.disk, root, issued);
+
     const templateDir = `${root}/${template.name}`;
     const original = await readConfigFiles(platform.disk, templateDir);
     const peers = servers.flatMap((server) => addressesOf(server).slice(0, 1));
@@ -75,12 +77,15 @@ Usage: rollcall secure add-server [options] ADDRESS [DIRECTORY]
       checkShareable(`${templateDir}/${name}`, text, addressesOf(template));
       files.set(name, adaptConfig(text, { node, address, peers, tokens }));
     }
+
     const request = { ...template.request, ...namesOfAddresses([address]) };
     const { certificate, privateKey } = createAgentCertificate(platform, authority, request);
     files.set("tls/ca.pem", await readTextFile(platform.disk, `${template.path}/ca.pem`));
     files.set("tls/key.pem", privateKey).set("tls/certificate.pem", certificate);
+
     const output = `${root}/${node.startsWith("server-") ? node : `server-${node}`}`;
     await writeNewDirectory(platform.disk, output, files);
+
     const hasToken = [...files.values()].some((text) => text.includes(tokens.agent));
     const tokenScript = hasToken ? `${root}/operator/create-token-${node}.sh` : undefined;
     if (tokenScript !== undefined) {
@@ -88,6 +93,7 @@ Usage: rollcall secure add-server [options] ADDRESS [DIRECTORY]
       await platform.disk.makeDirectory(`${root}/operator`);
       await platform.disk.replace(tokenScript, Buffer.from(command));
     }
+
     const config = original.get("agent.hcl");
     stdout(
       describeNewServer({

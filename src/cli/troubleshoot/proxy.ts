@@ -58,6 +58,7 @@ Usage: rollcall troubleshoot proxy [options]
         '-upstream-envoy-id OR -upstream-ip is required.\n"rollcall troubleshoot upstreams" lists the upstreams.',
       );
     }
+
     using admin = new EnvoyAdmin(context);
     const read = <T>(name: string, reading: Promise<T>): Promise<T> =>
       prefixErrors(
@@ -69,6 +70,7 @@ Usage: rollcall troubleshoot proxy [options]
     const certificates = await read("certificates", admin.readCertificates());
     const rejectedCount = await read("stats", admin.sumCounters("update_rejected"));
     const failureCount = await read("stats", admin.sumCounters("upstream_cx_connect_fail"));
+
     const chain = config.chains.find(({ listener, addresses }) =>
       listener === "outbound_listener" ? addresses.includes(ip) : listener === id,
     );
@@ -87,6 +89,7 @@ Usage: rollcall troubleshoot proxy [options]
         "Upstream resources are valid",
       ),
     ];
+
     stdout("==> Validation\n");
     for (const { text, advice } of findings) {
       stdout(advice === undefined ? ` ✓ ${text}\n` : ` ! ${text}\n  -> ${advice}\n`);
@@ -130,6 +133,7 @@ function examineUpstream(
       ? { text: `${first.toUpperCase()}${rest} found` }
       : { text: `No ${first}${rest}`, advice };
   };
+
   const examineCluster = (cluster: string): Finding[] => {
     const title = `cluster ${goQuote(cluster)}`;
     const targets = clusters.get(cluster);
@@ -146,6 +150,7 @@ function examineUpstream(
       ...targets.map((target) => report(`cluster ${goQuote(target)}`, clusters.has(target))),
     ];
   };
+
   const used = chain?.clusters ?? [];
   return [
     report("listener", chain !== undefined),

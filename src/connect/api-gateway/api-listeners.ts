@@ -77,6 +77,7 @@ export function apiListenersOf(
   if (unsupportedPartOf(gateway) !== undefined) return [];
   const boundRoutes = new Map(bound.Listeners?.map(({ Name, Routes }) => [Name, Routes ?? []]));
   const byPort = groupBy(gateway.Listeners ?? [], ({ Port }) => Port);
+
   return [...byPort.values()].flatMap((listeners) => {
     const [{ Port, Protocol, Hostname }] = listeners;
     const findAll = (references: readonly ResourceReference[]) =>
@@ -86,6 +87,7 @@ export function apiListenersOf(
       .filter((route): route is Route => route?.Kind === kind)
       .toSorted((a, b) => (a.Name < b.Name ? -1 : 1));
     const certificates = findAll(listeners.flatMap(({ TLS }) => TLS.Certificates ?? []));
+
     const settings = listeners.map((one) => apiListenerTls(gateway, one));
     const own = settings.find(({ Enabled }) => Enabled) ?? apiListenerTls(gateway, listeners[0]);
     const cluster = own.SDS?.ClusterName ?? gateway.TLS?.SDS?.ClusterName ?? "";
@@ -95,6 +97,7 @@ export function apiListenersOf(
       ),
       (one) => JSON.stringify(one),
     );
+
     const isUsable =
       (Protocol === "tcp" ? routes.length === 1 : routes.length > 0) &&
       routes.every((route) => unsupportedPartOf(route) === undefined) &&

@@ -141,11 +141,13 @@ function checkAcceptance(
   const nowMs = clock.wallMs();
   const authority = issuer.certificate;
   const limits = readAuthorityLimits(authority);
+
   for (const name of dnsNames) {
     if (!/^[!-~]+$/.test(name)) {
       throw invalidConfig(`x509: cannot parse dnsName ${JSON.stringify(name)}`);
     }
   }
+
   for (const endMs of [notAfterMs, limits.notAfterMs]) {
     // The clock omits fractions of a millisecond, which are after the end in Go.
     if (nowMs >= endMs) {
@@ -157,6 +159,7 @@ function checkAcceptance(
       );
     }
   }
+
   const reason = !authority.ca
     ? "x509: invalid signature: parent certificate cannot sign this kind of certificate"
     : !authority.checkPrivateKey(issuer.privateKey)
@@ -168,6 +171,7 @@ function checkAcceptance(
       `x509: certificate signed by unknown authority (possibly because of "${reason}" while trying to verify candidate authority certificate "${name}")`,
     );
   }
+
   const { permittedDomains = [""] } = limits;
   const refused = dnsNames.find((name) => !isInAny(permittedDomains, name));
   if (refused !== undefined) {

@@ -191,6 +191,7 @@ function encodeExtensions(
 ): Extension[] {
   const { extendedKeyUsage = [], dnsNames = [], ipAddresses = [], uris = [] } = content;
   const { permittedDomains = [], pathLength } = content;
+
   const usage = content.keyUsage.reduce((flags, name) => flags | KeyUsageFlags[name], 0);
   const extensions = [critical(id_ce_keyUsage, new KeyUsage(usage))];
   const add = (id: string, value: unknown): void => void extensions.push(extension(id, value));
@@ -198,6 +199,7 @@ function encodeExtensions(
     const ids = extendedKeyUsage.map((name) => EXTENDED_KEY_USAGES[name]);
     add(id_ce_extKeyUsage, new ExtendedKeyUsage(ids));
   }
+
   const constraints = new BasicConstraints({
     cA: content.isAuthority,
     ...(pathLength === undefined ? {} : { pathLenConstraint: pathLength }),
@@ -205,6 +207,7 @@ function encodeExtensions(
   extensions.push(critical(id_ce_basicConstraints, constraints));
   add(id_ce_subjectKeyIdentifier, new SubjectKeyIdentifier(subjectKeyId));
   if (authorityKeyId !== undefined) extensions.push(encodeAuthorityKeyId(authorityKeyId));
+
   const names = [
     ...dnsNames.map((dNSName) => new GeneralName({ dNSName })),
     ...ipAddresses.map((iPAddress) => new GeneralName({ iPAddress })),
@@ -215,6 +218,7 @@ function encodeExtensions(
     const encode = content.subject.length === 0 ? critical : extension;
     extensions.push(encode(id_ce_subjectAltName, new SubjectAlternativeName(names)));
   }
+
   if (permittedDomains.length > 0) {
     const subtrees = permittedDomains.map(
       (dNSName) => new GeneralSubtree({ base: new GeneralName({ dNSName }) }),

@@ -107,6 +107,7 @@ function upstreamConfigs(
   const global = find("proxy-defaults", GLOBAL);
   const { Defaults = null, Overrides = null } =
     find("service-defaults", request.Name)?.UpstreamConfig ?? {};
+
   const gateway = (Mode: string): Settings => withoutZeros({ mesh_gateway: Mode && { Mode } });
   const shared = {
     ...withoutZeros({ mesh_gateway: global?.Config?.["mesh_gateway"] }),
@@ -114,6 +115,7 @@ function upstreamConfigs(
     ...(Defaults === null ? {} : upstreamSettings(Defaults)),
     ...gateway(request.MeshGateway.Mode),
   };
+
   // Of several with the same name, the last one applies.
   const overrides = new Map(
     (Overrides ?? []).map((one) => [keyOfUpstream(one.Name, one.Peer), one]),
@@ -124,6 +126,7 @@ function upstreamConfigs(
   const others = [...overrides]
     .filter(([key]) => !requested.has(key))
     .map(([, { Name, Peer }]) => upstreamName(Name, Peer));
+
   const globalProtocol = globalProtocolOf(global)?.toLowerCase();
   const configs = [...requested.values(), ...others].map((Upstream) => {
     const { Name } = Upstream.ServiceName;
@@ -136,6 +139,7 @@ function upstreamConfigs(
     };
     return { Config, Upstream };
   });
+
   return [{ Config: shared, Upstream: upstreamName("*") }, ...configs].filter(
     ({ Config }) => Object.keys(Config).length > 0,
   );

@@ -38,15 +38,18 @@ export const checkNodes: TargetCheck = async ({ reads, source, memberTags }, { t
     const text = `The network to ${name} is assumed to work: this agent gets reports only from its own datacenter.`;
     return passed(text, UNTESTED_ADVICE);
   }
+
   const ends = [await readSenders(reads, source), await readEndpoints(reads, target)] as const;
   const hidden = ends.find(({ nodes, missing }) => nodes.length === 0 && missing !== "");
   if (hidden !== undefined) {
     const text = `The token may not read the nodes of ${source} or ${name}.`;
     return unknown(text, `Use a token with ${hidden.missing}.`);
   }
+
   const senders = new Set(ends[0].nodes.map(({ Node }) => Node.Node));
   const used = ends[1].nodes.filter((one) => !isExcluded(one, target));
   const receivers = new Set(used.map(({ Node }) => Node.Node));
+
   const doubts: Finding[] = [];
   for (const node of new Set([...senders, ...receivers])) {
     const tags = memberTags.get(node) ?? {};
@@ -61,6 +64,7 @@ export const checkNodes: TargetCheck = async ({ reads, source, memberTags }, { t
         `Check the firewalls and routes between these nodes, in both directions. ${LIST_ADVICE}`,
       );
     }
+
     const texts = [
       unnamedCount > 0 && `${node} gets no direct answer from nodes that it does not name.`,
       SYNC_ERROR_TAG in tags &&
@@ -70,6 +74,7 @@ export const checkNodes: TargetCheck = async ({ reads, source, memberTags }, { t
     ];
     for (const text of texts) if (text) doubts.push(unknown(text, LIST_ADVICE));
   }
+
   const scope = ends.some(({ missing }) => missing !== "") ? ", as far as the token may read" : "";
   const text = `No agent of ${source} or ${name} reports a problem${scope}.`;
   return doubts[0] ?? passed(text, UNTESTED_ADVICE);

@@ -161,6 +161,7 @@ export async function checkSourceRoute(context: StepContext): Promise<Finding> {
   }
   if (kind === "ingress-gateway") return checkIngress(context);
   if (kind === "api-gateway") return checkApiGateway(context);
+
   const sidecars = await readSidecars(reads, source);
   if (sidecars.length === 0) return passed(`${source} finds its upstreams itself.`);
   const lacking = sidecars.filter(
@@ -180,6 +181,7 @@ export async function checkSourceRoute(context: StepContext): Promise<Finding> {
       `${source} must send its requests to ${address}, the upstream ${destination} of its sidecar.`,
     );
   }
+
   const ofPeer = peer === "" ? "" : `, \`destination_peer = "${peer}"\``;
   const advice = `Add an upstream with \`destination_name = "${destination}"\`${ofPeer} and a \`local_bind_port\` to the sidecar of ${source}.`;
   if (lacking.some(({ Proxy }) => Proxy.Upstreams?.some((one) => !isService(one)))) {

@@ -153,6 +153,7 @@ async function decide(
   const matches = intentionMatcher(value.Matches[0] ?? [], "source", [source])(source);
   const [deciding] = enforceableIntentions(matches);
   const allow = `To allow it, run ${COMMANDS.allow(source, service)}, or change the config entry \`service-intentions\` of ${service}.`;
+
   if (deciding === undefined) {
     const { Allowed } = await reads.call("Intention.Check", {
       Source: source,
@@ -170,6 +171,7 @@ async function decide(
     }
     return Allowed ? passed(`${text} allows it.`) : failed(`${text} denies it.`, allow);
   }
+
   const subject = `The intention ${deciding.SourceName} => ${deciding.DestinationName}`;
   const permissions = deciding.Permissions ?? [];
   const entry = COMMANDS.readIntentions(deciding.DestinationName);
@@ -184,6 +186,7 @@ async function decide(
           `Add one to the entry in ${entry}.`,
         );
   }
+
   if (deciding.Action !== "allow") return failed(`${subject} denies it.`, allow);
   return requiresJwt(deciding)
     ? partial(`${subject} allows only requests with a valid JWT.`, `${entry} names the providers.`)
@@ -233,6 +236,7 @@ export const checkInstances: TargetCheck = async (context, { target, replaced })
   if (fault !== undefined) {
     return unknown(`${fault.Text} The health of ${name} may be outdated.`, fault.Advice);
   }
+
   const instances = await reads.instances(target, Filter);
   const proxies = target.External ? instances : await readEndpoints(reads, target);
   // The health of a sidecar need not include that of its service, and the health of a gateway never
@@ -247,6 +251,7 @@ export const checkInstances: TargetCheck = async (context, { target, replaced })
       return service === undefined ? [one] : [service, one];
     },
   );
+
   const lists = [instances, proxies];
   if (Filter !== "" && (pairs.length === 0 || proxies.nodes.length === 0)) {
     const advice = `Correct the subset in the config entry \`service-resolver\`, or register such an instance. Its sidecar must match too.`;
@@ -264,6 +269,7 @@ export const checkInstances: TargetCheck = async (context, { target, replaced })
   if (proxies.nodes.length === 0) {
     return failedUnlessHidden(lists, `${name} has no instance with a sidecar.`, "");
   }
+
   const healthy = pairs.filter((pair) => !pair.some((one) => isExcluded(one, target)));
   if (healthy.length === 0 || proxies.nodes.every((one) => isExcluded(one, target))) {
     const all = healthy.length === 0 ? pairs.flat() : proxies.nodes;
@@ -273,6 +279,7 @@ export const checkInstances: TargetCheck = async (context, { target, replaced })
       "Repair the cause, or end the maintenance. Proxies use an instance again when its checks pass.";
     return failedUnlessHidden(lists, `${name} has no healthy instance. ${reason}`, advice);
   }
+
   const count = `${healthy.length} of ${pairs.length} instances of ${name} ${healthy.length === 1 ? "is" : "are"} healthy.`;
   if (replaced === undefined) return passed(count);
   return passed(`The failover for ${targetName(replaced, reads.datacenter)} is in use: ${count}`);

@@ -132,6 +132,7 @@ export function destinationChains(
     const tracing = tracingOf(proxy.service);
     return httpConnections({ statPrefix: `upstream.${name}`, protocol, routes, tracing, proxy });
   };
+
   const chains: DestinationChain[] = [];
   const hostsByPort = new Map<number, Map<string, Dialed>>();
   for (const one of dialedAddresses(proxy)) {
@@ -150,6 +151,9 @@ export function destinationChains(
       hostsByPort.set(port, hosts.set(address, hosts.get(address) ?? one));
     }
   }
+
+  // HTTP destinations with a host name share one chain for each port, in which the `Host` header
+  // selects the cluster.
   for (const [port, hosts] of hostsByPort) {
     const virtualHosts = [
       ...[...hosts].map(([host, { name }]) => virtualHost(name, [host, `${host}:${port}`])),

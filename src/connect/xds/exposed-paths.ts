@@ -25,6 +25,7 @@ export function exposedPaths(proxy: ProxySnapshot): ExposedPaths {
   const paths = [...(Expose.Paths ?? []), ...(checks?.paths ?? [])].filter(
     ({ ListenerPort }) => ListenerPort > 0,
   );
+
   const clusters = new Map<string, TypedMessage>();
   /** Whether the first path to a port uses HTTP/2. A cluster has only one protocol. */
   const firstIsHttp2 = new Map<number, boolean>();
@@ -38,6 +39,7 @@ export function exposedPaths(proxy: ProxySnapshot): ExposedPaths {
     clusters.set(name, serviceCluster(proxy, name, port, Protocol));
     return name;
   };
+
   const onlyAgent = (): Message => sourcesMatch([checks?.agentAddress ?? "", service.Address]);
   const address = textIn(Config, "bind_address") || service.Address || "0.0.0.0";
   const byPort = groupBy(paths, ({ ListenerPort }) => ListenerPort);
@@ -67,6 +69,7 @@ export function exposedPaths(proxy: ProxySnapshot): ExposedPaths {
       filter_chains: [protectChain(proxy, { kind: "public" }, chain)],
     });
   });
+
   return { clusters: [...clusters.values()], listeners };
 }
 

@@ -105,6 +105,7 @@ export function externalAuthorization(given: EnvoyExtension): Extension {
   const direction = rest.ListenerType || "inbound";
   requireOneOf("ListenerType", direction, DIRECTIONS);
   requireOneOf("InsertOptions.Location", options.Location || "Last", INSERT_LOCATIONS);
+
   const { GrpcService: grpc, HttpService: http } = config;
   const target = (grpc ?? http)?.Target;
   if (target === undefined || (grpc !== null && http !== null)) {
@@ -114,12 +115,14 @@ export function externalAuthorization(given: EnvoyExtension): Extension {
   if ((service === "") === (target.URI === "")) {
     throw refused("exactly one of Target.Service or Target.URI must be set");
   }
+
   const timeout = timeoutOf(target);
   const clusterFor = (name: string) =>
     localCluster(name, target.URI, grpc ? "grpc" : "http", timeout);
   const local = service === "" ? clusterFor(LOCAL) : undefined;
   const clusterIn = (proxy: ProxySnapshot): string | undefined =>
     proxy.authorizers?.get(service) ?? findAuthorizer(proxy, service)?.cluster;
+
   const shared = {
     stat_prefix: config.StatPrefix || "response",
     transport_api_version: "V3",
@@ -139,8 +142,10 @@ export function externalAuthorization(given: EnvoyExtension): Extension {
     ...requestSettings(config),
     ...(http === null ? grpcService(cluster) : httpService(http, cluster, timeout)),
   });
+
   // Finds the remaining invalid arguments.
   encodeMessage(HTTP_FILTER, forRequests(UNREACHABLE));
+
   return {
     authorizer: service,
     apply: (messages, proxy) => {

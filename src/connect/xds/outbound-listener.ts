@@ -47,49 +47,9 @@ export function outboundResources(proxy: ProxySnapshot): OutboundResources {
   const port =
     portOfSetting(service.Proxy.TransparentProxy.OutboundListenerPort) || DEFAULT_OUTBOUND_PORT;
   const log = accessLog(proxy);
-  const chains = new FilterChains();
-  // Without filters, Envoy closes the connection. One to the listener itself would be forwarded in
-  // a loop.
-  chains.add([LOOPBACK], []);
-  // Proxies keep their copy of a virtual IP after it is freed. So a copy counts last, and only
-  // without an address from the servers.
-  const hasOnlyCopies = ({ upstream: { upstream, chain } }: DialedService): number =>
-    Number(upstream.DestinationPeer === "" && !chain.AutoVirtualIPs?.length);
-  for (const { upstream, instances } of dialed.toSorted(
-    (a, b) => hasOnlyCopies(a) - hasOnlyCopies(b),
-  )) {
-    const { AutoVirtualIPs: assigned } = upstream.chain;
-    const name = upstream.upstream.DestinationName;
-    const addresses = assigned?.length
-      ? assigned
-      : instances.map(({ Service }) => virtualIpFor(name, Service) ?? "");
-    chains.add(addresses.filter(isVirtualIp), [upstreamFilter(proxy, upstream)]);
-  }
-  for (const { upstream } of dialed) {
-    chains.add(upstream.chain.ManualVirtualIPs ?? [], [upstreamFilter(proxy, upstream)]);
-  }
-  // Registrations choose the following addresses themselves, so those must not be virtual IPs of
-  // other services.
-  for (const { upstream, instances } of dialed) {
-    const addresses = instances
-      .filter(isOwn)
-      .map(({ Service }) => Service.TaggedAddresses?.["virtual"]?.Address ?? "");
-    chains.add(
-      addresses.filter((address) => !isVirtualIp(address)),
-      [upstreamFilter(proxy, upstream)],
-    );
-  }
   const direct = dialed.filter((one) => directInstances(one).length > 0);
-  for (const one of direct) {
-    const addresses = directInstances(one).map(
-      ({ Node, Service }) => Service.Address || Node.Address,
-    );
-    const name = passthroughName(proxy, one);
-    chains.add(
-      addresses.filter((address) => !isVirtualIp(address)),
-      [tcpProxy(upstreamStatistics(one.upstream), name, log)],
-    );
-  }
+  const chains = meshChains(proxy, dialed, direct);
+
   const isMeshOnly = mesh?.TransparentProxy.MeshDestinationsOnly ?? false;
   const ofDestinations = destinationChains(proxy, isMeshOnly ? undefined : OUTSIDE_MESH);
   const serverNames = serverNameSettings(ofDestinations);
@@ -109,6 +69,7 @@ export function outboundResources(proxy: ProxySnapshot): OutboundResources {
           },
         }),
   });
+
   const { clusters: toGateways, endpoints } = destinationClusters(proxy);
   const clusters = [
     ...(isMeshOnly ? [] : [originalDestination(OUTSIDE_MESH)]),
@@ -116,6 +77,64 @@ export function outboundResources(proxy: ProxySnapshot): OutboundResources {
     ...toGateways,
   ];
   return { clusters, endpoints, listeners: [listener] };
+}
+
+/**
+ * Returns a filter chain for each address of a service in the mesh, in the order of precedence.
+ *
+ * @param direct the services of `dialed` with instances that are dialed at their own addresses
+ */
+function meshChains(
+  proxy: ProxySnapshot,
+  dialed: readonly DialedService[],
+  direct: readonly DialedService[],
+): FilterChains {
+  const log = accessLog(proxy);
+  const chains = new FilterChains();
+  // Without filters, Envoy closes the connection. One to the listener itself would be forwarded in
+  // a loop.
+  chains.add([LOOPBACK], []);
+
+  // Proxies keep their copy of a virtual IP after it is freed. So a copy counts last, and only
+  // without an address from the servers.
+  const hasOnlyCopies = ({ upstream: { upstream, chain } }: DialedService): number =>
+    Number(upstream.DestinationPeer === "" && !chain.AutoVirtualIPs?.length);
+  for (const { upstream, instances } of dialed.toSorted(
+    (a, b) => hasOnlyCopies(a) - hasOnlyCopies(b),
+  )) {
+    const { AutoVirtualIPs: assigned } = upstream.chain;
+    const name = upstream.upstream.DestinationName;
+    const addresses = assigned?.length
+      ? assigned
+      : instances.map(({ Service }) => virtualIpFor(name, Service) ?? "");
+    chains.add(addresses.filter(isVirtualIp), [upstreamFilter(proxy, upstream)]);
+  }
+  for (const { upstream } of dialed) {
+    chains.add(upstream.chain.ManualVirtualIPs ?? [], [upstreamFilter(proxy, upstream)]);
+  }
+
+  // Registrations choose the following addresses themselves, so those must not be virtual IPs of
+  // other services.
+  for (const { upstream, instances } of dialed) {
+    const addresses = instances
+      .filter(isOwn)
+      .map(({ Service }) => Service.TaggedAddresses?.["virtual"]?.Address ?? "");
+    chains.add(
+      addresses.filter((address) => !isVirtualIp(address)),
+      [upstreamFilter(proxy, upstream)],
+    );
+  }
+  for (const one of direct) {
+    const addresses = directInstances(one).map(
+      ({ Node, Service }) => Service.Address || Node.Address,
+    );
+    const name = passthroughName(proxy, one);
+    chains.add(
+      addresses.filter((address) => !isVirtualIp(address)),
+      [tcpProxy(upstreamStatistics(one.upstream), name, log)],
+    );
+  }
+  return chains;
 }
 
 /**

@@ -225,11 +225,13 @@ function applyPatches(
       .filter((one) => one.resourceType === type && one.direction === direction)
       .filter((one) => one.services.length === 0 || one.services.includes(services.get(name) ?? ""))
       .reduce((json, { path, value }) => withValue(json, path, value) as M, message);
+
   /** Patches a resource that is a field of another resource. */
   const patchInner = <M extends Message>(outer: M, field: string, ...rest: Selection): M => {
     const key = keyIn(outer, field);
     return outer[key] === undefined ? outer : { ...outer, [key]: patch(outer[key], ...rest) };
   };
+
   const withInboundRoutes = (listener: TypedMessage): TypedMessage =>
     changeFilters(
       listener,
@@ -237,6 +239,7 @@ function applyPatches(
         changeHttp(filters, (http) => patchInner(http, "route_config", "route", "inbound")) ??
         filters,
     );
+
   const nameOf = (message: Message): string => String(message["cluster_name"] ?? message["name"]);
   return {
     ...messages,

@@ -122,6 +122,7 @@ export function* encodeOwnResources(
     destinations: [],
     exported: [],
   });
+
   const missing = authorizersOf(snapshot)
     .filter(
       (one) => authorizers?.get(one.service) === one.cluster && !previous?.cluster.has(one.cluster),
@@ -143,10 +144,12 @@ export function* encodeOwnResources(
     previous,
     onInvalid,
   );
+
   if (previous === undefined) return own;
   const kept = { ...previous, secret: own.secret, extension: own.extension };
   // The listeners of a gateway contain its services.
   if (service.Kind !== "connect-proxy") return kept;
+
   // A new public listener closes the connections of denied sources. It can need new clusters.
   const add = (type: ResourceType): Resources => new Map([...previous[type], ...own[type]]);
   // An inbound listener that was removed or replaced must not stay open.

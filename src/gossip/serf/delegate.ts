@@ -45,6 +45,7 @@ export function gossipDelegate(components: DelegateOptions): GossipDelegate {
   const { membership, broadcasts, coordinates, checkMerge, logger, metrics } = components;
   return {
     meta: () => encodeTags(components.tags()),
+
     onUserMessage: (bytes) => {
       metrics.sample("serf.msgs.received", bytes.length);
       try {
@@ -58,6 +59,7 @@ export function gossipDelegate(components: DelegateOptions): GossipDelegate {
       }
     },
     broadcasts: (overheadBytes, limitBytes) => broadcasts.take(overheadBytes, limitBytes),
+
     localState: () => encodeSerfMessage({ kind: "pushPull", body: localState(components) }),
     mergeRemoteState: (bytes, join) => {
       try {
@@ -68,6 +70,7 @@ export function gossipDelegate(components: DelegateOptions): GossipDelegate {
         logger.error(`serf: Failed to merge remote state: ${messageOf(error)}`);
       }
     },
+
     onJoin: (node) => membership.nodeJoined(node),
     onLeave: ({ name }) => membership.nodeLeft(name),
     onUpdate: (node) => membership.nodeUpdated(node),
@@ -77,6 +80,7 @@ export function gossipDelegate(components: DelegateOptions): GossipDelegate {
     },
     checkMerge: (nodes) => checkMerge?.(nodes.map((node) => candidateOf(node))),
     checkAlive: (node) => checkMerge?.([candidateOf(node)]),
+
     ackPayload: () => coordinates?.ackPayload(),
     onPingComplete: ({ name }, rttMs, payload) => coordinates?.onPingComplete(name, rttMs, payload),
   };

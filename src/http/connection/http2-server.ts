@@ -115,6 +115,7 @@ export class Http2Server implements AsyncDisposable {
   ): void {
     const { connections, scheduler, handle } = this.#options;
     stream.on("error", () => {});
+
     let sizeBytes = Object.entries(headers)
       .flat(2)
       .reduce<number>((sum, text) => sum + String(text).length, STREAM_BYTES);
@@ -132,6 +133,7 @@ export class Http2Server implements AsyncDisposable {
       if (!stream.destroyed && memory.add(moreBytes)) sizeBytes += moreBytes;
     };
     if (!stream.endAfterHeaders) countUnreadBody(stream, countBytes);
+
     const exchange = new Http2Exchange(stream, headers, {
       peer,
       connections,
@@ -141,6 +143,7 @@ export class Http2Server implements AsyncDisposable {
       },
       slicer,
     });
+
     // A later frame of the same chunk can cancel the stream.
     const run = (): void => {
       if (!stream.closed && !stream.destroyed) handle(exchange);

@@ -44,6 +44,7 @@ export function readBody(
       tooLarge();
       return;
     }
+
     const chunks: Buffer[] = [];
     const refuse = (error: Error): void => settle(() => reject(error));
     const account = memory.open("requests", client, refuse);
@@ -55,6 +56,7 @@ export function readBody(
       end();
       chunks.length = 0;
     };
+
     let smallCount = 0;
     const onData = (chunk: Buffer): void => {
       if (account.sizeBytes + chunk.length > limit.maxBytes) {
@@ -69,6 +71,7 @@ export function readBody(
       if (account.grow(chunk.length)) chunks.push(chunk);
       else refuse(account.exceeded());
     };
+
     const complete = (): void => {
       resolve(chunks.length === 1 ? (chunks[0] as Buffer) : Buffer.concat(chunks));
     };
@@ -79,6 +82,7 @@ export function readBody(
       else scheduler.add({ kind: "bodies", client, run: () => settle(complete) });
     };
     const onClose = (): void => refuse(new RollcallError("request/aborted"));
+
     if (request.readableEnded) {
       resolve(new Uint8Array());
       return;

@@ -124,6 +124,7 @@ export function writeOperations<K extends string, T extends TSchema>(
     requestBody: { description: `The ${noun}`, schema },
     responses: { 200: { description: `The ${noun} as stored`, schema } },
   };
+
   const respondWith = async (request: HttpRequest, record: Static<T>) =>
     respond(body(await set(request, { ...writeOptions(request), record })));
   const create = async (request: HttpRequest): Promise<HttpResponse> => {
@@ -135,6 +136,7 @@ export function writeOperations<K extends string, T extends TSchema>(
     }
     return respondWith(request, record);
   };
+
   return {
     create: aclOperation({
       ...written,

@@ -49,6 +49,7 @@ async function hostInfo({ host, clock }: Pick<Platform, "host" | "clock">) {
   const { memoryTotalBytes: total, memoryFreeBytes: free } = usage;
   const used = total - free;
   const wallMs = clock.wallMs();
+
   return {
     Memory: {
       total,

@@ -25,6 +25,7 @@ export async function withDnsToken(
   const { config, context, disconnectSignal: signal } = request;
   const Token = config.tokens.dns;
   if (Token === query.Token || found.Nodes.length === 0) return found;
+
   let reasonOf: (instance: CheckServiceNode) => string | undefined;
   try {
     // With all statuses, a check that changes between both reads does not look like a missing
@@ -54,6 +55,7 @@ export async function withDnsToken(
     if (!(error instanceof RollcallError && error.code === "request/forbidden")) throw error;
     reasonOf = () => `is refused: ${messageOf(error)}`;
   }
+
   const subject = `The token of DNS on ${config.nodeName} (${describeSlot(request)})`;
   const Nodes: CheckServiceNode[] = [];
   const Excluded: ExcludedInstance[] = [...found.Excluded];

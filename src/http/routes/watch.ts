@@ -175,17 +175,20 @@ async function watch<M extends ListMethod>(
     const items = await encodeItems(request, value, itemsOf, signal);
     return { index: meta.Index, items, keyJson };
   };
+
   const key = hashableKeyOf(JSON.stringify([method, args]));
   request.errorHeaders = FAILED_READ_HEADERS;
   if (request.config.acl.enabled) {
     await request.watches.unshareIfForbidden(key, () => read(0, request.signal));
   }
+
   const shared = request.watches.get(key, read, clientOfToken(args.Token), request.peerHost);
   const subscriber = shared.subscribe();
   const unsubscribe = (): void => subscriber[Symbol.dispose]();
   if (request.signal.aborted) unsubscribe();
   else request.signal.addEventListener("abort", unsubscribe, { once: true });
   await shared.started;
+
   return {
     status: 200,
     headers: ["Content-Type", CONTENT_TYPES[format], "Cache-Control", "no-cache"],

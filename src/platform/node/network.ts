@@ -199,6 +199,7 @@ async function listen(local: IpAddress | SocketPath, accept: Accept): Promise<St
     connectionLimit.add(streams, host, stream);
     accept(stream, { host, port: stream.remotePort ?? 0 });
   });
+
   const bind = (at: IpAddress | SocketPath): Promise<void> =>
     new Promise((resolve, reject) => {
       server.once("error", reject);
@@ -215,6 +216,7 @@ async function listen(local: IpAddress | SocketPath, accept: Accept): Promise<St
   } catch (error) {
     throw bindError("tcp", local, error);
   }
+
   if ("path" in local) {
     try {
       await setSocketAccess(local);
@@ -223,6 +225,7 @@ async function listen(local: IpAddress | SocketPath, accept: Accept): Promise<St
       throw error;
     }
   }
+
   server.removeAllListeners("error");
   // After binding, errors are about single connections that could not be accepted.
   server.on("error", ignore);

@@ -211,6 +211,7 @@ export class SimLinks {
         this.#queued.push({ packet, send: () => send(packet, deliver) });
         return;
       }
+
       let delayMs = (this.#queueMs(packet, Infinity) ?? 0) + this.#travelMs(packet);
       delayMs += verdict === "drop" ? RETRANSMIT_MS : verdict;
       for (
@@ -220,6 +221,7 @@ export class SimLinks {
       ) {
         delayMs += wait;
       }
+
       const nowMs = this.#clock.now();
       lastAtMs = Math.max(lastAtMs, nowMs + delayMs);
       // An earlier segment with a pending timer must arrive first.
@@ -231,6 +233,7 @@ export class SimLinks {
       };
       this.#arriveIn(lastAtMs - nowMs, packet, arrive, isImmediate);
     };
+
     return (bytes, deliver) => {
       const packet = { kind: "stream", from, to, bytes, port } as const;
       const sentAtMs = this.#clock.now();

@@ -203,6 +203,7 @@ function processNetwork(network: Network, life: ProcessLifetime): Network {
     else life.onEnd(close);
     return opened;
   };
+
   return {
     bindDatagram: async (local, receive) => {
       assertAlive();

@@ -111,6 +111,7 @@ export async function secureAcceptedSimulated(
     }
     const answer: ServerHello = { certificate: context.cert, requiresCertificate };
     stream.write(handshakeRecord(answer));
+
     const { certificate } = await readHandshake<ClientCertificate>(stream, signal);
     const chain = certificatesIn(certificate);
     const [leaf] = chain;
@@ -124,6 +125,7 @@ export async function secureAcceptedSimulated(
         throw new RollcallError("net/dial", text);
       }
     }
+
     return {
       stream,
       protocol: protocol ?? "",

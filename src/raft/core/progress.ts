@@ -170,12 +170,14 @@ function onMismatch(
 ): void {
   // Ignore rejections of requests that were pipelined behind the first mismatch.
   if (peer.mode === "snapshot" || sent.previousIndex >= peer.nextIndex) return;
+
   peer.mode = "probe";
   peer.sentCommit = 0;
   peer.failures += 1;
   peer.mismatches += 1;
   // The leader of another cluster rejects every request if it has the same term.
   if (conflict === undefined && peer.mismatches > PROMPT_MISMATCHES_MAX) backOff(core, peer);
+
   const isAcknowledged = sent.previousIndex <= peer.matchIndex;
   if (conflict === undefined && isAcknowledged && lastIndex > sent.previousIndex) {
     // hashicorp/raft cannot compare the last entry of its snapshot once it has later ones. Try its
@@ -184,6 +186,7 @@ function onMismatch(
     peer.matchIndex = 0;
     return;
   }
+
   let next = Math.min(sent.previousIndex, lastIndex + 1);
   if (conflict !== undefined) {
     // Skip all entries of the conflicting term at once (paper §5.3).
@@ -199,6 +202,7 @@ function onMismatch(
     const stepped = sent.previousIndex + 1 - 2 ** Math.min(peer.mismatches - 1, 20);
     next = Math.min(next, Math.max(stepped, oldest));
   }
+
   peer.nextIndex = Math.max(1, next);
   // The follower may have lost entries: its latest response counts, not earlier ones.
   peer.matchIndex = Math.min(peer.matchIndex, peer.nextIndex - 1);

@@ -252,6 +252,7 @@ export async function inspectStoredLog(options: InspectOptions): Promise<StoredL
   await setOutdatedSnapshotsAside(options);
   while (snapshots.newest !== undefined && !(await snapshots.verify(snapshots.newest)));
   const { newest: snapshot } = snapshots;
+
   const faults: { text: string; severity: "lossy" | "fatal" }[] = [];
   const start = snapshot ?? NO_SNAPSHOT;
   const isReplaced = snapshot !== undefined && !continuesFrom(snapshot, wal);
@@ -262,6 +263,7 @@ export async function inspectStoredLog(options: InspectOptions): Promise<StoredL
     const text = `entries ${found.last.index + 1} to ${wal.lastIndex} are unreadable, or follow an unreadable one`;
     faults.push({ text, severity: "lossy" });
   }
+
   const mark = (await readDamageMark(options, wal.hardState.term)) ?? NO_DAMAGE;
   const loss = findLoss(wal, { gap: undefined, corruptAt: undefined, hasRun: start.index > 0 });
   const lost = latestOf(mark.lost, loss?.lost ?? BEFORE_FIRST);
@@ -273,11 +275,13 @@ export async function inspectStoredLog(options: InspectOptions): Promise<StoredL
     faults.push({ text, severity: "lossy" });
   }
   if (mark.isStateWrong) faults.push({ text: mark.reason, severity: "lossy" });
+
   const term = Math.max(wal.hardState.term, found.last.term);
   if (isTermExhausted(term)) {
     const text = `term ${term} leaves no terms for further elections; a recovery repairs it`;
     faults.push({ text, severity: "lossy" });
   }
+
   const { configured } = found;
   return {
     snapshot,

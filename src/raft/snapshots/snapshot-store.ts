@@ -216,6 +216,7 @@ class FileSnapshotStore implements SnapshotStore {
         sizeBytes += slice.byteLength;
       }
     };
+
     let isFlushed = false;
     const flush = async (): Promise<void> => {
       await store(slicer.flush());
@@ -223,6 +224,7 @@ class FileSnapshotStore implements SnapshotStore {
       await file[Symbol.asyncDispose]();
       isFlushed = true;
     };
+
     return {
       write: (bytes) => store(slicer.push(bytes)),
       flush,

@@ -130,6 +130,7 @@ export class StreamTransport implements Transport, Disposable {
       stream.destroy();
       return;
     }
+
     const {
       clock,
       scheduler,
@@ -143,6 +144,7 @@ export class StreamTransport implements Transport, Disposable {
      */
     let verified: ServerId | undefined;
     this.#incoming.add(stream);
+
     const onError = (error: unknown): void => {
       const isMalformed = error instanceof RollcallError && error.code === "wire/malformed";
       const reason = messageOf(error);
@@ -150,6 +152,7 @@ export class StreamTransport implements Transport, Disposable {
       const omitted = this.#refusals.admit();
       if (omitted) logger.warn("refused a raft message", { from, reason, ...omitted });
     };
+
     const handle: Handler = async (request, body) => {
       if (this.#handler === undefined) throw new RollcallError("net/dial", "raft is not running");
       const sender = senderOf(request);
@@ -161,6 +164,7 @@ export class StreamTransport implements Transport, Disposable {
         const text = `${sender ?? "the sender"} is neither in the Raft configuration nor a server in the gossip pool`;
         throw new RollcallError("wire/malformed", text);
       }
+
       onRequest?.();
       if (sender !== undefined) this.#identify(from);
       if (sender !== undefined && sender === verified) return this.#handler(request, body);
@@ -168,6 +172,7 @@ export class StreamTransport implements Transport, Disposable {
       verified = sender;
       return this.#handler(request, body);
     };
+
     serveConnection(stream, {
       clock,
       handle,

@@ -31,6 +31,7 @@ const HEADER = { ProtocolVersion: RAFT_PROTOCOL_VERSION } as const;
 export function toWireRequest(request: Request, self: Peer): RaftRequest {
   const address = Buffer.from(self.address);
   const sender = { ...HEADER, ID: Buffer.from(self.id), Addr: address };
+
   switch (request.kind) {
     case "appendEntries": {
       const body = {
@@ -98,6 +99,7 @@ export function fromWireRequest(
     const text = Buffer.from(address).toString();
     return idAt(text) ?? text;
   };
+
   switch (kind) {
     case "appendEntries":
       return {

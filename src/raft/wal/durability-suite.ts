@@ -208,6 +208,7 @@ async function flipEachBit(
   let flipped = 0;
   let corruptions = 0;
   let restored = [...files.keys()];
+
   for (const [flippedName, bytes] of files) {
     for (const offset of bytes.keys()) {
       for (const bit of bitsOf(offset)) {
@@ -217,6 +218,7 @@ async function flipEachBit(
         const corrupted = bytes.slice();
         corrupted[offset] = (corrupted[offset] ?? 0) ^ (1 << bit);
         await disk.replace(`${directory}/${flippedName}`, corrupted);
+
         const wal = await openWithSmallSegments(disk, clock, directory);
         const where = `${flippedName} ${offset}.${bit}`;
         const { found, lost } = await contentOf(wal);
@@ -229,6 +231,7 @@ async function flipEachBit(
         expect(wal.state, where).toEqual(index === undefined ? "ok" : range);
         flipped += 1;
         if (index !== undefined) corruptions += 1;
+
         await wal[Symbol.asyncDispose]();
         // Opening and closing write to the last segment and to the small files.
         restored =
@@ -238,6 +241,7 @@ async function flipEachBit(
       }
     }
   }
+
   expect(flipped).toBeGreaterThan(200);
   if (bitsOf(0).length < 8) return;
   const recordedBytes = model.entries.reduce(

@@ -70,6 +70,7 @@ async function recover(
   const damaged: number[] = [];
   const segments: Segment[] = [];
   let isAppendable = true;
+
   for (const [at, { name, path, file, header }] of current.entries()) {
     const segment = new Segment({ path, file, header });
     const { previousIndex: lastIndex, previousTerm: lastTerm = 0 } = current[at + 1]?.header ?? {};
@@ -82,6 +83,7 @@ async function recover(
       filledBytes:
         lastIndex === undefined && name === extent.segments.at(-1) ? extent.filledBytes : 0,
     });
+
     scan.offsets.forEach((offset, i) => {
       if (offset === 0) damaged.push(segment.firstIndex + i);
       segment.push(offset);
@@ -94,6 +96,7 @@ async function recover(
     segments.push(segment);
     if (lastIndex === undefined) isAppendable = await syncLastBatch(segment, bytes, scan, logger);
   }
+
   return {
     segments,
     isAppendable,

@@ -117,6 +117,7 @@ class SharedQuery {
   ): Promise<Answer<object>> {
     const { clock, maxQueryTimeMs, scheduler } = this.#options;
     const timeoutMs = Math.min(requestedMs, maxQueryTimeMs);
+
     return new Promise((resolve, reject) => {
       const run = (): void => {
         signal?.removeEventListener("abort", abort);
@@ -146,6 +147,7 @@ class SharedQuery {
         scheduler.delete(caller);
         run();
       };
+
       signal?.addEventListener("abort", abort);
       this.#callers.add(caller);
       if (signal?.aborted === true) abort();

@@ -269,10 +269,12 @@ export class ClientConnection implements Disposable {
   ): Promise<R> {
     const { signal, origin: Origin, onPush } = limits;
     const session = this.#session ?? (await this.#connected(signal));
+
     this.#seq += 1n;
     const ServiceMethod = wireNameOf(name, encoding, args);
     writeRpcRequestHeader(writer.reset(), { Origin, Seq: this.#seq, ServiceMethod });
     encoding.args.codec.write(writer, encoding.args.toWire(args, this.#options.datacenter));
+
     const stream = this.#idle.take() ?? this.#newStream(session);
     const waitMs = this.#options.waitMaxMs(args);
     const timer =
@@ -280,6 +282,7 @@ export class ClientConnection implements Disposable {
         ? undefined
         : afterRunningFor(this.#options.clock, waitMs, () => stream.interrupt(new TimedOut()));
     if (limits.isMovable) this.#movable.add(stream);
+
     try {
       const read = (from: MsgpackReader): R => decodeReply(encoding, from, args);
       // A variable would keep the request in memory while a blocking query waits.

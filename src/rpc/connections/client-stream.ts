@@ -86,6 +86,7 @@ export class ClientStream implements StreamEvents {
         reject(error);
       };
       const abort = (): void => onError(abortError(signal?.reason));
+
       const onReply = ({ header, body }: RpcMessage<RpcResponseHeader>): void => {
         if (header.Error !== "") {
           settle();
@@ -100,9 +101,11 @@ export class ClientStream implements StreamEvents {
           onError(failureOf(error));
         }
       };
+
       signal?.addEventListener("abort", abort);
       this.#pending = { seq, isWatch, onPush, onReply, onError };
     });
+
     // Outside of the closures, which would keep the request until its reply.
     this.#stream.write(request);
     return replied;

@@ -230,6 +230,7 @@ export class ConnectionDispatcher implements Disposable {
   #dispatch(first: number, accepted: Accepted): void {
     const { stream, peer, onRequest, isSecured } = accepted;
     const { rpc, raft, snapshot, grpc, logger, tls } = this.#options;
+
     if (first === CONNECTION_TYPE.tls && !isSecured) {
       void this.#secure(accepted);
       return;
@@ -251,6 +252,7 @@ export class ConnectionDispatcher implements Disposable {
       stream.destroy();
       return;
     }
+
     switch (first) {
       case CONNECTION_TYPE.plain:
         return rpc(stream, "plain", peer.host, onRequest, accepted.isServer);

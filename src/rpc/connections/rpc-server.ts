@@ -64,17 +64,20 @@ export class RpcServer implements Disposable {
       connection.destroy();
       return;
     }
+
     const { clock, logger } = this.#options;
     this.#connections.set(connection, undefined);
     connection.once("close", () => {
       this.#connections.delete(connection);
       if (this.#connections.size === 0) this.#drained?.();
     });
+
     const memory = new StreamMemory(this.#options.memory, connection, from);
     if (!memory.add(CONNECTION_BYTES + (kind === "multiplexed" ? 0 : STREAM_BYTES))) return;
     const replies = new ReplyQueue(clock, this.#options.memory);
     readFairly(connection, this.#options.scheduler, from);
     const shared = { from, canBeServer, memory, replies, onRequest };
+
     if (kind !== "multiplexed") {
       const stream = new ConnectionStream(connection, {
         data: (bytes) => rpcStream.data(bytes),
@@ -86,6 +89,7 @@ export class RpcServer implements Disposable {
       const rpcStream = this.#newStream(stream, { ...shared, scope });
       return;
     }
+
     const session = new YamuxSession(connection, {
       clock,
       role: "acceptor",

@@ -334,6 +334,7 @@ export class ServerStream implements StreamEvents, PushStream {
     const { elementsLeft } = body;
     const origin = this.#originOf(header);
     const source = origin ?? from;
+
     let decoded: DecodedCall;
     try {
       const codec = serverCodecOf(header.ServiceMethod, scope);
@@ -347,6 +348,7 @@ export class ServerStream implements StreamEvents, PushStream {
       this.#refuse(header, messageOf(error));
       return;
     }
+
     // The received request no longer counts.
     this.#reportMemory();
     const argumentBytes = estimateArgumentBytes(body.offset, elementsLeft - body.elementsLeft);
@@ -361,6 +363,7 @@ export class ServerStream implements StreamEvents, PushStream {
     }
     this.#callBytes = callBytes;
     this.#reportedBytes += callBytes;
+
     this.#aborting = controllers.pop() ?? new AbortController();
     // A forwarded call counts here too, because the first server may not have its token or its key
     // yet. If it comes from the API of that server, only that server knows the caller.

@@ -158,6 +158,7 @@ export class FeedDelegate implements Delegate, Disposable {
     const subscribe = () => this.#subscriptionOf(method === "Health.ConnectNodes", args);
     let subscription = subscribe();
     if (subscription === undefined) return next.call(method, args, options);
+
     const dueAt = clock.now() + waitMs;
     const deadline = dueAt + Math.floor(waitMs * random.float() * JITTER_FRACTION);
     let seenIndex = 0;
@@ -183,6 +184,7 @@ export class FeedDelegate implements Delegate, Disposable {
       if (isDue) break;
       await subscription.wait(deadline - clock.now(), options?.signal);
     }
+
     // A query that has waited on a feed may have missed a restore, so it must not block again.
     const MaxQueryTimeMs = seenIndex > 0 ? 1 : Math.max(1, Math.ceil(dueAt - clock.now()));
     return next.call(method, { ...args, MaxQueryTimeMs }, options);
@@ -200,11 +202,13 @@ export class FeedDelegate implements Delegate, Disposable {
     const service = this.#services.get(serviceKey);
     const known = this.#subscriptions.get(key);
     if (server === undefined || known?.server.name === server.name) return known;
+
     // The agent has selected another server, for example to balance the load.
     known?.stop("interrupted");
     const refusal = this.#refusals.peek(key);
     const isRefused = refusal?.server === server.name && clock.now() < refusal.untilMs;
     if (isRefused || isConsul(server)) return undefined;
+
     const subscription = new Subscription(this.#options, server, Token, (end) => {
       this.#subscriptions.delete(key);
       this.#services.peek(serviceKey)?.subscriptions.delete(subscription);
@@ -213,6 +217,7 @@ export class FeedDelegate implements Delegate, Disposable {
       }
     });
     this.#subscriptions.set(key, subscription);
+
     let base = service?.state ?? NO_STATE;
     const onPush = (from: MsgpackReader): void => {
       const event = feedEventCodec.read(from);
@@ -227,6 +232,7 @@ export class FeedDelegate implements Delegate, Disposable {
       base = this.#store(serviceKey, subscription, items, event.Index, 2 * (key + Token).length);
       subscription.update(base);
     };
+
     const args = { ServiceName, Connect, Token, Index: base.index };
     pool.call(server, "Health.Feed", args, { signal: subscription.signal, onPush }).then(
       () => subscription.stop(subscription.state === undefined ? "refused" : "ended"),

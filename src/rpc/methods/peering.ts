@@ -119,6 +119,7 @@ function peeringQuery<F extends Fields, Request extends object, Response extends
     };
     return { value: response.decode(reply), meta };
   };
+
   const method = query<QueryOptions & Values<F>, Response>({
     ...BLOCKING_READ,
     reads,

@@ -90,6 +90,7 @@ export function serverTags(server: ServerTags, pool: "lan" | "wan"): Tags {
 /** @returns undefined if the tags are not those of a server */
 export function serverOf(tags: Tags): ConsulServer | undefined {
   if (tags["role"] !== "consul") return undefined;
+
   const port = integerOf(tags["port"]);
   const protocol = integerOf(tags["vsn"]);
   const expect = integerOf(tags["expect"] ?? "0");
@@ -111,6 +112,7 @@ export function serverOf(tags: Tags): ConsulServer | undefined {
   ) {
     return undefined;
   }
+
   return {
     Datacenter: tags["dc"] ?? "",
     Segment: tags["segment"] ?? "",

@@ -86,6 +86,7 @@ function readStats(options: SelfOptions): Record<string, Record<string, string>>
   const { config, platform, certificates, counts, role, pools } = options;
   const { host } = platform;
   const { apiCompatibility } = config.http;
+
   return {
     agent: toStrings({
       check_monitors: counts.monitors,

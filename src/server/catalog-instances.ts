@@ -45,6 +45,7 @@ export function catalogInstances(
       const settings = resolveServiceConfig(view.configEntries.find, serviceConfigRequest(service));
       return { instance: { service: mergeServiceConfig(service, settings), registered: service } };
     });
+
   return {
     find: (node, id) => read(node, id).value.instance?.service,
     watch: (node, id, listener) => {
@@ -56,6 +57,7 @@ export function catalogInstances(
         found.addWaiter(waiter);
         listener(found.value.instance);
       };
+
       // One config entry can change thousands of proxies.
       const job: Job = { priority: "bulk", client: "proxies", run };
       const waiter = { wake: () => scheduler.add(job) };

@@ -78,6 +78,7 @@ export async function inspectDataDir(
   const nodeId =
     (await readRaftNodeId(disk, dataDir)) ??
     (new TextDecoder().decode(idFile).replaceAll("\0", "").trim() || undefined);
+
   const raftDir = join(dataDir, "raft");
   const unusable = (fault: string): DataDirInspection => {
     const close = (): Promise<void> => Promise.resolve();
@@ -90,6 +91,7 @@ export async function inspectDataDir(
       [Symbol.asyncDispose]: close,
     };
   };
+
   const consulData = await findConsulData(disk, raftDir);
   if (consulData === "consul" || consulData?.isComplete === false) {
     return unusable(
@@ -97,6 +99,7 @@ export async function inspectDataDir(
     );
   }
   if ((await disk.list(join(raftDir, "wal"))) === undefined) return unusable("no Raft log found");
+
   const warnings: string[] = [];
   try {
     const storage = await openRaftStorage(

@@ -146,6 +146,7 @@ export function changeLines(
       edit,
       Count,
     ].join("\0");
+
     const atMs = parseTimeMs(change.Time ?? "");
     const place = places.get(equal) ?? lines.length;
     const later = lines[place];
@@ -153,6 +154,7 @@ export function changeLines(
       lines[place] = { ...later, count: later.count + 1 };
       continue;
     }
+
     places.set(equal, lines.length);
     const key = `${change.Index} ${equal}`;
     const canUndo = UNDO_KINDS.includes(Kind) || (Kind === "acl" && Boolean(change.ID));
@@ -172,6 +174,7 @@ export function changeLines(
       ...(isCut && { text: `at least ${description.text}` }),
     });
   }
+
   const firstIndex = next === "" ? 0 : (changes.at(-1)?.Index ?? Infinity);
   // Each journal of a server reports its own gaps.
   const merged = new Map<string, HistoryGap>();
@@ -222,6 +225,7 @@ function describe(change: StateChange, dc: string): Description {
   if (Count > 0 && Kind !== "key") {
     return { ...plain, group: "servers", subject: `${Name}*`, text: `${Count} ${Kind} changes` };
   }
+
   const [, type = "", subject = Name] = /^(.*?)\/(.*)$/s.exec(Name) ?? [];
   switch (Kind) {
     case "config-entry": {

@@ -72,6 +72,7 @@ function App() {
 function contentOf(current: Page) {
   // A new cluster has no data before its first leader.
   if (connection.value === "no-leader" && catalog.value.value === undefined) return <ServersPage />;
+
   switch (current.name) {
     case "services":
       return <ServicesPage />;

@@ -26,6 +26,7 @@ export function observedChanges(
     ({ Name }) => Name,
     () => "",
   );
+
   return [
     ...checks.map(([old, current]) => {
       const check = (current ?? old) as FailingCheck;

@@ -49,6 +49,7 @@ export function readHistory(filter: HistoryFilter, wantsMore: WantsMore): Read<L
     ...(sinceMs > 0 && { since: formatTimeMs(sinceMs) }),
     ...(untilMs !== undefined && { until: formatTimeMs(untilMs) }),
   };
+
   let last: { api: unknown; index: string; addedCount: number; value: LoadedChanges } | undefined;
   return async (options) => {
     const api = client.peek();
@@ -66,6 +67,8 @@ export function readHistory(filter: HistoryFilter, wantsMore: WantsMore): Read<L
       };
     };
     const hasMore = (loaded: LoadedChanges): boolean => loaded.next !== "" && wantsMore(loaded);
+
+    // After the first read, a blocking query loads only the newer changes.
     let known = last?.api === api && last.value.server !== "" ? last : undefined;
     if (known !== undefined && !hasMore(known.value)) {
       const { index, value } = await list({ ...options, after: Number(known.index) });
@@ -82,6 +85,8 @@ export function readHistory(filter: HistoryFilter, wantsMore: WantsMore): Read<L
         addedCount < ADDED_MAX;
       known = isSame ? { api, index, addedCount, value: { ...known.value, changes } } : undefined;
     }
+
+    // Older changes are loaded page by page, as long as the caller wants more.
     known ??= { api, addedCount: 0, ...(await list({})) };
     while (hasMore(known.value)) {
       const newer: LoadedChanges = known.value;
@@ -90,6 +95,7 @@ export function readHistory(filter: HistoryFilter, wantsMore: WantsMore): Read<L
       const gaps = [...newer.gaps, ...newGaps(newer, value)];
       known = { ...known, value: { ...value, changes, gaps, pageCount: newer.pageCount + 1 } };
     }
+
     last = known;
     // Consul's servers return at once.
     return {

@@ -59,6 +59,7 @@ export function routingOf(chain: CompiledDiscoveryChain): Routing {
       },
     );
   };
+
   const listed: readonly DiscoveryRoute[] = Nodes?.[StartNode]?.Routes ?? [{ NextNode: StartNode }];
   const routes = listed.map((route, at): RouteCard => {
     const own = splitsOf(route.NextNode ?? "");
@@ -79,6 +80,7 @@ export function routingOf(chain: CompiledDiscoveryChain): Routing {
       splits: own.map(({ id }) => id),
     };
   });
+
   const resolvers = new Map([...splits.values()].map(({ resolver }) => [resolver.id, resolver]));
   return { routes, splits: [...splits.values()], resolvers: [...resolvers.values()] };
 }

@@ -47,6 +47,7 @@ export async function startAutoConfig(given: AutoConfigOptions): Promise<AutoCon
   const options = { ...given, platform, logger };
   const { tls, config, onWaiting, onChange } = options;
   warnOfInvalidNames(config(), logger);
+
   const file = new StoredResponse(disk, logger, config());
   const stored = await file.read();
   let response = stored;
@@ -60,6 +61,7 @@ export async function startAutoConfig(given: AutoConfigOptions): Promise<AutoCon
         ? await renewCertificate(options, response as AutoConfigResponse, signal)
         : await requestConfiguration(options, signal);
       if (next === undefined) return undefined;
+
       const isChange = response !== undefined && !isRenewal;
       const isFirst = response === undefined;
       response = next;
@@ -79,6 +81,7 @@ export async function startAutoConfig(given: AutoConfigOptions): Promise<AutoCon
     failureText: "No server successfully responded to the auto-config request",
   });
   await certificates.start(stored && certificateOf(stored));
+
   const readConfig = (): Promise<LoadedConfig> =>
     options.readConfig(response?.Config === undefined ? {} : receivedSettings(response.Config));
   const loaded = await readConfig();

@@ -107,6 +107,7 @@ export function servicesOfContainer(
   );
   const problems: string[] = [];
   if (labels.size === 0 || isTrue(labels.get("IGNORE"))) return { services: [], problems };
+
   const endpoints = endpointsOf(container, labels, ownAddressOf(container, all)).filter(
     ({ port }) => !isTrue(labels.get(`${port}_IGNORE`)),
   );
@@ -122,6 +123,7 @@ export function servicesOfContainer(
       "the container publishes no such port: publish it, or set SERVICE_PORT and give the container an address",
     );
   }
+
   const services = named.map(({ name, endpoint, settings }): ServiceDefinition => {
     const ID = settings.get("ID") || `${nodeName}:${nameOf(container)}:${endpoint.id}`;
     const check = checkOf(endpoint, settings, problems);
@@ -241,6 +243,7 @@ function checkOf(
     problems.push(`SERVICE_${label}: invalid duration "${text}"; using ${formatDuration(initial)}`);
     return initial;
   };
+
   const target = hostPort({ host: address || "127.0.0.1", port: publicPort });
   const url = (scheme: string, path: string): string =>
     `${scheme}://${target}${path.startsWith("/") ? "" : "/"}${path}`;
@@ -251,11 +254,13 @@ function checkOf(
     CHECK_GRPC: () => ({ GRPC: target }),
     CHECK_TTL: () => ({ TTL: duration("CHECK_TTL", 0), Interval: 0, Timeout: 0 }),
   };
+
   for (const script of ["CHECK_SCRIPT", "CHECK_CMD"]) {
     if (settings.has(script)) {
       problems.push(`SERVICE_${script}: scripts are not supported; use SERVICE_CHECK_HTTP or _TCP`);
     }
   }
+
   const kind = Object.keys(kinds).find((label) => settings.has(label));
   if (kind === undefined) return undefined;
   return {

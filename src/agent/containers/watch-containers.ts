@@ -146,6 +146,7 @@ class ContainerWatch {
       const hasLabels = found.services.length > 0 || found.problems.length > 0;
       return hasLabels ? [{ container, found, report }] : [];
     });
+
     for (let start = 0; start < labeled.length; start += INSPECT_BATCH_SIZE) {
       const batch = labeled.slice(start, start + INSPECT_BATCH_SIZE);
       const states = await Promise.all(
@@ -166,6 +167,7 @@ class ContainerWatch {
       }
     }
     this.#reported = problems;
+
     const ended = [...state.services]
       .filter(([id, { service }]) => isContainerService(service.Meta) && !wanted.has(id))
       .map(([id]) => id);

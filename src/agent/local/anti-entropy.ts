@@ -295,11 +295,13 @@ export class AntiEntropy implements Disposable {
         `The node '${owner.Node}' belongs to the agent at ${owner.Address} with the node ID ${owner.ID}. This agent does not update the catalog until that one has failed or left. If both agents must run, give this one another node_name`,
       );
     }
+
     const info = node();
     // The node is registered first, with the agent's token. If it were not, the first registration
     // of a service would include the node, and that service's token would need access to the node.
     const hasOwnToken = this.#options.config().tokens.agent !== "";
     if (hasOwnToken && !this.#isNodeInSync && !this.#isClosed) await this.#registerNode(info);
+
     const { removedServices, removedChecks, unsyncedServices, unsyncedChecks } = state;
     // A later removal can belong to a change of a service that this sync does not write.
     const checksToRemove = [...removedChecks.keys()];
@@ -316,12 +318,14 @@ export class AntiEntropy implements Disposable {
     for (const [id, { serviceId }] of removedChecks) {
       if (deregistered.has(serviceId)) removedChecks.delete(id);
     }
+
     const deregisterChecks = (ids: Iterable<string>): Promise<void> =>
       this.#syncAll(removedChecks, (id) => this.#deregister(info, "check", id), ids);
     await deregisterChecks(markSuccessors(state, checksToRemove));
     await this.#syncAll(unsyncedServices, (id) => this.#registerService(info, id));
     await this.#syncAll(unsyncedChecks, (id) => this.#registerCheck(info, id));
     await deregisterChecks(safeRemovalsOf(state, checksToRemove));
+
     const outdated = await findOutdated(this.#options, this.#blockedServices);
     await this.#syncAll(this.#blockedServices, async (id) => {
       await withdrawIfWrong(this.#options, id, outdated);
@@ -360,6 +364,7 @@ export class AntiEntropy implements Disposable {
       CheckID: isService ? "" : id,
     };
     const removal = removed.get(id) ?? { token: "", serviceId: "" };
+
     const { agent, default: defaultToken, configFileServiceRegistration } = config().tokens;
     let refusal: unknown;
     let token = "";
@@ -377,11 +382,13 @@ export class AntiEntropy implements Disposable {
       // The service of a check can have another name now.
       state.services.get(removal.serviceId)?.token || defaultToken,
     ];
+
     for (token of new Set(tokens)) {
       const request = { ...target, Token: token, IsFromCaller: token === callerToken };
       refusal = await refusalOf(delegate.call("Catalog.Deregister", request));
       if (!isForbidden(refusal)) break;
     }
+
     // Another client has deregistered it already.
     if (isUnknownRecord(refusal, kind)) refusal = undefined;
     removed.delete(id);
@@ -426,6 +433,7 @@ export class AntiEntropy implements Disposable {
     state.unsyncedServices.delete(id);
     const entry = state.services.get(id);
     if (entry === undefined) return;
+
     const token = tokenOf(this.#options, entry);
     // Without the check that has another token, the instance would be healthy in the catalog.
     if (unreportedFailuresOf(state, id).some((one) => tokenOf(this.#options, one) !== token)) {
@@ -437,6 +445,7 @@ export class AntiEntropy implements Disposable {
       );
     });
     const [first = [], ...others] = groupsThatFit(changed);
+
     let refusal: unknown;
     try {
       refusal = await this.#registerChecks(info, { service: entry.service, checks: first, token });
@@ -446,6 +455,7 @@ export class AntiEntropy implements Disposable {
     }
     setRefusal(state.refusedServices, id, state.services.has(id) ? refusal : undefined);
     this.#report(refusal, "Synced service", "Service registration", { service: id }, token);
+
     // If the catalog has an earlier version of a refused service, its checks are still reported.
     let groups = refusal === undefined || isForbidden(refusal) ? others : [first, ...others];
     // A full storage accepts the status of a known check, but not together with a new check.

@@ -184,6 +184,7 @@ export class CheckRunners implements Disposable {
   #localChecks(checkId: string, { Token, AliasService }: CheckDefinition): LocalChecks {
     const { state, permissions, config, node, platform } = this.#options;
     const isTrusted = permissions === undefined || state.checks.get(checkId)?.origin === "config";
+
     // Each version of a check is authorized by itself, because permissions can change.
     const readable = new WeakSet<object>();
     let notify: (() => void) | undefined;
@@ -202,6 +203,7 @@ export class CheckRunners implements Disposable {
         notify?.();
       }
     };
+
     return {
       read: () => {
         if (!isTrusted) void refresh(permissions);

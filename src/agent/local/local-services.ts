@@ -339,6 +339,7 @@ export class LocalServices {
     const saved =
       entry === undefined && definition.TTL > 0 ? store.takeTtlState(CheckID) : undefined;
     const previous = entry?.check ?? (saved && { Status: saved.status, Output: saved.output });
+
     const check: HealthCheck = {
       ...ZERO_CHECK,
       Node: node().name,
@@ -355,12 +356,14 @@ export class LocalServices {
       Timeout: definition.Timeout === 0 ? zeroDuration : formatDuration(definition.Timeout),
       ExposedPort: entry?.check.ExposedPort ?? 0,
     };
+
     const isUnchanged =
       origin === "config" &&
       entry?.origin === "config" &&
       entry.definition !== undefined &&
       sameRecord(entry.definition, definition);
     if (isUnchanged && sameRecord(entry.check, check)) return;
+
     const token = definition.Token;
     const configuredNs = definition.DeregisterCriticalServiceAfter;
     if (configuredNs > 0 && configuredNs < MIN_DEREGISTER_AFTER_MS * MILLISECOND) {
@@ -369,6 +372,7 @@ export class LocalServices {
         minimum_interval: formatDuration(MIN_DEREGISTER_AFTER_MS * MILLISECOND),
       });
     }
+
     const after = deregisterAfterMs(definition);
     state.putCheck(check, { token, origin, definition, deregisterAfterMs: after });
     this.#options.memory?.put(definition);

@@ -49,6 +49,7 @@ export function createRegistrations(options: RegistrationsOptions): Registration
   const { platform, logger, state } = options;
   const { clock } = platform;
   const delegate = options.tokenlessDelegate;
+
   const proxySettings = new ProxySettings({
     ...options,
     delegate,
@@ -63,12 +64,14 @@ export function createRegistrations(options: RegistrationsOptions): Registration
       exposedChecks.update();
     }
   };
+
   const antiEntropy = new AntiEntropy({
     ...options,
     delegate,
     configureProxies,
     onCatalogChecks: (checks) => runners.resume(checks),
   });
+
   const runners: CheckRunners = new CheckRunners({
     ...options,
     exposedAt: (id) => exposedChecks.addressOf(id),
@@ -88,6 +91,7 @@ export function createRegistrations(options: RegistrationsOptions): Registration
       });
     },
   });
+
   const sync = (): Promise<void> => waitAtMost(clock, SYNC_TIMEOUT_MS, antiEntropy.syncChanges());
   const memory = new RegistrationMemory(options.memory.open("local", ""));
   const services = new LocalServices({ ...options, runners, sync, memory });

@@ -51,6 +51,7 @@ export function withCatalogProxies(
       },
     },
   });
+
   let streamCount = 0;
   return {
     subscribe: (proxy, subscriber) => {
@@ -59,6 +60,7 @@ export function withCatalogProxies(
       if (node === "" || (isOwnNode && options.state.services.has(id))) {
         return local.subscribe(proxy, subscriber);
       }
+
       // An empty token would be replaced with the default token of the server.
       const token = proxy.token || (options.permissions === undefined ? "" : ANONYMOUS_SECRET);
       const key = `${id} on ${node} (stream ${++streamCount})`;
@@ -71,6 +73,7 @@ export function withCatalogProxies(
         else services.set(key, { ...instance, token, origin: "api" });
         for (const listener of listeners.get(key) ?? []) listener();
       };
+
       listeners.set(key, new Set());
       const watch = instances.watch(node, id, update);
       const subscription = configurations.subscribe({ id: key, token }, subscriber);

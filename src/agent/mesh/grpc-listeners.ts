@@ -24,6 +24,7 @@ export async function startGrpcListeners(
 ): Promise<void> {
   const { platform, logger, tls, config } = options;
   const { ports, grpcAddrs, grpcTlsAddrs } = config();
+
   let server: Promise<GrpcServer> | undefined;
   const serve = async (stream: Duplex, peer: IpAddress): Promise<void> => {
     server ??= import("./grpc-server.ts").then((loaded) => loaded.createGrpcServer(options, scope));
@@ -43,6 +44,7 @@ export async function startGrpcListeners(
     if (secured?.isOfPeer === true) forPeers?.accept(secured.stream, peer.host);
     else if (secured !== undefined) await serve(secured.stream, peer);
   };
+
   const listeners = [
     { addresses: grpcAddrs, port: ports.grpc, accept: serve },
     { addresses: grpcTlsAddrs, port: ports.grpcTls, accept: serveSecured },

@@ -238,6 +238,7 @@ export class ProxyConfiguration implements Disposable {
     const translate = TRANSLATORS[entry?.service.Kind ?? ""];
     if (entry === undefined || translate === undefined || faultOf(entry.service)) return;
     const resourcesOf = withSharedSettings(translate);
+
     // An Envoy can have a configuration from before a restart of the agent. It closes the
     // connections of all that the first one omits.
     const last = this.#encoded?.resources;
@@ -250,10 +251,12 @@ export class ProxyConfiguration implements Disposable {
     const { snapshot, refusal, generations } = read;
     const mustWait = refusal === undefined && this.#mustWaitForServices();
     if (mustWait && last === undefined) return;
+
     if ((snapshot.identities ?? [snapshot]).some(hasTooManyRules)) {
       limitLog.exceeded("intention_rules_size", id, "the proxy denies all further sources");
     }
     this.#logFaults(snapshot);
+
     let encoded: Encoded | undefined;
     try {
       if (refusal !== undefined) throw refusal;
@@ -269,6 +272,7 @@ export class ProxyConfiguration implements Disposable {
       const resources = yield* encodeOwnResources(own, resourcesOf, last, this.#logInvalid);
       encoded = { resources, authorizers };
     }
+
     this.#encoded = encoded;
     this.#generations = generations;
     this.#published = withGenerations(encoded.resources, generations);
@@ -310,6 +314,7 @@ export class ProxyConfiguration implements Disposable {
     const dependencies = this.#dependencies;
     this.#token = tokenOf(this.#options, entry);
     this.#isAllowedByDefault = allowsConnectionsByDefault(config());
+
     using previous = new PreviousUpstreams(this.#previous ?? { upstreams: [] });
     let refusal: LimitError | undefined;
     const now = clock.now();
@@ -325,6 +330,7 @@ export class ProxyConfiguration implements Disposable {
         return now < endsAt;
       },
     };
+
     const known = this.#generations ?? reportedGenerations(this.#reportedVersions() ?? new Map());
     const generations = new Map<string, Generation>();
     const snapshot = dependencies.run(() =>
@@ -340,9 +346,11 @@ export class ProxyConfiguration implements Disposable {
       ),
     );
     if (snapshot === undefined) return undefined;
+
     this.#targetWaits = targetWaits;
     const ends = [...targetWaits.values()].filter((endsAt) => endsAt > now);
     if (ends.length > 0) this.#rebuildAfter(ends.reduce((a, b) => Math.min(a, b)) - now);
+
     const fitting = withinValueLimit(snapshot);
     if (fitting !== snapshot) {
       limitLog.exceeded("envoy_json_values", id, "the settings beyond it are invalid");

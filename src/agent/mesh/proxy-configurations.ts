@@ -60,10 +60,12 @@ export class ProxyConfigurations implements ProxySource, Disposable {
     let isClosed = false;
     /** The registration for which the token was checked. */
     let accepted: NodeService | undefined;
+
     const refuse = (...refusal: Refusal): void => {
       close();
       subscriber.refuse(...refusal);
     };
+
     const authorize = async (): Promise<void> => {
       const entry = state.services.get(proxy.id);
       if (entry === undefined) return;
@@ -83,6 +85,7 @@ export class ProxyConfigurations implements ProxySource, Disposable {
         subscription = this.#configurationOf(proxy.id, entry.service).subscribe(subscriber);
       } else this.#proxies.get(proxy.id)?.followConfig();
     };
+
     const registration = state.onChange(proxy.id, () => {
       const entry = state.services.get(proxy.id);
       const fault = entry && faultOf(entry.service);
@@ -93,6 +96,7 @@ export class ProxyConfigurations implements ProxySource, Disposable {
         refuse("aborted", `proxy ${proxy.id} was registered for another service`);
       }
     });
+
     const close = (): void => {
       if (isClosed) return;
       isClosed = true;
@@ -100,6 +104,7 @@ export class ProxyConfigurations implements ProxySource, Disposable {
       timer?.[Symbol.dispose]();
       subscription?.[Symbol.dispose]();
     };
+
     void authorize();
     return { [Symbol.dispose]: close };
   }

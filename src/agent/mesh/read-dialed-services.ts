@@ -50,6 +50,7 @@ export function readDialedServices(
   const source = proxy.Proxy.DestinationServiceName;
   const inCatalog = readServiceNames(context, Token, read);
   if (inCatalog === undefined) return undefined;
+
   // The servers also list the names that only config entries define, such as a resolver that
   // redirects.
   const query = { ...DEFAULT_QUERY, Token, ServiceName: source };
@@ -64,6 +65,7 @@ export function readDialedServices(
     context.refuse(new LimitError("transparent_proxy_services", text));
     return [];
   }
+
   const registeredNames = new Set(inCatalog);
   const explicit = new Map(
     registered
@@ -76,6 +78,7 @@ export function readDialedServices(
   // The list lacks the service itself.
   const own = registeredNames.has(source) ? [source] : [];
   const others = [...permitted, ...own].filter((name) => !explicit.has(name));
+
   const readInstances = (service: string) =>
     readProxies(context, { service, datacenter, Token, Filter: "" }, read)?.filter((one) =>
       hasAddressFor(service, one),
@@ -84,6 +87,7 @@ export function readDialedServices(
     [...explicit.keys(), ...others].map((name) => [name, readInstances(name)]),
   );
   const instancesOf = (name: string) => instances.get(name) ?? [];
+
   const inMesh = others.filter(
     (name) => !registeredNames.has(name) || instancesOf(name).length > 0,
   );
@@ -102,6 +106,7 @@ export function readDialedServices(
       context.previous.reuse(upstream) ??
       [],
   );
+
   const addresses = new Map(imported.map(({ upstream, address }) => [keyOf(upstream), address]));
   return [...explicit.values(), ...implicit].map((upstream) => {
     const { DestinationName: Service, DestinationPeer: Peer } = upstream.upstream;

@@ -32,12 +32,14 @@ export function readIngress(
   if (answer === undefined) return undefined;
   const entry = answer.Entry as IngressGateway | null;
   if (entry === null) return { listeners: [], dnsNames: [] };
+
   const declared = entry.Listeners ?? [];
   const hasWildcard = declared.some(({ Services }) => Services?.some((one) => one.Name === ALL));
   const covered = hasWildcard
     ? readCovered(context, Name, Token, read)
     : new Map<number, string[]>();
   if (covered === undefined) return undefined;
+
   const listeners = declared.map(({ Port: port, Protocol, TLS, Services }): IngressListener => {
     const protocol = Protocol || "tcp";
     const tls = listenerTls(entry.TLS, TLS);
@@ -60,6 +62,7 @@ export function readIngress(
     });
     return { port, protocol, tls, services };
   });
+
   const secure = declared.filter(({ TLS }) => listenerTls(entry.TLS, TLS).Enabled);
   const hasTls = entry.TLS.Enabled || secure.length > 0;
   return { listeners, dnsNames: hasTls ? dnsNamesOf(context, secure) : [] };

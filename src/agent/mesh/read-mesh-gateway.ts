@@ -67,6 +67,7 @@ export function readMeshGateway(
 ): readonly GatewayDestination[] {
   const { datacenter } = context.config();
   const nameOf = (dc: string): string => `${dc}.internal.${trustDomain}`;
+
   const datacenters = read("datacenters", datacentersSource(context)) ?? [];
   const ofCatalogs = new Map(
     datacenters
@@ -78,6 +79,7 @@ export function readMeshGateway(
   const remote = [...gateways].map(([name, instances]): GatewayDestination => {
     return { name: nameOf(name), datacenter: name, instances, onlyPassing: false };
   });
+
   const services = readMeshServices(context, Token, read);
   const kind = { ...DEFAULT_QUERY, Token, Kind: "service-resolver", Name: "" };
   const list = readRequiredQuery(context, "ConfigEntry.List", kind, read);
@@ -99,5 +101,6 @@ export function readMeshGateway(
       return { name, datacenter, instances: readInstances(Filter), onlyPassing, resolver };
     });
   });
+
   return [...remote, ...servers, ...local];
 }

@@ -88,6 +88,7 @@ const subsetsSource = (context: SnapshotContext, Name: string, Token: string): S
       sizes[part] = sizeBytes;
       resize(sizes.instances + sizes.resolver + sizes.subsets);
     };
+
     let latest: Partial<Subsets> = {};
     let notify = (): void => {};
     const update = (part: Partial<Subsets>): void => {
@@ -95,6 +96,7 @@ const subsetsSource = (context: SnapshotContext, Name: string, Token: string): S
       notify();
     };
     signal.addEventListener("abort", () => notify());
+
     const ofInstances = { ...INSTANCES, Token, ServiceName: Name };
     const ofResolver = { ...DEFAULT_QUERY, Token, Kind: "service-resolver", Name };
     void querySource(context, "Health.ServiceNodes", ofInstances).follow(
@@ -107,6 +109,7 @@ const subsetsSource = (context: SnapshotContext, Name: string, Token: string): S
       signal,
       (sizeBytes) => resizePart("resolver", sizeBytes),
     );
+
     return repeat(context, { name: "subsets", token: Token }, signal, async () => {
       const changed = new Promise<void>((resolve) => (notify = resolve));
       const { instances, resolver } = latest;

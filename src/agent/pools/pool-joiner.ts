@@ -84,6 +84,7 @@ export class PoolJoiner implements Disposable {
     const addresses = () => [...retriedAddresses(config, pool), ...this.#unreached[pool]];
     const cluster = pool.toUpperCase();
     if (addresses().length === 0) return;
+
     // For each attempt, because machines are replaced.
     const findTargets = async (signal: AbortSignal): Promise<readonly string[]> => {
       const targets = await discoverAddresses(addresses(), { platform, logger }, signal);
@@ -104,12 +105,15 @@ export class PoolJoiner implements Disposable {
         return await pools.join(await findTargets(signal), pool, signal);
       },
     };
+
     const { signal } = this.#abort;
     const outcome = await retryJoin(options, signal);
     if (outcome === "exhausted") {
       onExhausted(`agent: max join ${cluster} retry exhausted, exiting`);
       return;
     }
+
+    // After the first join, the agent joins again whenever it has lost its servers.
     const { datacenter, server: isServer } = config;
     const isSelected = createRejoinSampler(this.#random);
     // `retry_join` usually lists the server itself, so the first join can succeed without reaching

@@ -52,6 +52,7 @@ export async function awsLogin(params: Params, { platform, signal }: Cloud): Pro
   } = params;
   const keys = new Map(Object.entries({ access_key_id, secret_access_key, session_token }));
   const credentials = await findAwsCredentials(cloud, keys, region);
+
   // Vault uses the global endpoint by default.
   const isGlobal = region === "us-east-1" && params["sts_endpoint"] === undefined;
   const request = {
@@ -68,6 +69,7 @@ export async function awsLogin(params: Params, { platform, signal }: Cloud): Pro
     service: "sts",
     credentials,
   });
+
   // Vault looks them up by the names of Go.
   const headers = Object.entries(signed).map(([name, values]) => [
     name.replace(/(^|-)[a-z]/g, (start) => start.toUpperCase()),

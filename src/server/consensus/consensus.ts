@@ -124,6 +124,7 @@ export function inMemoryConsensus({ store, self, apply }: InMemoryConsensusOptio
     const text = "need at least one voter in configuration";
     return Promise.reject(refused(text));
   };
+
   return {
     get isLeader() {
       return isOpen;

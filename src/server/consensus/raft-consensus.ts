@@ -202,6 +202,7 @@ export class RaftConsensus implements Consensus {
       addressOf: options.addressOf,
       requestReadIndex: options.requestReadIndex,
     });
+
     this.#raft = raft;
     raft.setStall(this.#stall);
     this.#subscription = raft.subscribe((event) => {

@@ -133,6 +133,7 @@ async function createLoginToken(
   if (acl.authMethod(method.Name)?.ModifyIndex !== method.ModifyIndex) {
     throw refused("The auth method has changed during the login");
   }
+
   const bindings = logins.bindingsOf(acl.bindingRules(method.Name), method, identity);
   const namesOf = (type: Binding["type"]): readonly string[] =>
     bindings.filter((binding) => binding.type === type).map(({ name }) => name);
@@ -148,6 +149,7 @@ async function createLoginToken(
   if ([roles, policies, services, nodes, templates].every(({ length }) => length === 0)) {
     throw new RollcallError("request/forbidden");
   }
+
   const Local = method.TokenLocality !== "global";
   const identities = {
     ServiceIdentities: services.map((ServiceName) => ({ ServiceName, Datacenters: null })),
@@ -172,6 +174,7 @@ async function createLoginToken(
     ExpirationTime:
       method.MaxTokenTTL === 0 ? null : timeAt(nowMs + method.MaxTokenTTL / MILLISECOND),
   };
+
   valueOf(await context.apply(aclCommand.setToken({ ...token, Hash: tokenHash(token) })));
   return context.store.view().acl.token(token.AccessorID) ?? token;
 }

@@ -72,6 +72,7 @@ const write = (context: WriteContext, op: Op, entry: ConfigEntry): Promise<boole
       xds.requireValidExtensions(extensions);
       xds.requireAuthorizationForConsul(extensions);
     }
+
     const { configEntries } = context.store.view();
     const known = configEntries.find(entry.Kind as ConfigEntryKind, entry.Name);
     if (isDeleted && known === undefined) return true;
@@ -82,6 +83,7 @@ const write = (context: WriteContext, op: Op, entry: ConfigEntry): Promise<boole
       await writeLegacyEntry(context, isDeleted ? { ...intentions, Sources: null } : intentions);
       return true;
     }
+
     // Consul's servers would disagree on its virtual IPs: their snapshots lose the earlier
     // spelling.
     if (!isDeleted && known?.Kind === "terminating-gateway" && known.Name !== entry.Name) {
@@ -99,6 +101,7 @@ const write = (context: WriteContext, op: Op, entry: ConfigEntry): Promise<boole
     ) {
       return true;
     }
+
     await requireValidChange(context, {
       kind: entry.Kind as ConfigEntryKind,
       name: entry.Name,

@@ -119,6 +119,7 @@ class PageReader {
           (filter.Kinds?.includes(kind) ?? true) && (!caller || canSeeAnyChange(caller, kind)),
       ),
     );
+
     const nowMs = platform.clock.wallMs();
     const starts = journals.map(({ start, kinds: Kinds }) => {
       const { afterIndex: ToIndex = store.lastIndex, startMs = nowMs } = start ?? {};
@@ -132,6 +133,7 @@ class PageReader {
       });
       return startMs;
     });
+
     const sources = journals.map((journal): Source => {
       const batches = journal.read(range);
       return { journal, batches, entries: [], isDone: false, lastMs: 0, gap: undefined };
@@ -139,6 +141,7 @@ class PageReader {
     // Each reader takes its view of the journal now, as `starts` has.
     await Promise.all(sources.map((source) => this.#fill(source)));
     const Next = await this.#merge(sources, range.throughIndex, cursor);
+
     const Since = timeAt(Math.min(nowMs, ...starts));
     return {
       Server: history.options.server,

@@ -144,6 +144,7 @@ export class ServiceFeeds implements StoreObserver, Disposable {
     signal.throwIfAborted();
     const access = this.#isCurrent ? this.#accessOf(subject, []) : undefined;
     if (access === undefined) return "refused";
+
     const feed = this.#feedOf(subject);
     return new Promise((resolve, reject) => {
       const remove = (): void => {
@@ -162,6 +163,7 @@ export class ServiceFeeds implements StoreObserver, Disposable {
         reject(error);
       };
       const abort = (): void => fail(signal.reason);
+
       const wake = (): void => scheduler.add(subscriber);
       const run = (): void => {
         const { state } = feed;
@@ -175,6 +177,7 @@ export class ServiceFeeds implements StoreObserver, Disposable {
           fail(error);
         }
       };
+
       const subscriber: Subscriber = {
         ...jobOf(subject),
         run,

@@ -55,6 +55,7 @@ export class Subscriptions implements StoreObserver {
     if (method === undefined) {
       throw new GrpcError("unimplemented", `topic ${request.Topic} is not supported`);
     }
+
     const args = queryOf(request);
     const query = async (MinQueryIndex: number, signal: AbortSignal): Promise<ServiceState> => {
       const { value, meta } = await delegate.call(method, { ...args, MinQueryIndex }, { signal });
@@ -64,6 +65,7 @@ export class Subscriptions implements StoreObserver {
     let state = await query(0, signal);
     signal.throwIfAborted();
     if (request.Index !== 0) call.send(newSnapshotToFollow());
+
     let sent: ServiceState | undefined;
     if (hasFeed(method, args, config.datacenter)) {
       const subject = { ...args, Connect: method === "Health.ConnectNodes" };
@@ -75,6 +77,7 @@ export class Subscriptions implements StoreObserver {
       }
       signal.throwIfAborted();
     }
+
     const secret = args.Token || ANONYMOUS_SECRET;
     // Spellings of a name that differ only in case share a feed, so that they do not each keep a
     // copy of the instances. An empty result keeps its spelling, because a token can be denied some

@@ -181,6 +181,7 @@ export class History implements StoreObserver, AsyncDisposable {
     this.#beginIfLive(index - 1);
     const isElected = this.#recordElection(index - 1);
     this.#appliedIndex = index;
+
     try {
       const described = describeChanges(tables, index, changes, {
         wallMs: stamp?.wallMs ?? platform.clock.wallMs(),
@@ -188,6 +189,7 @@ export class History implements StoreObserver, AsyncDisposable {
         isExcluded: (key) => this.isExcluded(key),
       });
       if (described.length === 0) return isElected;
+
       const wallMs = stamp?.wallMs ?? (log.isLive() ? Math.floor(platform.clock.wallMs()) : 0);
       // `#authors` caches the token description and node name that are shown with each change, and
       // this command may have changed them. An outdated text on a later change would reveal that
@@ -197,6 +199,7 @@ export class History implements StoreObserver, AsyncDisposable {
       const author = stamp && this.#authorOf(stamp, tables, changes);
       const creator = this.#trackSessions(tables, changes, stamp);
       const keyAuthor = author ?? (creator && this.#authorOf(creator, tables, changes));
+
       for (const journal of this.journals) {
         const own = described.filter(({ Kind }) => journal.kinds.includes(Kind));
         if (own.length === 0) continue;
@@ -210,6 +213,7 @@ export class History implements StoreObserver, AsyncDisposable {
       }
       throw error;
     }
+
     this.flushSoon();
     return true;
   }

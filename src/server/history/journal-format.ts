@@ -102,6 +102,7 @@ export function encodeBlock(entries: readonly QueuedEntry[], targetBytes: number
    * counts. Undefined if there is none, or if changes were lost in between.
    */
   let neighbor: { readonly isSummary: boolean; readonly writer: string } | undefined;
+
   for (const { afterIndex, index, wallMs, gap, author, changes } of entries) {
     const startBytes = writer.lengthBytes;
     writer.integer(index);
@@ -118,6 +119,7 @@ export function encodeBlock(entries: readonly QueuedEntry[], targetBytes: number
     }
     writer.listHeader(changes.length);
     for (const change of changes) writeChange(writer, change);
+
     const isSummary = changes[0]?.count !== undefined;
     if (isSummary) format = FORMAT_WITH_COUNTS;
     if (entries[count - 1]?.index !== afterIndex || (gap !== "" && !isSummary)) {
@@ -138,11 +140,14 @@ export function encodeBlock(entries: readonly QueuedEntry[], targetBytes: number
       for (const change of changes) used.valueBytes += valueBytesOf(change);
       usage.set(writerOf(author), used);
     }
+
     count += 1;
     if (writer.lengthBytes >= targetBytes) break;
   }
+
   const ranking = [...usage].sort(([, a], [, b]) => b.sizeBytes - a.sizeBytes);
   for (const [name] of ranking.slice(WRITERS_MAX)) usage.delete(name);
+
   const block = writer.finish();
   dataViewOf(block).setUint32(0, block.length - HEADER_BYTES);
   dataViewOf(block).setUint32(4, crc32(block.subarray(HEADER_BYTES), format));

@@ -134,6 +134,7 @@ export class KvReplicator implements Disposable {
         MaxQueryTimeMs * JITTER_FACTOR_MAX +
         RESPONSE_GRACE_MS) as Instant;
     }
+
     const { value, meta } = await this.#callSource(
       "KVS.List",
       {
@@ -152,6 +153,7 @@ export class KvReplicator implements Disposable {
       this.#isFollowing = false;
       return;
     }
+
     const { Entries, Count = 0 } = value;
     if (!this.#isFollowing && Entries.length === 0 && Count === 0) this.#refuseEmptySource();
     if (since > 0) this.#sendsChangesOnly = Count > 0 || Entries.length === 0;
@@ -163,12 +165,14 @@ export class KvReplicator implements Disposable {
       if (isFull) await this.#write(await this.#deletionsByKeys(signal), signal);
       throw error;
     }
+
     if (Count > 0) await this.#write(await this.#deletionsByCount(Count, signal), signal);
     else {
       const sourceKeys = new Set(Entries.map(({ Key }) => Key));
       await this.#write(await this.#deletionsExcept(sourceKeys, signal), signal);
       this.#fullSyncAt = calledAt;
     }
+
     this.#index = meta.Index;
     this.#isFollowing = true;
     this.#lastCompleteAt = clock.now();

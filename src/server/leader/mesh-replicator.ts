@@ -167,6 +167,7 @@ export class MeshReplicator implements Disposable {
       onSourceAlive,
     } = this.#options;
     const { clock, scheduler, random } = platform;
+
     const state = { Index: 0, Written: 0, LastError: "" };
     /** When the copy became incomplete; undefined while it is complete. */
     let behindSince: number | undefined = clock.now();
@@ -174,6 +175,7 @@ export class MeshReplicator implements Disposable {
       const Lag = Math.round((clock.now() - (behindSince ?? clock.now())) * MILLISECOND);
       return { Type, Prefix: "", From, Writable: false, ...state, Lag };
     });
+
     const round = async (signal: AbortSignal, MaxQueryTimeMs: number): Promise<void> => {
       // Without a token, the list can be empty because of missing permissions.
       if (needsToken && token() === "") throw refused("there is no replication token");
@@ -191,12 +193,14 @@ export class MeshReplicator implements Disposable {
       });
       [state.LastError, behindSince] = ["", undefined];
     };
+
     const onFailure = (failure: unknown): void => {
       const error = messageOf(failure);
       [state.LastError, behindSince] = [error, behindSince ?? clock.now()];
       if (!this.#options.isMeshEnabled && error.includes("Connect must be enabled")) return;
       logger.warn(`failed to replicate ${Type}`, { from: From, error });
     };
+
     void repeatRounds({ clock, random, round, onFailure, onSourceAlive }, this.#stopping.signal);
   }
 

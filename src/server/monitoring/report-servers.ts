@@ -83,6 +83,7 @@ async function findOtherLeader(
 async function reportSelf(options: ReportOptions): Promise<ServerReport> {
   const { platform, config, store, consensus } = options;
   const DataDir = config.devMode ? "" : config.dataDir;
+
   let DiskFreeBytes = -1;
   if (DataDir !== "") {
     const measuring = platform.disk.freeBytes(DataDir).then(
@@ -92,6 +93,7 @@ async function reportSelf(options: ReportOptions): Promise<ServerReport> {
     );
     await waitAtMost(platform.clock, DISK_TIMEOUT_MS, measuring);
   }
+
   const wallMs = platform.clock.wallMs();
   const { hasCertificate, certificates } = options.tlsFiles();
   const mesh = meshExpiries(store, config, wallMs);

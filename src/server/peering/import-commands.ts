@@ -142,6 +142,7 @@ function toInstance(message: Instance, PeerName: string, name: string): CheckSer
   if (Service.Kind !== "" && !(isSidecar && Service.Proxy?.DestinationServiceName)) {
     throw refused(`an instance has the kind ${goQuote(Service.Kind)}`);
   }
+
   return {
     Node: {
       ...Node,
@@ -188,10 +189,12 @@ function importRoots(view: ReadView, peering: Peering, bytes: Uint8Array): Comma
     known.ExportedPartition === ExportedPartition &&
     [known.RootPEMs, peering.PeerCAPems].every((pems) => sameCertificates(pems, RootPEMs));
   if (isKnown) return [];
+
   const isValid = RootPEMs.length > 0 && RootPEMs.every((pem) => new X509Certificate(pem).ca);
   if (!isValid || !/^[\w.-]+$/.test(TrustDomain) || !/^[\w-]*$/.test(ExportedPartition)) {
     throw refused("the trust bundle has no certificate authority, or an invalid name");
   }
+
   // The datacenters of a federation share their roots. With other ones, the peer could issue the
   // certificates of local services.
   const own = view.ca.publicRoots();
@@ -202,6 +205,7 @@ function importRoots(view: ReadView, peering: Peering, bytes: Uint8Array): Comma
       "the peer has the trust domain of this cluster, but other certificate authorities",
     );
   }
+
   // During a rotation, the datacenters of a federation still have the former root in common.
   const sent = new Set(RootPEMs.map((pem) => pem.trim()));
   const sharing = view.peerings
@@ -213,6 +217,7 @@ function importRoots(view: ReadView, peering: Peering, bytes: Uint8Array): Comma
       "the peer has the trust domain of another peer, but other certificate authorities",
     );
   }
+
   // The intentions for a peer apply to all services of its trust domain.
   const isChanged =
     known !== undefined &&
@@ -222,6 +227,7 @@ function importRoots(view: ReadView, peering: Peering, bytes: Uint8Array): Comma
       "the peer cannot change to a trust domain that is in use: delete the peering, and establish it again",
     );
   }
+
   const Bundle = { ...TrustBundle.zero, ...roots, PeerName: peering.Name };
   return [{ type: "TrustBundleWrite", body: { Bundle } }];
 }

@@ -51,6 +51,7 @@ export function toInstanceMessage({ Node, Service, Checks }: CheckServiceNode): 
     ([tag]) => tag !== VIRTUAL_IP_TAG && !isGatewayVirtualIpTag(tag),
   );
   const isProxy = Kind === "connect-proxy";
+
   return {
     Node: {
       ID: Node.ID,

@@ -167,6 +167,7 @@ async function readTar(tar: ByteSource, state: StateSink): Promise<SnapshotMetaJ
   const hashes = new Map<string, Hash>();
   const small = new Map<string, Uint8Array>();
   let stateBytes = 0;
+
   for (;;) {
     const file = await nextFile(tar);
     if (file === undefined) break;
@@ -180,6 +181,7 @@ async function readTar(tar: ByteSource, state: StateSink): Promise<SnapshotMetaJ
       stateBytes = sizeBytes;
       await state.reserve?.(sizeBytes);
     } else if (sizeBytes > SMALL_FILE_BYTES_MAX) throw refused(`the file "${name}" is too large`);
+
     const parts: Uint8Array[] = [];
     for (let left = sizeBytes; left > 0;) {
       const part = await readFilePart(name, tar.readSome(left));
@@ -191,6 +193,7 @@ async function readTar(tar: ByteSource, state: StateSink): Promise<SnapshotMetaJ
     if (name !== STATE) small.set(name, Buffer.concat(parts));
     await tar.skip(paddingBytes(sizeBytes), TRUNCATED);
   }
+
   const sums = hashes.get(SUMS);
   hashes.delete(SUMS);
   if (sums === undefined) throw integrityError(`file missing for "${SUMS}"`);
@@ -198,6 +201,7 @@ async function readTar(tar: ByteSource, state: StateSink): Promise<SnapshotMetaJ
     if (!hashes.has(name)) throw integrityError(`file missing for "${name}"`);
   }
   verifySums(Buffer.from(small.get(SUMS) ?? []).toString(), hashes);
+
   const meta = decodeMeta(small.get(META) ?? new Uint8Array());
   if (meta.Size !== stateBytes) {
     throw refused(`failed to write snapshot, size didn't match (${stateBytes} != ${meta.Size})`);

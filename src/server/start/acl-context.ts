@@ -53,6 +53,7 @@ export function createAclContext(
   const logger = setup.logger.named("acl");
   const { acl, datacenter, nodeName, primaryDatacenter: source } = config;
   if (!acl.enabled) return undefined;
+
   const { clock, scheduler } = platform;
   const recorder = new AccessRecorder(() => clock.now());
   const primary =
@@ -68,6 +69,7 @@ export function createAclContext(
           delegate,
           recorder,
         });
+
   const defaultPolicy = () => currentConfig().acl.defaultPolicy;
   const resolving = { clock, store, datacenter, config: acl, defaultPolicy, primary, recorder };
   return {

@@ -43,6 +43,7 @@ export function createCaContext(
 ): MaintainedCa | undefined {
   const { platform, config } = setup;
   if (!config.connect.isEnabled) return undefined;
+
   const logger = setup.logger.named("connect");
   let loaded: Promise<CertificateAuthority> | undefined;
   const isSecondary = config.datacenter !== config.primaryDatacenter;
@@ -63,6 +64,7 @@ export function createCaContext(
           apply: async (command) => valueOf(await writes.apply(command)),
         }),
     ));
+
   return {
     authority,
     signsAgents: config.connect.signsClientAgents || config.autoConfig.authorization !== undefined,

@@ -90,6 +90,7 @@ export function connectDatacenters(
       coordinates: () => pool.wan.coordinates(),
     }),
   );
+
   const router = { logger, meter, datacenter, datacenters };
   const forward: Wan["forward"] = (name, send) => forwardToDatacenter(router, name, send);
   const tokenForOtherDatacenter = (token: string): Promise<string> =>
@@ -103,6 +104,7 @@ export function connectDatacenters(
     } as typeof args;
     return rpc.call(server, method, forwarded, options);
   };
+
   return {
     datacenters,
     forward,

@@ -37,6 +37,7 @@ export function createSnapshots(
   const { clock, scheduler, disk } = platform;
   const { datacenter } = config;
   const limitLog = new LimitLog({ clock, logger, meter });
+
   return new ServerSnapshots({
     clock,
     scheduler,

@@ -54,11 +54,13 @@ export function createPeeringContext(setup: Setup, options: PeeringOptions): Pee
   const createCa = (): Promise<void> =>
     ca?.created() ??
     Promise.reject(refused("cluster peering needs connect.enabled on the servers"));
+
   let duty: PeeringDuty | undefined;
   return {
     load: async () => (await load()).peeringWrites(server, createCa),
     withStatus: (peering) => duty?.withStatus(peering) ?? peering,
     gauges: () => duty?.gauges ?? [],
+
     lead: () => {
       let isLeading = true;
       const update = (): void =>
@@ -84,6 +86,7 @@ export function createPeeringContext(setup: Setup, options: PeeringOptions): Pee
         },
       };
     },
+
     createListener: (counterpart, hasState) => {
       let port: PeeringPort | undefined;
       scope.defer(() => port?.[Symbol.dispose]());

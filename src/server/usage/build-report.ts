@@ -135,6 +135,7 @@ class ReportBuilder {
     const { table, servers, nowMs, recordedSinceMs } = this.#sources;
     const { Question } = this.#query;
     const tokens = Question === "policy" ? this.#tokensOfPolicy() : undefined;
+
     let last: Row | undefined;
     for (const accessor of tokens?.map(({ AccessorID }) => AccessorID) ?? table.accessors()) {
       for (const row of withoutRepeats(table.rowsOf(accessor))) {
@@ -149,6 +150,7 @@ class ReportBuilder {
     if (Question === "graph" && this.#isInPeriod(this.#latest.get("other service"))) {
       this.#gaps.push("A server has merged rows to save memory, so edges may be missing.");
     }
+
     const shown = [...this.#shown].toSorted(([, a], [, b]) => b.lastMs - a.lastMs);
     return {
       Verdicts:

@@ -211,6 +211,7 @@ export class ServerUsage implements AsyncDisposable {
       for (const id of raftIds()) {
         servers.set(id, { name: id, problem: "is not in the gossip pool" });
       }
+
       const ask = async (id: string, name: string, fetch: () => Promise<string>): Promise<void> => {
         const askedMs = this.#nowMs;
         let problem = "";
@@ -237,6 +238,7 @@ export class ServerUsage implements AsyncDisposable {
         ...this.#others.map((one) => ask(one.id, one.name, () => this.#call(one, query))),
       ]);
       if (!hasState()) servers.set(nodeId, { name: config.nodeName, problem: "has no state yet" });
+
       const sources = {
         table,
         servers: [...servers.values()],

@@ -126,6 +126,7 @@ export async function compareServers(
       );
     return (await Promise.all(all.map(attempt))).flat();
   };
+
   const consuls = others.filter(({ runsConsul }) => runsConsul);
   const rollcalls = others.filter(({ runsConsul }) => !runsConsul);
   let recording: StateRecording | undefined;
@@ -138,12 +139,16 @@ export async function compareServers(
     [self, ...rollcalls].map((server) => ({ server })),
     ({ server }) => (server === self ? openOwn() : openRemote(options, server, request)),
   );
+
+  // All servers hash their states at the same Raft index, the earliest one that each of them can
+  // provide.
   const index = Math.max(0, ...replicas.map(({ firstIndex }) => firstIndex));
   const hashed = await forAll(replicas, async ({ server, hash }) => ({
     server,
     state: await hash(index),
   }));
   recording?.[Symbol.dispose]();
+
   const compared = await forAll(hashed, async ({ server, state }): Promise<ComparedServer> => {
     const base = hashed[0]?.state ?? state;
     const { tables } = state;
@@ -157,11 +162,13 @@ export async function compareServers(
         : groupOf(await hashDifferences(base, state, scheduler));
     return { server, index, difference: await firstDifference(base, state), group, tables };
   });
+
   for (const server of rollcalls) {
     // A failure of this call is ignored, because the server also frees the data of the verification
     // after a timeout.
     options.call(server, "Replica.Close", request, CALL_TIMEOUT).catch(() => {});
   }
+
   // Consul servers are compared one at a time, because each comparison needs memory for a whole
   // state.
   for (const server of consuls) {

@@ -53,6 +53,7 @@ export function verificationOf(comparison: Comparison): Verification {
     const found = opponent?.difference;
     return [opponent ?? base, found && { ...found, Difference: OPPOSITE[found.Difference] }];
   };
+
   const empty = zeroValue(ReplicaResult);
   const Servers = [
     ...failures.map(({ server: { id: ID, name: Name }, error }): ReplicaResult => {
@@ -67,6 +68,7 @@ export function verificationOf(comparison: Comparison): Verification {
       return { ...result, ...difference, Status: "different", Verdict: "no-majority" };
     }),
   ];
+
   const shown = majority.find(({ tables }) => tables !== undefined) ?? base;
   return {
     Index: index,

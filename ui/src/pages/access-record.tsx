@@ -157,15 +157,18 @@ function Editor({ page: { dc, kind, id }, loaded, reload }: EditorProps) {
   const [lifetime, setLifetime] = useState("");
   const [problem, setProblem] = useState("");
   const form = useRef<HTMLFormElement>(null);
+
   const faults = findRuleFaults(draft.rules);
   const showFault = (fault: RuleFault): void => {
     setProblem(faultText(fault));
     selectLine(form.current?.querySelector("textarea"), fault.line);
   };
+
   const isNew = id === "";
   const name = nameOf(kind, record);
   const isReadOnly = kind === "policies" && isBuiltIn(id);
   const isChanged = draftText(kind, draft) !== draftText(kind, saved);
+
   const save = async (): Promise<void> => {
     const api = client.peek();
     try {
@@ -174,6 +177,7 @@ function Editor({ page: { dc, kind, id }, loaded, reload }: EditorProps) {
         say("Not saved: somebody else has changed it. Reload the page.", { isError: true });
         return;
       }
+
       const scope = {
         ...(isLocal && { Local: true }),
         ...(lifetime !== "" && { ExpirationTTL: lifetime }),
@@ -193,6 +197,7 @@ function Editor({ page: { dc, kind, id }, loaded, reload }: EditorProps) {
       else showFault(fault);
     }
   };
+
   const reviewed = [
     draftText(kind, draft),
     ...(lifetime === "" ? [] : [`Expires: ${LIFETIMES[lifetime]}`]),

@@ -105,10 +105,12 @@ function AccessOverview({ page }: { readonly page: Extract<Page, { name: "access
     () => (isAsked ? ask(question) : Promise.resolve(undefined)),
     JSON.stringify([isAsked, question]),
   );
+
   if (lists === undefined) {
     if (error === undefined) return <Loading title="Access" />;
     return <Failure title="Access control cannot be shown" error={error} needs="`acl:read`" />;
   }
+
   const kind = page.section === "check" ? "tokens" : page.section;
   return (
     <>
@@ -181,12 +183,14 @@ interface QuestionProps {
 function Question({ dc, question, tokens }: QuestionProps) {
   const { accessor, access } = question;
   const [resource, setResource] = useState(question.resource);
+
   const submit = (event: SubmitEvent): void => {
     event.preventDefault();
     const fields = new FormData(event.target as HTMLFormElement);
     const search = Object.fromEntries([...fields].filter(([, value]) => value !== ""));
     open(hrefOf({ name: "access", dc, section: "check" }, search as Record<string, string>));
   };
+
   return (
     <form class="filters questions" onSubmit={submit}>
       <label>
@@ -377,11 +381,13 @@ function Lists(props: ListsProps) {
   const verdictOf = useVerdicts(usage);
   const lastUseOf = ({ id }: Pick<Item, "id">): string =>
     usage === undefined ? "" : lastUseText(verdictOf(id), usage.report ?? { Now: "" }, period);
+
   const isWaiting = isTokens && unusedPeriod() !== "" && usage === undefined;
   const items = all
     .filter(({ name, grants, detail, id }) => matchesFilter(name, grants, detail, id))
     .filter(({ id }) => !isTokens || matchesUnused(verdictOf(id)))
     .toSorted((a, b) => (a.name < b.name ? -1 : 1));
+
   return (
     <section>
       <div class="tabs">

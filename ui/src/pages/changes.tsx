@@ -97,6 +97,7 @@ function ChangeList({ dc, recorded, loadOlder, isSearching }: ChangeListProps) {
   if (!isHeld || recorded.changes[0] === shown.current.changes[0]) shown.current = recorded;
   const lastShown = shown.current.changes[0]?.Index ?? 0;
   const waiting = recorded.changes.filter(({ Index }) => Index > lastShown).length;
+
   const filter = queryValue("filter").trim().toLowerCase();
   const kind = queryValue("kind");
   const at = queryValue("at");
@@ -111,6 +112,7 @@ function ChangeList({ dc, recorded, loadOlder, isSearching }: ChangeListProps) {
   const lines = matching.filter(({ atMs, index }) => !(atMs < startMs) || at === String(index));
   const earlierCount =
     countOf(matching.filter(({ atMs }) => !(atMs < startOf(LONGEST)))) - countOf(lines);
+
   const title = isSearching
     ? `Searching the last ${WINDOWS[window][0]}`
     : changesTitle(countOf(lines), window, coversWindow(shown.current), `${filter}${kind}` !== "");
@@ -121,6 +123,7 @@ function ChangeList({ dc, recorded, loadOlder, isSearching }: ChangeListProps) {
     action: ({ text, count }) => (count > 1 ? `${text} ${count} times` : text),
   });
   const text = (): string => textOf(lines, `${title} in ${dc}`);
+
   return (
     <>
       <div class="heading">

@@ -59,6 +59,7 @@ export function ConfigEntriesPage({ dc }: { readonly dc: string }) {
     if (error === undefined) return <Loading title="Config entries" />;
     return <Failure title="Config entries cannot be shown" error={error} needs="`mesh:read`" />;
   }
+
   const keyOf = ({ kind, name }: StoredEntry): string => `${kind}/${name}`;
   const shown = entries
     .filter((entry) => matchesFilter(keyOf(entry)))
@@ -66,6 +67,7 @@ export function ConfigEntriesPage({ dc }: { readonly dc: string }) {
       (a, b) =>
         Math.sign(b.problems.length) - Math.sign(a.problems.length) || a.name.localeCompare(b.name),
     );
+
   return (
     <>
       <h1>{titleOf(entries)}</h1>

@@ -55,6 +55,7 @@ interface EntryProps {
 
 function NewEntry({ dc, kind }: Omit<EntryProps, "name">) {
   const id = `config ${dc} ${kind}`;
+
   const create = async (text: string): Promise<boolean> => {
     const api = client.peek();
     const entry = parseEntry(text);
@@ -69,6 +70,7 @@ function NewEntry({ dc, kind }: Omit<EntryProps, "name">) {
   };
   const select = (selected: string): void =>
     open(hrefOf({ name: "config-entry", dc, kind: selected, entry: "" }));
+
   return (
     <>
       <h1>Create a config entry</h1>
@@ -131,6 +133,7 @@ function Entry(props: EntryProps) {
   );
   const isWritable = useAllowed(...ruleOf(props, "write"), "write");
   const [showsKeys, setShowsKeys] = useState(false);
+
   if (value === undefined) {
     if (error === undefined) return <Loading title={name} />;
     return (
@@ -148,6 +151,7 @@ function Entry(props: EntryProps) {
       </Notice>
     );
   }
+
   const write = async (text: string): Promise<boolean> => {
     const undo = await replaceEntry(client.peek(), entry, parseEntry(text, entry));
     if (undo === undefined) return false;
@@ -161,6 +165,7 @@ function Entry(props: EntryProps) {
     sayChanged(`Deleted ${path}`, undo);
     open(hrefOf({ name: "config-entries", dc }));
   };
+
   const command = `rollcall config read -kind=${kind} -name='${name.replaceAll("'", "'\\''")}'`;
   const isShown = entry !== undefined && draft === undefined;
   return (

@@ -10,6 +10,7 @@ export function CreateKeyPage({ page }: { readonly page: Extract<Page, { name: "
   const { dc, folder } = page;
   const [key, setKey] = useState(folder + queryValue("name"));
   const [value, setValue] = useState("");
+
   const create = async (): Promise<void> => {
     const api = client.peek();
     try {
@@ -24,6 +25,7 @@ export function CreateKeyPage({ page }: { readonly page: Extract<Page, { name: "
       say(`Not created: ${(error as Error).message}`, { isError: true });
     }
   };
+
   return (
     <>
       <nav class="crumbs" aria-label="Path">

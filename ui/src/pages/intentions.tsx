@@ -63,18 +63,21 @@ export function IntentionsPage({ page }: { readonly page: IntentionsPageOf }) {
     (options) => read(options, connection),
   );
   const [edited, edit] = useState<Connection>();
+
   if (value === undefined) {
     if (error === undefined) return <Loading title="Intentions" />;
     return (
       <Failure title="The intentions cannot be shown" error={error} needs="`intentions:read`" />
     );
   }
+
   const { isAllowed } = value;
   const shown = intentionsOf(value.intentions, service);
   const filter = queryValue("filter").trim().toLowerCase();
   const rows = shown.filter((one) => textOf(one).toLowerCase().includes(filter));
   const isAsked = source !== "" && destination !== "";
   const reason = reasonText(decidingIntention(value.intentions, connection), isAllowed === true);
+
   return (
     <>
       <nav class="crumbs" aria-label="Path">
@@ -172,6 +175,7 @@ interface QuestionProps extends ListProps {
 function Question({ page, connection, intentions, edit }: QuestionProps) {
   const [{ source, destination }, setConnection] = useState(connection);
   const names = (catalog.value.value?.Services ?? []).map(({ Name }) => Name);
+
   const submit = (event: SubmitEvent): void => {
     event.preventDefault();
     const asked = { source: source.trim(), destination: destination.trim() };
@@ -182,6 +186,7 @@ function Question({ page, connection, intentions, edit }: QuestionProps) {
     } else if (action === "permissions") edit(asked);
     else show();
   };
+
   const isDisabled = writeObstacle.value !== "";
   return (
     <form class="filters questions connection" onSubmit={submit}>
@@ -231,6 +236,7 @@ function Cells({ intention, intentions, edit }: ListProps & { readonly intention
   const [name, verdict] = [arrow(connection), verdictOf(intention, intentions)];
   const details = [...conditionsOf(intention), intention.Description].filter(Boolean).join("; ");
   const isDisabled = writeObstacle.value !== "";
+
   const button = (label: string, act: () => unknown) => (
     <button
       type="button"
@@ -241,6 +247,7 @@ function Cells({ intention, intentions, edit }: ListProps & { readonly intention
       {label}
     </button>
   );
+
   return (
     <>
       <span role="cell" class="name">

@@ -76,6 +76,7 @@ function Folder({ dc, folder, opened }: FolderProps) {
     const isAlone = current.name === "kv" && current.path === folder;
     return isAlone ? read(options) : readBesideKey(options);
   });
+
   const title = folder === "" ? "Keys" : folder;
   if (value === undefined) {
     if (error === undefined) return opened === folder ? <Loading title={title} /> : <div />;
@@ -87,6 +88,7 @@ function Folder({ dc, folder, opened }: FolderProps) {
       />
     );
   }
+
   const isOnly = opened === folder;
   const hasTabs = isOnly && folder !== "" && value.length > 0;
   const isUsage = hasTabs && queryValue("tab") === "usage";
@@ -150,11 +152,13 @@ function KeyList({ dc, folder, opened, keys }: KeyListProps) {
   const isFolder = (key: string): boolean => key.endsWith("/");
   const period = isOnly ? unusedPeriod() : "";
   const { usage, verdictOf } = useKeyVerdicts(folder, period);
+
   const entries = keys.filter((key) => key !== folder);
   const shown = entries
     .filter((key) => key.slice(folder.length).toLowerCase().includes(wanted))
     .filter((key) => period === "" || matchesUnused(verdictOf(key)))
     .toSorted((a, b) => Number(isFolder(b)) - Number(isFolder(a)) || (a < b ? -1 : 1));
+
   return (
     <>
       {keys.length > 0 && (

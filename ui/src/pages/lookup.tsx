@@ -62,6 +62,7 @@ export function LookupPage({ page }: { readonly page: Extract<Page, { name: "loo
     const all = await client.peek().health.service(path, withoutIndex(options));
     return { ...answer, value: lookupResult(answer.value as ExplainedInstances, all) };
   });
+
   if (value === undefined) {
     const { service } = page;
     if (error === undefined) return <Loading title={service} />;
@@ -73,6 +74,7 @@ export function LookupPage({ page }: { readonly page: Extract<Page, { name: "loo
       />
     );
   }
+
   return (
     <>
       <nav class="crumbs" aria-label="Path">
@@ -112,6 +114,7 @@ function Result({
   const nodes = [...returned, ...excluded.map(({ instance }) => instance)].map(({ node }) => node);
   const unsynced = unsyncedTexts(faults.value ?? NO_FAULTS, nodes);
   const text = (): string => lookupText(request, result, urlOf(location.href));
+
   return (
     <>
       <div class="heading">
@@ -160,6 +163,7 @@ function InstanceList({
   readonly rows: readonly InstanceRow[];
 }) {
   if (rows.length === 0) return null;
+
   const shown = rows.filter(({ instance, reasons }) =>
     matchesFilter(...instanceTexts(instance), ...reasons),
   );
@@ -167,6 +171,7 @@ function InstanceList({
     name: ({ instance }) => instance.id,
     address: ({ instance }) => `${instance.address} on ${instance.node}`,
   });
+
   return (
     <section>
       <h2>
@@ -297,6 +302,7 @@ function Unknown({ request: { service, dc } }: { readonly request: LookupRequest
   const names = [...(overview.value?.all.keys() ?? [])];
   const similar = similarNames(service, names);
   const { elsewhere, mayRead } = useElsewhere(service, dc);
+
   return (
     <section class="notice">
       <h1>

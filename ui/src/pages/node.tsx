@@ -49,6 +49,7 @@ export function NodePage({ page }: { readonly page: Extract<Page, { name: "node"
       .call("GET /v1/internal/ui/node/:node", { ...options, path: node });
     return answer;
   });
+
   const crumbs = (
     <nav class="crumbs" aria-label="Path">
       <a href={hrefOf({ name: "nodes", dc })}>Nodes</a>
@@ -75,6 +76,7 @@ export function NodePage({ page }: { readonly page: Extract<Page, { name: "node"
       </>
     );
   }
+
   return (
     <>
       {crumbs}
@@ -98,6 +100,7 @@ function NodeSections({ dc, info }: { readonly dc: string; readonly info: NodeIn
       status: reported.unsynced.has(name) ? worstOf([last, "warning"]) : last,
     };
   });
+
   const shownInstances = instances.filter(
     ({ id, service, address, tags, status }) =>
       matchesStatus(status) && matchesFilter(id, service, address, tags),
@@ -111,6 +114,7 @@ function NodeSections({ dc, info }: { readonly dc: string; readonly info: NodeIn
     name: ({ id }) => id,
     address: ({ address }) => address,
   });
+
   return (
     <>
       <div class="heading">

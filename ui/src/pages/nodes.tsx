@@ -25,6 +25,7 @@ export function NodesPage() {
     () => columnWidths(nodes, { name: ({ name }) => name, address: ({ address }) => address }),
     [nodes],
   );
+
   const filter = queryValue("filter").trim().toLowerCase();
   const status = queryValue("status");
   const shown = nodes.filter(
@@ -33,6 +34,7 @@ export function NodesPage() {
       (status === "" || (status === "problems") === (node.status !== "passing")),
   );
   const held = useHeldOrder(shown, ({ name }) => name, `${filter} ${status}`);
+
   if (value === undefined || reported === undefined) {
     if (error === undefined) return <Loading title="Nodes" />;
     return <Failure title="The nodes cannot be shown" error={error} needs="`node:read`" />;
@@ -40,6 +42,7 @@ export function NodesPage() {
   if (nodes.length === 0) {
     return <NothingVisible title="No nodes are visible" needs="`node:read`" />;
   }
+
   return (
     <>
       <h1>{nodesTitle(nodes)}</h1>

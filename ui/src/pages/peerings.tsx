@@ -60,6 +60,7 @@ export function PeeringsPage({
     isWritable: useAllowed("peering", "", "write"),
     reload: () => setLoads(loads + 1),
   };
+
   if (value === undefined) {
     if (error === undefined) return <Loading title="Peerings" />;
     return <Failure title="Peerings cannot be shown" error={error} needs="`peering:read`" />;
@@ -69,6 +70,7 @@ export function PeeringsPage({
   if (peering === undefined && (peer === "" || peer === "create")) {
     return <List {...common} peerings={value ?? []} />;
   }
+
   return (
     <>
       <nav class="crumbs" aria-label="Path">
@@ -104,6 +106,7 @@ function List({
   const shown = peerings
     .filter(({ Name }) => matchesFilter(Name))
     .toSorted((a, b) => compareStatus(stateOf(a)[0], stateOf(b)[0]));
+
   return (
     <>
       <div class="heading">
@@ -175,12 +178,14 @@ function Details({
   const { Name, Remote, StreamStatus, Meta } = peering;
   const addresses = peering.PeerServerAddresses ?? [];
   const isDialer = addresses.length > 0;
+
   const remove = async (): Promise<void> => {
     await client.peek().peering.delete(Name);
     sayChanged(`Deleted the peering with ${Name}`);
     open(hrefOf({ name: "peerings", dc, peer: "" }));
     reload();
   };
+
   return (
     <>
       <div class="heading">
@@ -259,9 +264,11 @@ function Services({ dc, peer, direction }: ServicesProps) {
     `${dc} ${peer}`,
     polled((options) => client.peek().call(endpoint, { ...options, peer })),
   );
+
   const services = (value ?? []).filter(({ Kind }) => Kind !== "connect-proxy");
   const shown = services.filter(({ Name }) => matchesFilter(Name));
   const label = `${direction} services`;
+
   return (
     <section>
       <h2>

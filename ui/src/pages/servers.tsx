@@ -77,12 +77,14 @@ function Healths({ health }: { readonly health: OperatorHealthReply }) {
     if (member !== undefined) return programOf(member);
     return version === "" ? "" : `API of Consul ${version}`;
   };
+
   const servers = (health.Servers ?? []).toSorted(
     (a, b) =>
       Number(a.Healthy) - Number(b.Healthy) ||
       Number(b.Leader) - Number(a.Leader) ||
       (a.Name < b.Name ? -1 : 1),
   );
+
   return (
     <>
       <div class="heading">
@@ -201,6 +203,7 @@ function Replications() {
       .then(setAll, () => {});
   }, [serverHealth.value.loadedMs]);
   if (all.length === 0) return null;
+
   return (
     <section>
       <h2>Replication</h2>
@@ -246,8 +249,10 @@ function NoLeader() {
     if (error === undefined) return <Loading title="No leader" />;
     return <Failure title="No leader" error={error} needs="`node:read`" />;
   }
+
   const servers = serverMembers(value ?? [], dc);
   const failed = servers.filter(({ isReachable }) => !isReachable).map(({ name }) => name);
+
   return (
     <>
       <h1>{noLeaderTitle(servers)}</h1>

@@ -133,6 +133,7 @@ function Instances({ service, dc, records, isPartial, proxies, opened, tab }: In
     address: ({ address }) => address,
     node: ({ node }) => node,
   });
+
   const gone = useGone(instances);
   const dashboard = dashboardUrlOf(agentSettings.dashboardUrl, service, dc);
   const openedKey = opened && instanceKey(opened.node, opened.id);
@@ -146,6 +147,7 @@ function Instances({ service, dc, records, isPartial, proxies, opened, tab }: In
     commonTraitText(instances),
   ];
   const Content = TABS.find((one) => one.tab === tab)?.Content;
+
   return (
     <>
       <nav class="crumbs" aria-label="Path">
@@ -296,6 +298,7 @@ function InstanceRow({
   const maintenance = (record.Checks ?? []).find(isMaintenanceCheck);
   const isUnknown = faults.value?.unsynced.has(node) === true;
   const words = isUnknown ? `last known as ${STATUS_WORDS[status]}` : STATUS_WORDS[status];
+
   return (
     <div class={isOpen ? "instance open" : "instance"} role="rowgroup">
       <div class="row" role="row">

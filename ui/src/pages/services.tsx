@@ -105,6 +105,7 @@ function ServiceList({ found }: { readonly found: Overview }) {
   const status = queryValue("status");
   const source = queryValue("source");
   const sort = queryValue("sort", "worst");
+
   const sorted = useMemo(() => sortedItems(found, sort), [found, sort]);
   const period = unusedPeriod();
   const usage = useUsage(period === "" ? undefined : { question: "services", period });
@@ -115,9 +116,11 @@ function ServiceList({ found }: { readonly found: Overview }) {
   const items = sorted.filter(isFiltered ? isShown : (item) => item.isOnFailingNode !== true);
   const reset = [dc, filter, status, source, period, sort].join("\n");
   const { items: held, movedCount, sortAgain, handlers } = useHeldOrder(items, keyOf, reset);
+
   const title = overviewTitle(found);
   const failOpen = useFailOpen(dc, hasNoPassingInstance);
   const widths = useMemo(() => widthsOf(found, failOpen), [found, failOpen]);
+
   return (
     <>
       <div class="heading">
@@ -327,6 +330,7 @@ function Cells({ item, dc, failOpen }: CellsProps) {
     );
   }
   if (service === undefined) return null;
+
   const { name, status, passing, total, counts, reason, tags, sinceMs } = service;
   return (
     <>

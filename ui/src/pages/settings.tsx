@@ -3,6 +3,7 @@ import { preferences, setPreferences, type Preferences } from "../preferences.ts
 
 export function SettingsPage() {
   const { theme, density, hasLetterShortcuts, hidesValues } = preferences.value;
+
   return (
     <>
       <h1>Settings of this browser</h1>

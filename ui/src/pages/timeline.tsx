@@ -43,6 +43,7 @@ export function Timeline({ service, dc }: { readonly service: string; readonly d
     polled(readHealth(service, sinceMs)),
   );
   const all = useHistory(`${span.id} ${kind}`, { kind, sinceMs }).value;
+
   const spans = (
     <div class="spans" role="group" aria-label="Time">
       {SPANS.map(({ id, label }) => (
@@ -67,16 +68,19 @@ export function Timeline({ service, dc }: { readonly service: string; readonly d
       </p>
     );
   }
+
   const known = value?.steps ?? [];
   // The clock of this computer can be behind.
   const toMs = Math.max(wallMs(), known.at(-1)?.atMs ?? 0);
   const fromMs = toMs - span.spanMs;
   const steps = known.filter((_, at) => (known[at + 1]?.atMs ?? toMs) > fromMs);
+
   const drops = dropsOf(steps);
   const askedMs = Number(queryValue("at"));
   const selectedMs = askedMs > 0 && askedMs < toMs + span.spanMs ? askedMs : drops[0]?.first.atMs;
   const drop = drops.find(({ first }) => first.atMs === selectedMs);
   const select = (atMs: number): void => setQueryValue("at", String(Math.round(atMs)));
+
   const marks = (all?.changes ?? []).flatMap(({ Time, Kind }) =>
     Time === null ? [] : [{ atMs: parseTimeMs(Time), isEdit: EDIT_KINDS.includes(Kind) }],
   );
@@ -85,6 +89,7 @@ export function Timeline({ service, dc }: { readonly service: string; readonly d
   const indexes = new Set(falls.map(({ index }) => index));
   const causes = (value?.recorded.changes ?? []).filter(({ Index }) => indexes.has(Index));
   const startMs = steps[0]?.atMs ?? toMs;
+
   return (
     <div class="timeline">
       <section class="panel" aria-label="Healthy instances">

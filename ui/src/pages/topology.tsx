@@ -92,6 +92,7 @@ function MeshTopology(subject: Subject) {
     edges.map(({ key, verdict, isRegistered }) => `${key}${verdict}${isRegistered}`).join(),
   );
   const faultAt = (side: Side, edge: Edge) => faultOf(edge, answers?.get(side + edge.key));
+
   if (mesh === undefined) {
     if (error === undefined) {
       return (
@@ -121,6 +122,7 @@ function MeshTopology(subject: Subject) {
       </p>
     );
   }
+
   const findings = topologyFindings(service, mesh);
   const rates = traffic.error === undefined ? traffic.value : undefined;
   const column = (side: Side, title: string) => ({
@@ -147,6 +149,7 @@ function MeshTopology(subject: Subject) {
             })),
   });
   const self = { id: SELF, class: "self", content: <OwnCard service={service} mesh={mesh} /> };
+
   return (
     <>
       {findings.length > 0 && <p class="finding">{findings.join(" ")}</p>}
@@ -268,6 +271,7 @@ function Card({ service, edge, fault, side, mesh, dc, traffic }: CardProps) {
     edge.hasMeshGateway && "through a mesh gateway",
     !edge.isRegistered && !mesh.isPartial && name !== ANY && !peer && "only in an intention",
   ].filter(Boolean);
+
   const [from, to] = side === "upstreams" ? [service, name] : [name, service];
   const status = fault?.status ?? health?.status ?? "none";
   const isFailing =
@@ -276,6 +280,7 @@ function Card({ service, edge, fault, side, mesh, dc, traffic }: CardProps) {
     (side === "upstreams" && health?.status === "critical");
   const rates = traffic?.[side].get(edge.key);
   const { rate, errors } = trafficText(rates ?? {});
+
   return (
     <>
       <StatusIcon status={status} {...(status === "none" ? { label: "" } : {})} />

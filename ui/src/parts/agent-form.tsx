@@ -94,6 +94,7 @@ export function Maintenance({ target, checks, close }: MaintenanceProps) {
   const name = serviceId === "" ? node : serviceId;
   const option = serviceId === "" ? "" : ` -service=${quote(serviceId)}`;
   const active = checks.find((one) => isMaintenanceCheck(one) && one.ServiceID === serviceId);
+
   if (active !== undefined) {
     const end = async (): Promise<void> => {
       await endMaintenance(target);
@@ -113,6 +114,7 @@ export function Maintenance({ target, checks, close }: MaintenanceProps) {
       </AgentForm>
     );
   }
+
   const start = async (): Promise<void> => {
     await startMaintenance(reason)(target);
     sayChanged(`Started maintenance of ${name}`, () => endMaintenance(target));

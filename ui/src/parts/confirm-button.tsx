@@ -28,6 +28,7 @@ export function ConfirmButton(props: ConfirmButtonProps) {
   const { action, object, asksName, isPlain, isLoading, onToggle, run, children } = props;
   const [isOpen, setOpen] = useState(false);
   const [typed, setTyped] = useState("");
+
   const toggle = (opens: boolean): void => {
     setOpen(opens);
     onToggle?.(opens);
@@ -44,6 +45,7 @@ export function ConfirmButton(props: ConfirmButtonProps) {
       say(`${action} ${object}: ${(error as Error).message}`, { isError: true });
     }
   };
+
   return (
     <>
       <button

@@ -71,6 +71,7 @@ function DeleteFolder({ folder, close }: { readonly folder: string; readonly clo
   const count = entries?.length ?? 0;
   const isLoaded = entries !== undefined && usage !== undefined;
   const isConfirmed = isLoaded && (count <= UNCONFIRMED_MAX || typed === folder);
+
   const remove = async (): Promise<void> => {
     try {
       const before = await api.kv.list(folder);
@@ -92,6 +93,7 @@ function DeleteFolder({ folder, close }: { readonly folder: string; readonly clo
       say((failure as Error).message, { isError: true });
     }
   };
+
   const command = `rollcall kv export ${folder} > backup.json && rollcall kv delete -recurse ${folder}`;
   return (
     <Dialog title={`Delete ${folder}`} onClose={close}>
@@ -129,6 +131,7 @@ function CopyFolder({ dc, folder, close }: CopyFolderProps) {
   const [typed, setTyped] = useState(folder);
   const [isBusy, setBusy] = useState(false);
   const target = typed === "" || typed.endsWith("/") ? typed : `${typed}/`;
+
   const run = async (isMove: boolean): Promise<void> => {
     const api = client.peek();
     setBusy(true);
@@ -156,6 +159,7 @@ function CopyFolder({ dc, folder, close }: CopyFolderProps) {
       setBusy(false);
     }
   };
+
   const isDisabled = isBusy || target === "" || target === folder;
   return (
     <Dialog title={`Copy or move ${folder}`} onClose={close}>

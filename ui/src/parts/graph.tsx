@@ -46,6 +46,7 @@ export function Graph({ label, columns, edges }: GraphProps) {
   const root = useRef<HTMLDivElement>(null);
   const [anchors, setAnchors] = useState<Anchors>({});
   const [pointed, setPointed] = useState("");
+
   useLayoutEffect(() => {
     const element = root.current;
     if (element === null) return undefined;
@@ -58,11 +59,13 @@ export function Graph({ label, columns, edges }: GraphProps) {
     observer.observe(element);
     return () => observer.disconnect();
   });
+
   const isPointed = ({ from, to }: GraphEdge): boolean => from === pointed || to === pointed;
   // Lines share their vertical parts, where the last one is visible.
   const rank = (edge: GraphEdge): number =>
     isPointed(edge) ? 2 : Number((edge.kind ?? "plain") === "plain");
   const lines = linesOf(edges, anchors).toSorted((a, b) => rank(a.edge) - rank(b.edge));
+
   return (
     <div ref={root} class="graph" role="group" aria-label={label}>
       <svg class="lines" aria-hidden="true">

@@ -27,14 +27,17 @@ const KEYBOARD_STEPS = 60;
 
 export function HealthChart(props: HealthChartProps) {
   const { fromMs, toMs, tickMs, steps, drops, marks, marksFromMs, selectedMs, select } = props;
+  // `x` is a percentage of the width, so that the chart can grow. `y` is in pixels.
   const spanMs = toMs - fromMs;
   const x = (atMs: number): number => Math.min(100, Math.max(0, ((atMs - fromMs) / spanMs) * 100));
   const highest = Math.max(1, ...steps.map(({ total }) => total));
   const y = (count: number): number => AXIS - (count / highest) * (AXIS - TOP);
   const knownX = x(steps[0]?.atMs ?? toMs);
+
   const line = (count: "healthy" | "total"): string =>
     `M${knownX} ${y(steps[0]?.[count] ?? 0)}${steps.map((step) => `H${x(step.atMs)}V${y(step[count])}`).join("")}H100`;
   const area = (count: "healthy" | "total"): string => `${line(count)}V${AXIS}H${knownX}z`;
+
   const midnightMs =
     toMs -
     secondOfDay(toMs)
@@ -46,11 +49,13 @@ export function HealthChart(props: HealthChartProps) {
     { length: Math.ceil(spanMs / tickMs) },
     (_, at) => lastTickMs - at * tickMs,
   );
+
   const places = (isEdit: boolean): number[] => [
     ...new Set(
       marks.filter((one) => one.isEdit === isEdit).map(({ atMs }) => Math.round(x(atMs) * 4) / 4),
     ),
   ];
+
   const click = (event: MouseEvent): void => {
     const { left, width } = (event.currentTarget as Element).getBoundingClientRect();
     const atMs = fromMs + ((event.clientX - left) / width) * spanMs;
@@ -58,6 +63,7 @@ export function HealthChart(props: HealthChartProps) {
     const near = drops.map(({ first }) => first.atMs).filter((ms) => distance(ms) < NEAR_PX);
     select(near.toSorted((a, b) => distance(a) - distance(b))[0] ?? atMs);
   };
+
   const shape = (left: number, d: string, name: string) => (
     <svg x={`${left}%`}>
       <path class={name} d={d} />

@@ -50,6 +50,7 @@ function NoKey({ dc, name }: KeyProps) {
   const versions = useVersions(name, 0);
   const isWritable = useAllowed("key", name, "write");
   const deletedAt = versions[0]?.entry === undefined ? versions[0]?.time : undefined;
+
   const restore = async (entry: KvEntry): Promise<void> => {
     const api = client.peek();
     try {
@@ -60,6 +61,7 @@ function NoKey({ dc, name }: KeyProps) {
       say(`Not restored: ${(failure as Error).message}`, { isError: true });
     }
   };
+
   return (
     <section class="key-view">
       <h1>
@@ -110,6 +112,7 @@ function Entry({ dc, name, entry, isDeleted }: EntryProps) {
   const text = textOf(entry.Value);
   const isWritable = useAllowed("key", name, "write");
   const canChange = !isDeleted && source === undefined && isWritable;
+
   /** Opens the editor with the text of this or an earlier version. */
   const edit = (version: KvEntry): void => {
     setDraft(id, { text: version.text(), base: entry });
@@ -126,11 +129,13 @@ function Entry({ dc, name, entry, isDeleted }: EntryProps) {
     } else if (saved !== undefined) sayChanged(`Created ${name}`, () => deleteKey(api, saved));
     return true;
   };
+
   const obstacle =
     writeObstacle.value || (text === undefined ? "Binary values cannot be edited here." : "");
   const versions = useVersions(name, isDeleted ? 0 : entry.ModifyIndex);
   const isHistoryOpen = queryValue("history") !== "";
   const command = `rollcall kv put -cas -modify-index=${entry.ModifyIndex} ${name} @value`;
+
   return (
     <section class={isDeleted ? "key-view deleted" : "key-view"}>
       <div class="heading">

@@ -28,6 +28,7 @@ export function LinkList({ kind, value, change }: LinkListProps) {
   // Those of the saved record come first, and no row moves after a click.
   const [saved] = useState(new Set(selected));
   const [filter, setFilter] = useState("");
+
   const matches = (all ?? [])
     .filter(({ Name, Description }) =>
       `${Name}\n${Description}`.toLowerCase().includes(filter.trim().toLowerCase()),
@@ -42,6 +43,7 @@ export function LinkList({ kind, value, change }: LinkListProps) {
         : [...selected, name]
       ).join("\n"),
     );
+
   return (
     <fieldset class="link-list">
       <legend>

@@ -11,6 +11,7 @@ export const isLoginOpen = signal(false);
 export function Login() {
   const [error, setError] = useState("");
   if (!isLoginOpen.value && !wasRejected.value) return null;
+
   const close = (): void => {
     isLoginOpen.value = false;
     wasRejected.value = false;
@@ -28,6 +29,7 @@ export function Login() {
       setError(isUnknown ? "No token has this secret." : (failure as Error).message);
     }
   };
+
   return (
     <Dialog title="Log in" onClose={close}>
       <form onSubmit={(event) => void submit(event)}>

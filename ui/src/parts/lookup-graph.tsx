@@ -112,6 +112,7 @@ function Neighbors({ service, dc, report, period }: NeighborsProps) {
     }
     return { title, count: all.length, nodes, edges };
   };
+
   const gap = report.Gaps?.[0];
   const callers = columnAt(
     "callers",
@@ -125,6 +126,7 @@ function Neighbors({ service, dc, report, period }: NeighborsProps) {
     "Looks up",
     "No lookup is known to come from this service. A lookup counts for a service if its token has the identity of the service, or if its node runs no other service. The drawing has only what your token may read.",
   );
+
   const { status, text } = localHealth(service);
   const content = (
     <>
@@ -133,6 +135,7 @@ function Neighbors({ service, dc, report, period }: NeighborsProps) {
       <p class="detail">{text}</p>
     </>
   );
+
   return (
     <Graph
       label={`Lookups of ${service}`}

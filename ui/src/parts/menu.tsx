@@ -13,6 +13,7 @@ export function Menu() {
   const menu = useRef<HTMLDetailsElement>(null);
   const close = (): void => void (menu.current && (menu.current.open = false));
   useEffect(close, [page.value]);
+
   useEffect(() => {
     const closeOutside = (event: Event): void => {
       if (menu.current?.contains(event.target as Node) === false) close();
@@ -24,6 +25,7 @@ export function Menu() {
       document.removeEventListener("focusin", closeOutside);
     };
   }, []);
+
   return (
     <details
       ref={menu}

@@ -46,6 +46,7 @@ function PeeringDialog({
   const [token, setToken] = useState("");
   const [error, setError] = useState("");
   const [isBusy, setBusy] = useState(false);
+
   const close = (): void => {
     hide();
     if (token !== "") onChanged();
@@ -69,6 +70,7 @@ function PeeringDialog({
     }
     setBusy(false);
   };
+
   const isGenerating = step === "generate";
   return (
     <Dialog title={STEPS[step]} onClose={close}>

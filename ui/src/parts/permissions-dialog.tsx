@@ -37,6 +37,7 @@ export function PermissionsDialog({ connection, intentions, close }: DialogProps
   const [Description, setDescription] = useState(from?.Description ?? "");
   const [error, setError] = useState("");
   const title = `Permissions of ${arrow(connection)}`;
+
   const save = (event: SubmitEvent): void => {
     event.preventDefault();
     const to = {
@@ -50,6 +51,7 @@ export function PermissionsDialog({ connection, intentions, close }: DialogProps
       (failure: Error) => setError(errorText(failure, connection)),
     );
   };
+
   return (
     <Dialog title={title} onClose={close} class="wide">
       <DialogHeading text={title} close={close} />
@@ -153,6 +155,7 @@ function PermissionFields({ value, change }: FieldProps<Permission>) {
     (Object.keys(PATH_TESTS) as PathTest[]).find((one) => http[one] !== undefined) ?? "PathPrefix";
   const [path, headers] = [http[test] ?? "", http.Header ?? []];
   const set = (HTTP: Http): void => change({ ...value, HTTP });
+
   return (
     <>
       <div class="line">

@@ -106,6 +106,7 @@ function Chain({
    */
   const usedOf = ({ target, failover }: ResolverCard): number =>
     [target, ...failover].findIndex((one) => !isDown(one));
+
   const card = (id: string, target: DiscoveryTarget, note: string, isFailing: boolean) => ({
     id,
     class: isFailing ? "failing" : "",
@@ -123,6 +124,7 @@ function Chain({
       };
     }),
   );
+
   const columns: readonly GraphColumn[] = [
     {
       title: "Routes",
@@ -148,6 +150,7 @@ function Chain({
     },
     { title: "Failover", nodes: failovers.map(({ node }) => node) },
   ];
+
   // Without a splitter, lines lead from the routes to their targets.
   const ends = new Map(splits.map(({ id, resolver }) => [id, hasSplits ? id : resolver.id]));
   const edges: readonly GraphEdge[] = [
@@ -162,12 +165,14 @@ function Chain({
     })),
     ...failovers.map(({ edge }) => edge),
   ];
+
   const isUsed = ({ id }: ResolverCard): boolean =>
     splits.some((one) => one.resolver.id === id && one.percent > 0);
   const failing = resolvers.filter((one) => usedOf(one) < 0 && isUsed(one));
   const hasEntries =
     routes.length + splits.length > 2 ||
     Object.values(chain.Nodes ?? {}).some((one) => !one.Resolver?.Default);
+
   return (
     <div class="routing">
       {hasEntries && failing.length > 0 && (

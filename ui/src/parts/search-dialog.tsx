@@ -45,6 +45,7 @@ function OpenSearch() {
   useEffect(() => void resultsOf("a", [], {}), []);
   const results = text.trim() === "" ? commands("") : resultsOf(text.trim(), keys, byId);
   const at = Math.min(selected, results.length - 1);
+
   const close = (): void => void (isSearchOpen.value = false);
   const run = (result: Result | undefined): void => {
     if (result === undefined) return;
@@ -58,6 +59,7 @@ function OpenSearch() {
     else return;
     event.preventDefault();
   };
+
   return (
     <Dialog title="Search" onClose={close} class="search">
       <input

@@ -53,11 +53,13 @@ export function TextEditor({ id, noun, name, draft, current, write, conceal }: E
   // Browsers ignore the attribute `autofocus` while another element, such as a button, has the
   // focus.
   useEffect(() => textArea.current?.focus(), []);
+
   const { text, base } = draft;
   const before = base?.text() ?? "";
   const isConflict = current?.ModifyIndex !== base?.ModifyIndex;
   const error =
     formatOf(text) === "invalid JSON" && formatOf(before) !== "text" ? jsonError(text) : "";
+
   const save = async (): Promise<void> => {
     try {
       const isWritten = !isConflict && (await write(text));
@@ -68,6 +70,7 @@ export function TextEditor({ id, noun, name, draft, current, write, conceal }: E
     setReviewing(false);
   };
   const review = (): void => setReviewing(true);
+
   return (
     <div
       class="editor"

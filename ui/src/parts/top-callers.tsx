@@ -15,6 +15,7 @@ export function TopCallers() {
   const [by, setBy] = useState<Group>("source");
   const [isBusy, setBusy] = useState(false);
   const [result, setResult] = useState<{ by: Group; top?: Top; error?: Error }>();
+
   const record = async (): Promise<void> => {
     setBusy(true);
     try {
@@ -24,6 +25,7 @@ export function TopCallers() {
     }
     setBusy(false);
   };
+
   return (
     <section class="top-callers">
       <div class="heading">
@@ -59,6 +61,7 @@ function CallerTable({ by, top }: { readonly by: Group; readonly top: Top }) {
     const perSecond = (1000 * count) / top.DurationMs;
     return perSecond.toLocaleString("en-US", { maximumFractionDigits: perSecond < 100 ? 1 : 0 });
   };
+
   const row = (name: string, counts: TopCounts, description = "") => (
     <tr key={name}>
       <th scope="row">
@@ -69,6 +72,7 @@ function CallerTable({ by, top }: { readonly by: Group; readonly top: Top }) {
       ))}
     </tr>
   );
+
   return (
     <>
       <div class="panel">

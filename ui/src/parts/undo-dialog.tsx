@@ -23,6 +23,7 @@ export function UndoDialog({ index }: { readonly index: number }) {
   const steps = plan?.steps ?? [];
   const object =
     steps.length === 1 ? steps[0]?.name : `${steps.length.toLocaleString("en")} records`;
+
   const undo = async (confirmed: UndoPlan): Promise<void> => {
     setState("writing");
     try {
@@ -34,6 +35,7 @@ export function UndoDialog({ index }: { readonly index: number }) {
     }
     reloadQueries();
   };
+
   const failure = state instanceof Error ? state : error;
   const title =
     error !== undefined
@@ -43,6 +45,7 @@ export function UndoDialog({ index }: { readonly index: number }) {
         : steps.length === 0
           ? "This change is already undone"
           : `Undo the change of ${object}?`;
+
   return (
     <Dialog title="Undo" class={steps.length > 0 ? "wide undo" : "undo"} onClose={close}>
       <DialogHeading text={title} close={close} />

@@ -141,6 +141,7 @@ function Summary({ record: { question, name }, usage, period }: SummaryProps) {
       </p>
     );
   }
+
   const { report, failure } = usage;
   const found = report?.Verdicts?.[0];
   const verdict = found ?? (failure === undefined ? NO_VERDICT : unknown(failure));
@@ -148,6 +149,7 @@ function Summary({ record: { question, name }, usage, period }: SummaryProps) {
   const last = ago && `The last recorded use was ${ago}.`;
   const when = `in the last ${periodText(period)}`;
   const state = stateOf(verdict);
+
   const uses = report?.Uses ?? [];
   const isOnlyOwn =
     question !== "token" && uses.length > 0 && uses.every(({ AccessorID }) => AccessorID === ownId);
@@ -162,6 +164,7 @@ function Summary({ record: { question, name }, usage, period }: SummaryProps) {
     unused: [`Not used ${when}.`, last],
     unknown: [`It is unknown whether it was used ${when}.`, `${verdict.Reason} ${last}`],
   }[state];
+
   return (
     <p class={state === "unknown" ? "finding" : ""} role="status">
       <strong>{title}</strong> {withCode(text ?? "")}
@@ -222,9 +225,11 @@ interface UseTableProps {
 function UseTable({ record: { question, name }, report, uses }: UseTableProps) {
   const ownId = useOwnAccessor();
   if (uses.length === 0) return null;
+
   const hasToken = agentSettings.hasAcls && question !== "token";
   const hasSubject =
     question !== "service" && uses.some((use) => question !== "key" || use.Name !== name);
+
   return (
     <div class="panel">
       <table aria-label="Uses">

@@ -144,6 +144,7 @@ function putToken(tx: WriteTx, token: OpaqueRecord, options: TokenWriteOptions):
   if (options.isReplicated && token["Local"] === true) {
     throw refused("Cannot replicate local tokens");
   }
+
   const namesake = table.get(secret);
   const isByLegacySecret = accessor === "" || namesake?.["AccessorID"] === "";
   const known = isByLegacySecret ? namesake : table.index("secondary").get(foldCase(accessor));
@@ -155,6 +156,7 @@ function putToken(tx: WriteTx, token: OpaqueRecord, options: TokenWriteOptions):
       "failed inserting acl token: cannot use legacy endpoint to modify a non-legacy token",
     );
   }
+
   const Policies = resolveLinks(tx, token, "Policies", options);
   const Roles = resolveLinks(tx, token, "Roles", options);
   // A secondary datacenter does not have the auth methods of the primary one.
@@ -163,6 +165,7 @@ function putToken(tx: WriteTx, token: OpaqueRecord, options: TokenWriteOptions):
   if (options.requiresPrivileges && !hasPrivileges(tx, token)) {
     throw refused("Token has no privileges");
   }
+
   const knownAccessor = getText(known ?? {}, "AccessorID");
   // An update through the legacy API keeps the accessor of an upgraded token.
   const AccessorID = accessor === "" ? knownAccessor : accessor;
@@ -174,6 +177,7 @@ function putToken(tx: WriteTx, token: OpaqueRecord, options: TokenWriteOptions):
       throw refused("The ACL Token SecretID field is immutable");
     }
   }
+
   // A token with the secret of another one replaces it.
   if (known === undefined) tx.remove(table, secret);
   const Hash = token["Hash"] ?? hashText(decodeToken(token));

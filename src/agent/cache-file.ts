@@ -18,9 +18,9 @@ import {
   waitAtMost,
   withChecksum,
 } from "../platform/index.ts";
-import { decodeReply, METHODS } from "../rpc/index.ts";
+import { type AgentCache, decodeReply, METHODS } from "../rpc/index.ts";
 import type { CachedQuery, CachedResult, Encoding, SavedResults } from "../rpc/index.ts";
-import type { Core } from "./start/core.ts";
+import type { Base } from "./start/base.ts";
 
 const FILE_MAX_BYTES = 16 * 1024 * 1024;
 /** A record without its reply. */
@@ -52,7 +52,9 @@ const EMPTY_RECORD = {
 };
 type SavedRecord = Readonly<typeof EMPTY_RECORD>;
 
-type CacheFileOptions = Pick<Core, "platform" | "logger" | "config" | "cache">;
+interface CacheFileOptions extends Pick<Base, "platform" | "logger" | "config"> {
+  readonly cache: AgentCache;
+}
 
 export class CacheFile implements SavedResults, AsyncDisposable {
   readonly #options: CacheFileOptions;

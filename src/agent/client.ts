@@ -72,92 +72,27 @@ export interface Client extends AsyncDisposable {
   waitForRemoval(): Promise<void>;
 }
 
+/** Starts a client, which knows no server until `memberChanged` reports one. */
 export function startClient(options: ClientOptions): Client {
-  const { platform, memory, config, currentConfig, memberCount, tls } = options;
-  const { clock, scheduler, random } = platform;
-  const { datacenter, rpcHoldTimeoutMs: holdTimeoutMs, maxQueryTimeMs } = config;
+  const { datacenter } = options.config;
+  const { clock } = options.platform;
   const scope = new DisposableScope();
   const logger = options.logger.named("client");
-  const pool: RpcPool = scope.use(
-    new RpcPool({
-      memory,
-      clock,
-      scheduler,
-      logger,
-      datacenter,
-      dial: tls.connect,
-      blocking: config,
-      memberCount,
-      onUnavailable: (server) => servers.demote(server),
-      onRefused: tls.refused,
-      timeoutMs: () => currentConfig().limits.rpcClientTimeoutMs,
-    }),
-  );
-  scope.use(tls.onChange("dialer", () => pool.replaceConnections()));
-  const servers: ServerList = scope.use(
-    new ServerList({
-      clock,
-      random: random.fork("servers"),
-      memberCount,
-      holdTimeoutMs,
-      isCurrent: (server) =>
-        pool.call(server, "Session.Get", PROBE, { timeoutMs: PROBE_TIMEOUT_MS }).then(
-          ({ meta }) => !isOutdated(meta),
-          () => false,
-        ),
-      findLeader: (server) =>
-        pool
-          .call(server, "Status.Leader", { Datacenter: "" }, { timeoutMs: PROBE_TIMEOUT_MS })
-          .catch(() => ""),
-      interrupt: (server, reason) => pool.interrupt(server, reason),
-    }),
-  );
   let isLeaving = false;
-  const next = sharingDelegate(
-    clientDelegate({
-      clock,
-      random,
-      logger,
-      datacenter,
-      holdTimeoutMs,
-      servers,
-      pool,
-      isLeaving: () => isLeaving,
-    }),
-    { clock, scheduler, random: random.fork("shared queries"), maxQueryTimeMs },
-  );
-  const feeds = { clock, scheduler, memory, config, servers, pool, next };
-  const delegate = scope.use(new FeedDelegate({ ...feeds, random: random.fork("feeds") }));
+
+  const connections = connectServers(options, logger, scope);
+  const { pool, servers } = connections;
+  const delegate = scope.use(createDelegate(options, logger, connections, () => isLeaving));
   const current = (): RemoteServer => {
     if (servers.current !== undefined) return servers.current;
     throw noServers();
   };
-  // A server treats an empty datacenter as an unknown one.
-  const withDatacenter = (request: SnapshotOptions): SnapshotOptions => ({
-    ...request,
-    datacenter: request.datacenter === "" ? datacenter : request.datacenter,
-  });
-  const dialAny = (): ReturnType<typeof dialServer> =>
-    dialServer({ clock, dial: tls.connect }, current().address, datacenter);
+
   return {
     kind: "client",
     delegate,
-    permissions: config.acl.enabled
-      ? new AclClient({
-          memory,
-          clock,
-          scheduler,
-          logger: logger.named("acl"),
-          config: currentConfig,
-          delegate: options.rpcRate.limitDelegate(delegate),
-          recorder: new AccessRecorder(() => clock.now()),
-        })
-      : undefined,
-    snapshots: {
-      save: async (request) => requestSnapshot(await dialAny(), withDatacenter(request), clock),
-      restore: async (archive, request) =>
-        requestRestore(await dialAny(), withDatacenter(request), archive, clock),
-    },
+    permissions: createPermissions(options, logger, delegate),
+    snapshots: forwardSnapshots(options, current),
     withOutageDeadline: (inner) =>
       withOutageDeadline(inner, clock, () =>
         servers.all.map(
@@ -190,6 +125,115 @@ export function startClient(options: ClientOptions): Client {
       isLeaving = true;
       await scope[Symbol.asyncDispose]();
     },
+  };
+}
+
+/** The servers that a client agent knows, and its connections to them. */
+interface ServerConnections {
+  readonly servers: ServerList;
+  readonly pool: RpcPool;
+}
+
+function connectServers(
+  { platform, memory, config, currentConfig, memberCount, tls }: ClientOptions,
+  logger: Logger,
+  scope: DisposableScope,
+): ServerConnections {
+  const { clock, scheduler, random } = platform;
+  const { datacenter, rpcHoldTimeoutMs: holdTimeoutMs } = config;
+
+  const pool: RpcPool = scope.use(
+    new RpcPool({
+      memory,
+      clock,
+      scheduler,
+      logger,
+      datacenter,
+      dial: tls.connect,
+      blocking: config,
+      memberCount,
+      onUnavailable: (server) => servers.demote(server),
+      onRefused: tls.refused,
+      timeoutMs: () => currentConfig().limits.rpcClientTimeoutMs,
+    }),
+  );
+  scope.use(tls.onChange("dialer", () => pool.replaceConnections()));
+
+  const servers: ServerList = scope.use(
+    new ServerList({
+      clock,
+      random: random.fork("servers"),
+      memberCount,
+      holdTimeoutMs,
+      isCurrent: (server) =>
+        pool.call(server, "Session.Get", PROBE, { timeoutMs: PROBE_TIMEOUT_MS }).then(
+          ({ meta }) => !isOutdated(meta),
+          () => false,
+        ),
+      findLeader: (server) =>
+        pool
+          .call(server, "Status.Leader", { Datacenter: "" }, { timeoutMs: PROBE_TIMEOUT_MS })
+          .catch(() => ""),
+      interrupt: (server, reason) => pool.interrupt(server, reason),
+    }),
+  );
+  return { servers, pool };
+}
+
+/**
+ * Returns the delegate that takes a call to a server. It answers a blocking query from a feed if it
+ * can, and otherwise merges identical queries into one call.
+ */
+function createDelegate(
+  { platform, memory, config }: ClientOptions,
+  logger: Logger,
+  { servers, pool }: ServerConnections,
+  isLeaving: () => boolean,
+): FeedDelegate {
+  const { clock, scheduler, random } = platform;
+  const { datacenter, rpcHoldTimeoutMs: holdTimeoutMs, maxQueryTimeMs } = config;
+  const next = sharingDelegate(
+    clientDelegate({ clock, random, logger, datacenter, holdTimeoutMs, servers, pool, isLeaving }),
+    { clock, scheduler, random: random.fork("shared queries"), maxQueryTimeMs },
+  );
+  const feeds = { clock, scheduler, memory, config, servers, pool, next };
+  return new FeedDelegate({ ...feeds, random: random.fork("feeds") });
+}
+
+/** Returns undefined if access control is disabled. */
+function createPermissions(
+  { platform: { clock, scheduler }, memory, config, currentConfig, rpcRate }: ClientOptions,
+  logger: Logger,
+  delegate: Delegate,
+): PermissionSource | undefined {
+  if (!config.acl.enabled) return undefined;
+  return new AclClient({
+    memory,
+    clock,
+    scheduler,
+    logger: logger.named("acl"),
+    config: currentConfig,
+    delegate: rpcRate.limitDelegate(delegate),
+    recorder: new AccessRecorder(() => clock.now()),
+  });
+}
+
+/** Saves and restores snapshots through the current server, each on a connection of its own. */
+function forwardSnapshots(
+  { platform: { clock }, config: { datacenter }, tls }: ClientOptions,
+  current: () => RemoteServer,
+): Snapshots {
+  // A server treats an empty datacenter as an unknown one.
+  const withDatacenter = (request: SnapshotOptions): SnapshotOptions => ({
+    ...request,
+    datacenter: request.datacenter === "" ? datacenter : request.datacenter,
+  });
+  const dial = (): ReturnType<typeof dialServer> =>
+    dialServer({ clock, dial: tls.connect }, current().address, datacenter);
+  return {
+    save: async (request) => requestSnapshot(await dial(), withDatacenter(request), clock),
+    restore: async (archive, request) =>
+      requestRestore(await dial(), withDatacenter(request), archive, clock),
   };
 }
 

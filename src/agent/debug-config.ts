@@ -80,6 +80,7 @@ export function effectiveConfig({
 const isCurrent = ({ http }: RuntimeConfig): boolean => http.apiCompatibility === "current";
 
 /** Returns the settings that Consul has added or moved since version 1.8. */
+// oxlint-disable-next-line max-lines-per-function -- A plain table of settings.
 function laterSettings(config: RuntimeConfig, values: Values): object {
   const { acl, gossip, locality, requestLimits, tls, ui } = config;
   const toRate = (rate: number): number => (rate < 0 ? Number.MAX_VALUE : rate);

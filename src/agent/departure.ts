@@ -1,9 +1,10 @@
 /** The ways in which an agent prepares its stop: with a leave of its cluster, or without one. */
 import { messageOf } from "../errors/index.ts";
-import type { Core } from "./start/core.ts";
 import type { Registrations } from "./local/registrations.ts";
+import type { Base } from "./start/base.ts";
+import type { Cluster } from "./start/cluster.ts";
 
-interface Departure {
+export interface Departure {
   /**
    * Leaves the cluster. Concurrent calls share one leave, and a refused leave can be repeated.
    *
@@ -17,7 +18,8 @@ interface Departure {
 }
 
 export function createDeparture(
-  { role, pools, logger }: Core,
+  { logger }: Base,
+  { role, pools }: Cluster,
   registrations: Pick<Registrations, "endSync">,
 ): Departure {
   let leaving: Promise<void> | undefined;

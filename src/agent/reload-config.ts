@@ -12,20 +12,22 @@ import { metricsNaming } from "./telemetry/index.ts";
 import { withPersistedTokens } from "./tokens.ts";
 import { requireReloadable } from "./start/validate-start.ts";
 import type { Watches } from "./watches/index.ts";
-import type { Core } from "./start/core.ts";
+import type { Base } from "./start/base.ts";
+import type { Cluster } from "./start/cluster.ts";
 
 /** @throws if the new configuration is invalid; the old one stays in use */
 export async function reloadConfig(
-  core: Core,
+  base: Base,
+  cluster: Cluster,
   registrations: Registrations,
   watches: Watches,
 ): Promise<void> {
-  const { options, platform, logger, metrics } = core;
+  const { options, platform, logger, metrics } = base;
   const { services, state, antiEntropy, sync } = registrations;
   const next = await options.readConfig();
   const config = await withPersistedTokens(
     { disk: platform.disk, logger },
-    withReloadableKeys(core.config(), next.config),
+    withReloadableKeys(base.config(), next.config),
   );
   await requireReloadable(platform, config, async () =>
     [...state.services.values()].filter(({ origin }) => origin === "api"),
@@ -34,12 +36,12 @@ export async function reloadConfig(
   for (const warning of next.warnings) logger.warn(warning);
   const keys = keysNeedingRestart(options.loaded, next).join(", ");
   if (keys !== "") logger.warn("Changed keys need a restart of the agent to take effect", { keys });
-  core.replaceConfig(config);
-  core.tls.replace(loadedTls);
+  base.replaceConfig(config);
+  base.tls.replace(loadedTls);
   options.logger.setLevel?.(parseLogLevel(config.logLevel) ?? "info");
   metrics.rename(metricsNaming(config.telemetry, platform.host.hostname));
   antiEntropy.nodeChanged();
-  announceQuota(core);
+  announceQuota(base, cluster);
   try {
     using _paused = antiEntropy.pause();
     await registerConfigured(services, state, config);
@@ -47,10 +49,10 @@ export async function reloadConfig(
   } finally {
     await sync();
   }
-  if (core.role.kind === "server") await core.role.bootstrapConfigEntries();
+  if (cluster.role.kind === "server") await cluster.role.bootstrapConfigEntries();
 }
 
-function announceQuota({ config, platform, pools, logger }: Core): void {
+function announceQuota({ config, platform, logger }: Base, { pools }: Cluster): void {
   const tags = pools.lan.member(config().nodeName)?.tags ?? {};
   const next = { ...tags, ...quotaTag(config(), platform.host) };
   if (next[QUOTA_TAG] === tags[QUOTA_TAG]) return;

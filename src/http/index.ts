@@ -1,4 +1,4 @@
-export { startHttpServer } from "./server.ts";
+export { startHttpServer, type HttpServer } from "./server.ts";
 export type { AuditedObject, AuditedRequest, AuditLog } from "./local-agent.ts";
 export type {
   BlockingOptions,

@@ -45,41 +45,18 @@ export function readSnapshot(
 ): ProxySnapshot | undefined {
   const { service } = entry;
   const Token = tokenOf(context, entry);
-  const isSidecar = service.Kind === "connect-proxy";
-  const readSettings = (Name: string, identity?: string) =>
-    context.config().enableCentralServiceConfig || identity !== undefined
-      ? readServiceSettings(context, { Name, Token, isSidecar }, read)
-      : NO_SETTINGS;
-  const identify = (name: string, dnsNames: readonly string[], identity?: string) => {
-    const request = { service: name, token: Token, dnsNames };
-    const known = readIdentity(context, request, read);
-    const settings = readSettings(name, identity);
-    const ofService = { ServiceName: name, Kind: "", Token };
-    const hasClients = isSidecar || identity !== undefined;
-    const trustBundles = hasClients
-      ? readClientBundles(context, ofService, known?.trustDomain, read)
-      : [];
-    if (known === undefined || settings === undefined) return undefined;
-    const extensions = extensionsOf(service, settings);
-    const own = {
-      ...known,
-      trustBundles,
-      extensions,
-      isPermissive: isPermissive(service, settings, known),
-      maxRequestHeadersKb: settings.maxRequestHeadersKb,
-      ...(extensions.some(isMissingRestriction) ? NO_ACCESS : {}),
-    };
-    const access = identity === undefined ? own : { ...own, identity };
-    return { ...access, service, upstreams: [], generation: generationOf(access) };
-  };
+  const proxyReads = { context, service, Token, read, generationOf };
+  const identify = (name: string, dnsNames: readonly string[], identity?: string) =>
+    readInboundSide(proxyReads, name, dnsNames, identity);
+
   const name = service.Proxy.DestinationServiceName || service.Service;
   // An extension can restrict each listener, so the proxy gets no upstreams either.
-  if (extensionsOf(service, readSettings(name) ?? NO_SETTINGS).some(isMissingRestriction)) {
-    return identify(name, []);
-  }
+  const extensions = extensionsOf(service, readSettings(proxyReads, name) ?? NO_SETTINGS);
+  if (extensions.some(isMissingRestriction)) return identify(name, []);
   if (service.Kind === "api-gateway") {
     return readApiGateway(context, { Name: name, Token }, read, (names) => identify(name, names));
   }
+
   const isIngress = service.Kind === "ingress-gateway";
   const ingress = isIngress ? readIngress(context, service, Token, read) : NO_INGRESS;
   const isTerminating = service.Kind === "terminating-gateway";
@@ -97,11 +74,13 @@ export function readSnapshot(
     return current ?? context.previous.reuse(upstream) ?? [];
   });
   if (proxy === undefined || ingress === undefined || terminating === undefined) return undefined;
-  const isTransparent = isSidecar && service.Proxy.Mode === "transparent";
+
+  const isTransparent = service.Kind === "connect-proxy" && service.Proxy.Mode === "transparent";
   const dialed = isTransparent
     ? readDialedServices(context, { proxy: entry.registered, Token }, upstreams, read)
     : [];
   if (dialed === undefined) return undefined;
+
   const gatewayUpstreams = ingress.listeners.flatMap(({ services }) =>
     services.map(({ upstream }) => upstream),
   );
@@ -119,6 +98,62 @@ export function readSnapshot(
         : [],
   };
   return service.Kind === "mesh-gateway" ? withPeers(context, snapshot, Token, read) : snapshot;
+}
+
+/** A proxy, and what all reads for its snapshot need. */
+interface ProxyReads {
+  readonly context: SnapshotContext;
+  readonly service: ServiceEntry["service"];
+  /** The token of the proxy's registration. */
+  readonly Token: string;
+  readonly read: Read;
+  readonly generationOf: FindGeneration;
+}
+
+/**
+ * Reads the snapshot of a proxy that accepts connections for a service, and has no upstreams.
+ *
+ * @param identity the name of the service, if a terminating gateway represents it
+ */
+function readInboundSide(
+  proxy: ProxyReads,
+  name: string,
+  dnsNames: readonly string[],
+  identity?: string,
+) {
+  const { context, service, Token, read, generationOf } = proxy;
+  const request = { service: name, token: Token, dnsNames };
+  const known = readIdentity(context, request, read);
+  const settings = readSettings(proxy, name, identity);
+  const ofService = { ServiceName: name, Kind: "", Token };
+  const hasClients = service.Kind === "connect-proxy" || identity !== undefined;
+  const trustBundles = hasClients
+    ? readClientBundles(context, ofService, known?.trustDomain, read)
+    : [];
+  if (known === undefined || settings === undefined) return undefined;
+
+  const extensions = extensionsOf(service, settings);
+  const own = {
+    ...known,
+    trustBundles,
+    extensions,
+    isPermissive: isPermissive(service, settings, known),
+    maxRequestHeadersKb: settings.maxRequestHeadersKb,
+    ...(extensions.some(isMissingRestriction) ? NO_ACCESS : {}),
+  };
+  const access = identity === undefined ? own : { ...own, identity };
+  return { ...access, service, upstreams: [], generation: generationOf(access) };
+}
+
+/** Reads the settings of a service from its config entries, if they apply to this proxy. */
+function readSettings(
+  { context, service, Token, read }: ProxyReads,
+  Name: string,
+  identity?: string,
+) {
+  if (!context.config().enableCentralServiceConfig && identity === undefined) return NO_SETTINGS;
+  const isSidecar = service.Kind === "connect-proxy";
+  return readServiceSettings(context, { Name, Token, isSidecar }, read);
 }
 
 /** Reads what a service needs to accept connections: its certificate and its intentions. */

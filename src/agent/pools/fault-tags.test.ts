@@ -331,9 +331,9 @@ describe("in a pool of 1,000 members", () => {
       };
       const identity = { nameConflict: { liveAddress: "" } };
       const role = { kind: "client" };
-      const core = { platform, scope: new DisposableScope(), pools: { lan, identity }, role };
       announceFaults(
-        core as never,
+        { platform, scope: new DisposableScope() } as never,
+        { pools: { lan, identity }, role } as never,
         {
           get failure() {
             return failsAt(second()) ? error : undefined;
@@ -484,9 +484,10 @@ test("all tags fit beside those of a server with a datacenter name of 64 charact
   await using scope = new DisposableScope();
   const pools = { lan, identity: { nameConflict } };
   const role = { kind: "server", clockComparison: { offsetMs: 0 } };
-  const core = { platform, logger: noLogger, scope, tls, pools, role };
+  const base = { platform, logger: noLogger, scope, tls };
+  const antiEntropy = { failure: refused("No known Consul servers") };
   const dnsAccess = { isLost: false };
-  announceFaults(core as never, { failure: refused("No known Consul servers") }, dnsAccess);
+  announceFaults(base as never, { pools, role } as never, antiEntropy, dnsAccess);
   await platform.clock.run(MINUTE_MS);
   const named = { sync_error: "certificate-expired", indirect: `${lan.indirectMembers[0]},+15` };
   expect(lan.local.tags).toMatchObject(named);

@@ -21,7 +21,8 @@ import {
 import { everyAligned } from "../../platform/index.ts";
 import { isNoLeader, isOutage, outcomeOf, serverFaultOf } from "../../rpc/index.ts";
 import { serverOf } from "../../rpc/wire/index.ts";
-import type { Core } from "../start/core.ts";
+import type { Base } from "../start/base.ts";
+import type { Cluster } from "../start/cluster.ts";
 import type { DnsAccess } from "../dns-access.ts";
 import type { AntiEntropy } from "../local/anti-entropy.ts";
 
@@ -46,39 +47,39 @@ interface FaultTag {
 }
 
 export function announceFaults(
-  core: Core,
+  base: Base,
+  { pools, role }: Cluster,
   antiEntropy: Pick<AntiEntropy, "failure">,
   dnsAccess: Readonly<DnsAccess>,
 ): void {
-  const { lan, wan } = core.pools;
-  announceTag(core, lan, {
+  const { lan, wan } = pools;
+  announceTag(base, lan, {
     name: SYNC_ERROR_TAG,
     read: () => {
       if (antiEntropy.failure === undefined) return "";
-      const reason = syncErrorOf(core, antiEntropy.failure);
+      const reason = syncErrorOf(base, antiEntropy.failure);
       return isOutageOfAll(lan, reason) ? undefined : reason;
     },
     // Longer than an election, and than the retry after it.
     delayMs: { announce: 30_000, withdraw: 0 },
   });
-  const { nameConflict } = core.pools.identity;
-  announceTag(core, lan, {
+  const { nameConflict } = pools.identity;
+  announceTag(base, lan, {
     name: CONFLICT_TAG,
     read: () => nameConflict.liveAddress,
     delayMs: { announce: 0, withdraw: 0 },
   });
-  announceTag(core, lan, {
+  announceTag(base, lan, {
     name: DNS_TAG,
     // The tags of a server do not always have room for this one beside a conflict, which is more
     // urgent.
     read: () => (dnsAccess.isLost && nameConflict.liveAddress === "" ? "lost" : ""),
     delayMs: { announce: 0, withdraw: 0 },
   });
-  const { role } = core;
   const readClock = (): string =>
     role.kind === "server" ? formatClockTag(role.clockComparison.offsetMs) : "";
   if (role.kind === "server") {
-    announceTag(core, lan, {
+    announceTag(base, lan, {
       name: CLOCK_TAG,
       read: readClock,
       // Longer than one comparison, in which a server with the right time may not have responded.
@@ -86,7 +87,7 @@ export function announceFaults(
     });
   }
   for (const pool of wan === undefined ? [lan] : [lan, wan]) {
-    announceTag(core, pool, {
+    announceTag(base, pool, {
       name: INDIRECT_TAG,
       // The 512 bytes of a server's tags have room for the names, or for a conflict, a clock and
       // DNS, but not always for all of them.
@@ -100,7 +101,7 @@ export function announceFaults(
   }
 }
 
-function announceTag({ scope, platform, logger }: Core, pool: Serf, tag: FaultTag): void {
+function announceTag({ scope, platform, logger }: Base, pool: Serf, tag: FaultTag): void {
   const { clock } = platform;
   const random = platform.random.fork(tag.name);
   let waiting: { readonly sinceMs: number; readonly spreadMs: number } | undefined;
@@ -145,7 +146,7 @@ const REASONS: Partial<Record<RollcallError["code"], SyncError>> = {
  * Returns the category of a failed sync for the gossip tag. It never contains a part of the error's
  * text, which can name tokens and records.
  */
-function syncErrorOf({ tls, platform: { clock } }: Core, error: unknown): SyncError {
+function syncErrorOf({ tls, platform: { clock } }: Base, error: unknown): SyncError {
   const reason = error instanceof RollcallError ? REASONS[error.code] : undefined;
   if (reason !== undefined) return reason;
   if (!isOutage(error) && serverFaultOf(error, "own") === undefined) return "other";

@@ -6,7 +6,7 @@
 import { join } from "node:path";
 import type { RuntimeConfig } from "../../config/index.ts";
 import { LAN_PROFILE, WAN_PROFILE, type GossipProfile } from "../../gossip/index.ts";
-import { startSerf, type Serf } from "../../gossip/serf/index.ts";
+import { startSerf, type Serf, type SerfOptions } from "../../gossip/serf/index.ts";
 import type { Tags } from "../../gossip/serf/wire/index.ts";
 import { regexMatcher } from "../../model/filter/index.ts";
 import { formatDuration, MILLISECOND, parseDuration } from "../../go/index.ts";
@@ -78,7 +78,7 @@ export async function startPool(
   identity?: LanIdentity,
 ): Promise<Serf> {
   const { platform, metrics, config, currentConfig, nodeId } = options;
-  const { gossip, nodeName, datacenter } = config;
+  const { gossip } = config;
   const logger = options.logger.named(`serf.${pool}`);
   const keys = await openKeyring(platform.disk, logger, config, pool);
   const settings = gossip[pool];
@@ -86,22 +86,8 @@ export async function startPool(
   const advertised = pool === "lan" ? config.advertiseAddr : config.advertiseAddrWan;
   const isPersistent = !config.devMode && config.dataDir !== "";
   if (isPersistent) await platform.disk.makeDirectory(join(config.dataDir, "serf"));
+
   const nodeIds = new NodeIds();
-  const own = {
-    nodeName,
-    nodeId,
-    datacenter,
-    segment: SEGMENT,
-    nodeWithId: (id: string) => {
-      // The index also returns members that are leaving, which do not count as alive.
-      const name = nodeIds.nameOf(id);
-      return name !== undefined && own.hasId(name, id) ? name : undefined;
-    },
-    hasId: (name: string, id: string): boolean => {
-      const member = serf?.member(name);
-      return member?.status === "alive" && member.tags["id"] === id;
-    },
-  };
   let serf: Serf | undefined;
   const tunnel = pool === "wan" ? options.gateways : undefined;
   serf = await startSerf({
@@ -141,17 +127,50 @@ export async function startPool(
       }
     },
     onConflict: (other) => identity?.nameConflict.report(other),
-    checkMerge: (members) => {
-      const ownName = poolNodeName(config, pool);
-      admitAddresses(members, { ownName, allowed: settings.allowedCidrs });
-      admitVersions(members);
-      if (pool === "lan") admitToLan(members, own);
-      else admitToWan(members);
-      if (pool === "lan" && config.server) admitBesideServer(members, config);
-      identity?.cluster.admit(members);
-    },
+    checkMerge: createAdmission(options, pool, { nodeIds, identity, serf: () => serf }),
   });
   return serf;
+}
+
+interface AdmissionSources {
+  readonly nodeIds: NodeIds;
+  readonly identity: LanIdentity | undefined;
+  /** Returns the pool; undefined while it starts. */
+  readonly serf: () => Serf | undefined;
+}
+
+/** Returns the check of new members, which throws if one of them must not join the pool. */
+function createAdmission(
+  { config, nodeId }: PoolOptions,
+  pool: PoolName,
+  { nodeIds, identity, serf }: AdmissionSources,
+): NonNullable<SerfOptions["checkMerge"]> {
+  const { nodeName, datacenter } = config;
+  const own = {
+    nodeName,
+    nodeId,
+    datacenter,
+    segment: SEGMENT,
+    nodeWithId: (id: string) => {
+      // The index also returns members that are leaving, which do not count as alive.
+      const name = nodeIds.nameOf(id);
+      return name !== undefined && own.hasId(name, id) ? name : undefined;
+    },
+    hasId: (name: string, id: string): boolean => {
+      const member = serf()?.member(name);
+      return member?.status === "alive" && member.tags["id"] === id;
+    },
+  };
+
+  return (members) => {
+    const ownName = poolNodeName(config, pool);
+    admitAddresses(members, { ownName, allowed: config.gossip[pool].allowedCidrs });
+    admitVersions(members);
+    if (pool === "lan") admitToLan(members, own);
+    else admitToWan(members);
+    if (pool === "lan" && config.server) admitBesideServer(members, config);
+    identity?.cluster.admit(members);
+  };
 }
 
 const PROFILES: Readonly<Record<PoolName, GossipProfile>> = { lan: LAN_PROFILE, wan: WAN_PROFILE };

@@ -1,5 +1,5 @@
 /** Starts the components that depend on the members and events of the LAN pool. */
-import { DEFAULT_QUERY } from "../../rpc/index.ts";
+import { DEFAULT_QUERY, type Delegate } from "../../rpc/index.ts";
 import { NEW_LEADER_EVENT, serfNameOfEvent, serverOf } from "../../rpc/wire/index.ts";
 import { AgentTasks } from "../agent-tasks.ts";
 import { FloodJoin } from "./flood-join.ts";
@@ -8,16 +8,20 @@ import type { Registrations } from "../local/registrations.ts";
 import { externalNodeServers } from "./members.ts";
 import { RemoteExec } from "../remote-exec.ts";
 import { UserEvents } from "../user-events.ts";
-import type { Core } from "../start/core.ts";
+import type { Base } from "../start/base.ts";
+import type { Cluster } from "../start/cluster.ts";
 
-export function createUserEvents(core: Core, state: LocalState) {
-  const { scope, platform, logger, config, pools, role } = core;
+/** @param delegate calls the servers with the agent's own token */
+export function createUserEvents(
+  { scope, platform, logger, config }: Base,
+  { pools, role, rpcRate }: Cluster,
+  delegate: Delegate,
+  state: LocalState,
+): UserEvents {
   const { nodeName, datacenter, disableRemoteExec } = config();
   const remoteExec = disableRemoteExec
     ? undefined
-    : scope.use(
-        new RemoteExec({ platform, logger, nodeName, datacenter, delegate: core.agentDelegate }),
-      );
+    : scope.use(new RemoteExec({ platform, logger, nodeName, datacenter, delegate }));
   return new UserEvents({
     clock: platform.clock,
     scheduler: platform.scheduler,
@@ -30,24 +34,30 @@ export function createUserEvents(core: Core, state: LocalState) {
         pools.lan.fireEvent(serfNameOfEvent(Name), Payload);
       } else {
         const event = { ...DEFAULT_QUERY, Datacenter, Name, Payload, Token };
-        await core.rpcRate.run(() => role.fireEvent(event));
+        await rpcRate.run(() => role.fireEvent(event));
       }
     },
     startRemoteExec: remoteExec && ((event) => remoteExec.start(event)),
   });
 }
 
-/** Passes the events of the LAN pool to the components that depend on its members. */
+/**
+ * Passes the events of the LAN pool to the components that depend on its members.
+ *
+ * @param delegate calls the servers with the agent's own token
+ */
 export function handlePoolEvents(
-  core: Core,
-  registrations: Registrations,
+  base: Base,
+  cluster: Cluster,
+  delegate: Delegate,
+  { state, services, antiEntropy }: Registrations,
   userEvents: UserEvents,
 ): void {
-  const { scope, platform, logger, pools, role, agentDelegate: delegate } = core;
-  const { antiEntropy } = registrations;
-  const tasks = scope.use(new AgentTasks({ ...core, ...registrations, delegate }));
-  const { datacenter } = core.config();
-  const external = startExternalNodes(core);
+  const { scope, platform, logger, config } = base;
+  const { pools, role } = cluster;
+  const tasks = scope.use(new AgentTasks({ logger, config, state, services, delegate }));
+  const { datacenter } = config();
+  const external = startExternalNodes(base, cluster, delegate);
   // Thousands of servers can be reaped together.
   let rebalancing: Disposable | undefined;
   const rebalance = (): void => {
@@ -84,16 +94,11 @@ export function handlePoolEvents(
 }
 
 /** Starts the monitoring of external nodes, on servers only. */
-function startExternalNodes({
-  scope,
-  platform,
-  logger,
-  config,
-  pools,
-  role,
-  serverModule,
-  agentDelegate: delegate,
-}: Core) {
+function startExternalNodes(
+  { scope, platform, logger, config }: Base,
+  { pools, role, serverModule }: Cluster,
+  delegate: Delegate,
+) {
   if (serverModule === undefined || config().disableExternalChecks) return undefined;
   const {
     datacenter,

@@ -11,9 +11,9 @@ test.each(["service", "events"] as const)(
     const userEvents = { waitForChange: () => Promise.resolve() };
     const agent = createLocalAgent(
       { platform } as never,
-      { state: new LocalState(clock) } as never,
-      userEvents as never,
       {} as never,
+      { state: new LocalState(clock) } as never,
+      { membership: { userEvents }, changes: {} } as never,
     );
     const { signal } = new AbortController();
     let responseCount = 0;

@@ -1,40 +1,72 @@
 /** Connects the HTTP API to the components of an agent. */
 import { messageOf, refused } from "../../errors/index.ts";
 import type { LocalAgent } from "../../http/index.ts";
+import type { Platform } from "../../platform/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
+import { certificatesOf } from "../../tls/index.ts";
+import type { Departure } from "../departure.ts";
 import { waitForServiceChange } from "../local/local-state.ts";
 import type { Registrations } from "../local/registrations.ts";
 import { describeSelf } from "../self.ts";
-import { certificatesOf } from "../../tls/index.ts";
-import type { UserEvents } from "../user-events.ts";
-import type { Core, MeshCertificates } from "./core.ts";
+import type { Base } from "./base.ts";
+import type { Cluster } from "./cluster.ts";
+import type { ConfigChanges } from "./config-changes.ts";
+import type { Membership } from "./membership.ts";
+import type { MeshCertificates } from "./mesh-certificates.ts";
+
+interface LocalAgentParts {
+  readonly membership: Membership;
+  readonly mesh: MeshCertificates;
+  readonly changes: ConfigChanges;
+  readonly departure: Departure;
+}
 
 /** Creates the interface through which the HTTP API uses the agent. */
 export function createLocalAgent(
-  core: Core,
-  { state, services, runners }: Registrations,
-  userEvents: UserEvents,
-  {
-    roots,
-    leaves,
-    reload,
-    setToken,
-    leave,
-  }: Pick<LocalAgent, "reload" | "setToken" | "leave"> & MeshCertificates,
+  base: Base,
+  cluster: Cluster,
+  local: Registrations,
+  { membership: { userEvents }, mesh, changes, departure }: LocalAgentParts,
 ): LocalAgent {
-  const { options, platform, config, nodeId, metrics, pools, role, tls } = core;
-  /**
-   * Staggers the responses of blocking queries: one change can end thousands, and each encodes its
-   * own.
-   */
-  const staggerAfter = async (
-    kind: string,
-    wait: Promise<void>,
-    signal: AbortSignal,
-  ): Promise<void> => {
-    await wait;
-    await platform.scheduler.wait("watch", kind, signal);
+  const { options, platform, config, nodeId, metrics, tls } = base;
+  return {
+    ...registrationMethods(base, local),
+    ...poolMethods(base, cluster),
+
+    fireEvent: (event, target) => userEvents.fire(event, target),
+    events: () => userEvents.events,
+    waitForEventChange: (seen, waitMs, signal) =>
+      staggerAfter(platform, "events", userEvents.waitForChange(seen, waitMs, signal), signal),
+
+    caRoots: (blocking, signal) => mesh.roots.wait(blocking, signal),
+    leafCertificate: (request, signal) => mesh.leaves.get(request, signal),
+
+    metrics: () => metrics.measured(),
+    totalMetrics: () => metrics.total(),
+    serverFault: () => findServerFault(base, cluster),
+    self: () =>
+      describeSelf({
+        platform,
+        config: config(),
+        debugConfig: options.loaded.debugConfig,
+        nodeId,
+        certificates: certificatesOf(tls.current),
+        counts: { services: local.state.services.size, ...local.runners.counts },
+        role: cluster.role,
+        pools: cluster.pools,
+      }),
+
+    reload: changes.reload,
+    setToken: changes.setToken,
+    leave: async () => {
+      await departure.leave();
+      options.onLeave();
+    },
   };
+}
+
+/** Returns the methods that read and change the services and checks of the agent. */
+function registrationMethods({ platform }: Base, { state, services }: Registrations) {
   return {
     services: () => state.services,
     refusedServices: () =>
@@ -46,6 +78,7 @@ export function createLocalAgent(
     checksOfService: (id) => state.checksOfService(id).map(({ check }) => check),
     servicesWithSameId: (id) => state.servicesWithSameId(id),
     checksWithSameId: (id) => state.checksWithSameId(id).map(({ check }) => check),
+
     registerService: (definition, { source, ...options }) =>
       services.registerService(definition, { ...options, origin: originOf(source) }),
     deregisterService: (id, token) => services.deregisterService(id, token),
@@ -55,31 +88,31 @@ export function createLocalAgent(
     updateTtl: (...update) => services.updateTtl(...update),
     setNodeMaintenance: (options) => services.setNodeMaintenance(options),
     setServiceMaintenance: (id, options) => services.setServiceMaintenance(id, options),
+
     waitForServiceChange: (id, hash, waitMs, signal) =>
       staggerAfter(
+        platform,
         "service",
         waitForServiceChange(state, platform.clock, { id, hash, waitMs, signal }),
         signal,
       ),
-    fireEvent: (event, target) => userEvents.fire(event, target),
-    events: () => userEvents.events,
-    waitForEventChange: (seen, waitMs, signal) =>
-      staggerAfter("events", userEvents.waitForChange(seen, waitMs, signal), signal),
-    caRoots: (blocking, signal) => roots.wait(blocking, signal),
-    leafCertificate: (request, signal) => leaves.get(request, signal),
-    metrics: () => metrics.measured(),
-    totalMetrics: () => metrics.total(),
+  } satisfies Partial<LocalAgent>;
+}
+
+/** Returns the methods that read and change the members and the keys of the gossip pools. */
+function poolMethods({ config }: Base, { pools, role, rpcRate }: Cluster) {
+  return {
     join: async (address, pool, signal) => {
-      if (pool === "wan" && core.config().gatewayFederation.isEnabled) {
+      if (pool === "wan" && config().gatewayFederation.isEnabled) {
         throw refused("WAN join is disabled when wan federation via mesh gateways is enabled");
       }
       await pools.join([address], pool, signal);
     },
     forceLeave: (member, leaveOptions) => pools.forceLeave(member, leaveOptions),
     members: (pool) => pools.members(pool),
-    datacenterMaps: () => core.rpcRate.run(() => role.datacenterMaps()),
+    datacenterMaps: () => rpcRate.run(() => role.datacenterMaps()),
     keyring: ({ operation, key, relayFactor, localOnly, token }) =>
-      core.rpcRate.run(() =>
+      rpcRate.run(() =>
         role.keyring({
           ...DEFAULT_QUERY,
           Operation: operation,
@@ -90,39 +123,40 @@ export function createLocalAgent(
           Token: token,
         }),
       ),
-    serverFault: () => {
-      if (role.kind !== "server") return undefined;
-      const { condition, isLeader, isStarved = false, leader, members } = role.consensus;
-      // A stalled server leads only if no other one can. A starved leader still answers, and as
-      // unready would block a rolling update.
-      const isUsable =
-        condition.kind === "current" || isStarved || (condition.kind === "stalled" && isLeader);
-      if (!isUsable) return `This server is ${condition.kind}: ${condition.reason}`;
-      // Nobody gets a vote without a leader, and the caller reports that cause.
-      if (leader === undefined || config().isReadReplica) return undefined;
-      // A rolling update stops the next server once this one is ready. The quorum then needs this
-      // vote.
-      const isVoter = members.some((member) => member.id === nodeId && member.isVoter);
-      return isVoter ? undefined : "This server has no vote yet";
-    },
-    self: () =>
-      describeSelf({
-        platform,
-        config: config(),
-        debugConfig: options.loaded.debugConfig,
-        nodeId,
-        certificates: certificatesOf(tls.current),
-        counts: { services: state.services.size, ...runners.counts },
-        role,
-        pools,
-      }),
-    reload,
-    setToken,
-    leave: async () => {
-      await leave();
-      options.onLeave();
-    },
-  };
+  } satisfies Partial<LocalAgent>;
+}
+
+/** Returns why this server is not ready; undefined if it is ready, and on a client agent. */
+function findServerFault({ config, nodeId }: Base, { role }: Cluster): string | undefined {
+  if (role.kind !== "server") return undefined;
+
+  const { condition, isLeader, isStarved = false, leader, members } = role.consensus;
+  // A stalled server leads only if no other one can. A starved leader still answers, and as
+  // unready would block a rolling update.
+  const isUsable =
+    condition.kind === "current" || isStarved || (condition.kind === "stalled" && isLeader);
+  if (!isUsable) return `This server is ${condition.kind}: ${condition.reason}`;
+
+  // Nobody gets a vote without a leader, and the caller reports that cause.
+  if (leader === undefined || config().isReadReplica) return undefined;
+  // A rolling update stops the next server once this one is ready. The quorum then needs this
+  // vote.
+  const isVoter = members.some((member) => member.id === nodeId && member.isVoter);
+  return isVoter ? undefined : "This server has no vote yet";
+}
+
+/**
+ * Staggers the responses of blocking queries: one change can end thousands, and each encodes its
+ * own.
+ */
+async function staggerAfter(
+  { scheduler }: Platform,
+  kind: string,
+  wait: Promise<void>,
+  signal: AbortSignal,
+): Promise<void> {
+  await wait;
+  await scheduler.wait("watch", kind, signal);
 }
 
 const originOf = (source: "local" | "remote"): "config" | "api" =>

@@ -1,0 +1,30 @@
+/** The options with which a command or a program starts an agent. */
+import type { LoadedConfig, ReceivedSettings } from "../../config/index.ts";
+import type { HttpContext } from "../../http/index.ts";
+import type { LineLogger, Logger, Platform } from "../../platform/index.ts";
+import type { ServerRules } from "../../server/index.ts";
+
+export interface StartAgentOptions {
+  readonly platform: Platform;
+  /**
+   * If the logger supports it, a reload sets its level, and `/v1/agent/monitor` returns its lines.
+   */
+  readonly logger: Logger & Partial<Pick<LineLogger, "setLevel" | "subscribe">>;
+  readonly loaded: LoadedConfig;
+  /**
+   * Reads the configuration again for a reload.
+   *
+   * @param received settings from the servers, to be passed to `loadConfig`
+   */
+  readonly readConfig: (received?: ReceivedSettings) => Promise<LoadedConfig>;
+  /** Called after the agent has left because of a request to its HTTP API. */
+  readonly onLeave: () => void;
+  /** Called when the agent cannot continue. The caller should dispose of it. */
+  readonly onFailure: (message: string) => void;
+  /** Called if the start has to wait until a server responds, possibly for long. */
+  readonly onWaiting?: () => void;
+  /** Default: there is no web UI. */
+  readonly readWebUi?: HttpContext["readWebUi"];
+  /** Overrides rules of the server. Only for tests. */
+  readonly serverRules?: Partial<ServerRules> | undefined;
+}

@@ -1,0 +1,117 @@
+/** Creates the delegates through which the components of an agent call the servers. */
+import type { PermissionSource } from "../../acl/index.ts";
+import type { TokenSlots } from "../../config/index.ts";
+import { cachingDelegate } from "../../dns/index.ts";
+import { RepeatLimit, timeCall } from "../../platform/index.ts";
+import {
+  AgentCache,
+  createFailOpenReporter,
+  withFailOpen,
+  type Delegate,
+  type ReportFailOpen,
+} from "../../rpc/index.ts";
+import { withMaxStale, withMetrics, withToken, withUsage } from "../delegate-decorators.ts";
+import { describeToken, type DescribeToken } from "../describe-token.ts";
+import { withRestrictionLog } from "../mesh/unsupported-restrictions.ts";
+import type { Role } from "../role.ts";
+import { withRecoveryToken } from "../tokens.ts";
+import type { Base } from "./base.ts";
+import type { Cluster } from "./cluster.ts";
+
+/** The ways to call the servers, which differ in their token, and the cache of their results. */
+export interface Calls {
+  /** Calls the servers. Adds `acl.tokens.default` to calls without a token. */
+  readonly delegate: Delegate;
+  /** Calls the servers with the caller's token only. */
+  readonly tokenlessDelegate: Delegate;
+  /** Calls the servers for the agent itself, with `acl.tokens.agent`. */
+  readonly agentDelegate: Delegate;
+  /** Calls the servers for DNS queries, with `acl.tokens.dns`. */
+  readonly dnsDelegate: Delegate;
+  readonly cache: AgentCache;
+  /** Counts and logs a response that contains unhealthy instances, because no others are left. */
+  readonly reportFailOpen: ReportFailOpen;
+  /**
+   * Resolves the tokens of requests that this agent answers; undefined if access control is
+   * disabled.
+   */
+  readonly permissions: PermissionSource | undefined;
+  readonly describeToken: DescribeToken;
+}
+
+/** Wraps the delegate of the server or client. ARCHITECTURE.md lists the path of a call. */
+export function createCalls(base: Base, { role, rpcRate, recorder }: Cluster): Calls {
+  const { platform, logger, metrics, config } = base;
+  const { clock } = platform;
+
+  const limited = rpcRate.limitDelegate(withMetrics(role.delegate, metrics));
+  const common = withRestrictionLog(withMaxStale(limited), clock, logger);
+  const permissions =
+    role.permissions && withRecoveryToken(timedPermissions(base, role, role.permissions), config);
+  const cache = startCache(base, common, permissions);
+
+  const recorded = withUsage(common, recorder.usage);
+  const caching = cachingDelegate(common, cache, () => config().dns);
+  const forDns = role.kind === "client" ? role.withOutageDeadline(caching) : caching;
+  const reportFailOpen = createFailOpenReporter(clock, metrics, logger);
+
+  // This agent's own server requires no token without access control.
+  const needsToken = !config().server || config().acl.enabled;
+  const withOwnToken = (slot: keyof TokenSlots, delegate: Delegate): Delegate =>
+    needsToken ? withToken(delegate, () => config().tokens[slot]) : delegate;
+
+  return {
+    delegate: withOwnToken("default", common),
+    tokenlessDelegate: recorded,
+    agentDelegate: withOwnToken("agent", recorded),
+    dnsDelegate: withFailOpen(withOwnToken("dns", forDns), reportFailOpen),
+    cache,
+    reportFailOpen,
+    permissions,
+    describeToken: (secret) => describeToken(role.permissions, config().acl.tokens, secret),
+  };
+}
+
+/** Loads the saved agent cache of a client agent, and keeps its file current, if that is enabled. */
+export async function restoreCache(
+  { scope, platform, logger, config }: Base,
+  { cache }: Calls,
+): Promise<void> {
+  const { server, dataDir, acl } = config();
+  const savesCache = config().cache.persistMs > 0 && acl.downPolicy !== "deny";
+  if (!savesCache || server || dataDir === "") return;
+
+  const { CacheFile } = await import("../cache-file.ts");
+  scope.use(await CacheFile.open({ platform, logger, config, cache }));
+}
+
+function startCache(
+  { scope, platform: { clock, scheduler }, logger, metrics, memory, config }: Base,
+  delegate: Delegate,
+  permissions: PermissionSource | undefined,
+): AgentCache {
+  const warnings = new RepeatLimit(clock);
+  const onOutdated = (ageMs: number): void => {
+    metrics.count("agent.cache.outdated");
+    if (warnings.admit() === undefined) return;
+    const text = "Answering from the agent cache, because no server confirms the result";
+    logger.warn(text, { age_s: Math.floor(ageMs / 1000) });
+  };
+  return scope.use(
+    new AgentCache({ memory, clock, scheduler, config, delegate, permissions, onOutdated }),
+  );
+}
+
+/** Measures how long a client agent takes to resolve a token. A server measures that itself. */
+function timedPermissions(
+  { platform, metrics }: Base,
+  role: Role,
+  source: PermissionSource,
+): PermissionSource {
+  if (role.kind === "server") return source;
+  return {
+    recorder: source.recorder,
+    resolve: (secret) =>
+      timeCall(platform.clock, metrics, "acl.ResolveToken", () => source.resolve(secret)),
+  };
+}

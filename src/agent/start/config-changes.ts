@@ -1,0 +1,68 @@
+/** Applies changes to a running agent: reloads, new tokens, and changes of files and containers. */
+import type { LocalAgent } from "../../http/index.ts";
+import { KeyedQueue } from "../../platform/index.ts";
+import { watchConfig } from "../config-watcher.ts";
+import type { Registrations } from "../local/registrations.ts";
+import { reloadConfig } from "../reload-config.ts";
+import { withNewToken } from "../tokens.ts";
+import type { Watches } from "../watches/index.ts";
+import type { Base } from "./base.ts";
+import type { Cluster } from "./cluster.ts";
+
+/** The two ways to replace the configuration of a running agent. */
+export interface ConfigChanges {
+  /** Reads the configuration again. Callers that wait for an earlier reload share the next one. */
+  readonly reload: () => Promise<void>;
+  readonly setToken: LocalAgent["setToken"];
+}
+
+/** The changes run one at a time, because two concurrent reloads would mix their registrations. */
+export function createConfigChanges(
+  base: Base,
+  cluster: Cluster,
+  local: Registrations,
+  watches: Watches,
+): ConfigChanges {
+  const { scope, platform, logger, config, replaceConfig } = base;
+  const reloads = scope.use(new KeyedQueue());
+  let lastChange = Promise.resolve();
+  const inOrder = (change: () => Promise<void>): Promise<void> => {
+    const next = lastChange.then(change);
+    lastChange = next.catch(() => {});
+    return next;
+  };
+
+  return {
+    reload: () =>
+      reloads.run("reload", () => inOrder(() => reloadConfig(base, cluster, local, watches))),
+    setToken: (slot, token) =>
+      inOrder(async () => {
+        replaceConfig(await withNewToken({ disk: platform.disk, logger }, config(), slot, token));
+        // The new token may allow writes that were refused before.
+        local.antiEntropy.serversChanged();
+      }),
+  };
+}
+
+/** Starts the configured `watches`, `auto_reload_config`, and the registration of containers. */
+export async function startWatchers(
+  { options, scope, platform, logger, config }: Base,
+  { services, state }: Registrations,
+  watches: Watches,
+  { reload }: ConfigChanges,
+): Promise<void> {
+  const { autoReload, containers, nodeName } = config();
+  scope.use(watches).update(config());
+
+  if (autoReload) {
+    const { loaded, readConfig } = options;
+    scope.use(watchConfig({ clock: platform.clock, logger, loaded, readConfig, reload }));
+  }
+
+  if (containers.isEnabled) {
+    const { watchContainers } = await import("../containers/watch-containers.ts");
+    const { host } = containers;
+    const token = (): string => config().tokens.configFileServiceRegistration;
+    scope.use(watchContainers({ platform, logger, nodeName, host, token, services, state }));
+  }
+}

@@ -65,19 +65,8 @@ export async function listenRpc(options: RpcPortOptions): Promise<RpcPort> {
     handlers,
     errorText: config.http.apiCompatibility === "1.8" ? legacyServerError : undefined,
   });
-  let loadingGrpc: Promise<GrpcServer> | undefined;
-  let grpc: GrpcServer | undefined;
-  const serveGrpc = async (stream: Duplex, from: string): Promise<void> => {
-    try {
-      grpc = await (loadingGrpc ??= options.loadGrpc());
-      grpc.accept(stream, from);
-    } catch (error) {
-      // An update can have replaced the files.
-      logger.error("Cannot start the gRPC server", { error: messageOf(error) });
-      loadingGrpc = undefined;
-      stream.destroy();
-    }
-  };
+  const grpc = new LazyGrpcServer(options.loadGrpc, logger);
+
   const connections = new ConnectionDispatcher({
     clock,
     logger,
@@ -103,20 +92,22 @@ export async function listenRpc(options: RpcPortOptions): Promise<RpcPort> {
     grpc: (stream, from, onRequest) => {
       // The server closes the connection if the client does not respond to pings.
       onRequest();
-      void serveGrpc(stream, from);
+      void grpc.accept(stream, from);
     },
     gossip: options.acceptGossip,
     sendGoAway: (stream) => {
       server.sendGoAway(stream);
-      grpc?.sendGoAway(stream);
+      grpc.loaded?.sendGoAway(stream);
     },
   });
+
   const subscription = tls.onChange("acceptor", () => connections.replaceConnections());
   const local = { host: config.bindAddr, port: config.ports.server };
   const listener = await network.listen(local, (stream, peer) => {
     if (options.isOpen()) connections.accept(stream, peer);
     else stream.destroy();
   });
+
   return {
     drain: () => server.drain(),
     async [Symbol.asyncDispose]() {
@@ -124,7 +115,34 @@ export async function listenRpc(options: RpcPortOptions): Promise<RpcPort> {
       await listener[Symbol.asyncDispose]();
       connections[Symbol.dispose]();
       server[Symbol.dispose]();
-      grpc?.[Symbol.dispose]();
+      grpc.loaded?.[Symbol.dispose]();
     },
   };
+}
+
+/** A gRPC server whose code is loaded at its first connection. */
+class LazyGrpcServer {
+  /** The server; undefined until its code has loaded. */
+  loaded: GrpcServer | undefined;
+  readonly #load: () => Promise<GrpcServer>;
+  readonly #logger: Logger;
+  #loading: Promise<GrpcServer> | undefined;
+
+  constructor(load: () => Promise<GrpcServer>, logger: Logger) {
+    this.#load = load;
+    this.#logger = logger;
+  }
+
+  /** Serves a connection. If the code fails to load, the next connection tries again. */
+  async accept(stream: Duplex, from: string): Promise<void> {
+    try {
+      this.loaded = await (this.#loading ??= this.#load());
+      this.loaded.accept(stream, from);
+    } catch (error) {
+      // An update can have replaced the files.
+      this.#logger.error("Cannot start the gRPC server", { error: messageOf(error) });
+      this.#loading = undefined;
+      stream.destroy();
+    }
+  }
 }

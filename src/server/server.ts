@@ -19,6 +19,7 @@ import type {
 } from "../rpc/index.ts";
 import { catalogInstances, type CatalogInstances } from "./catalog-instances.ts";
 import { ClockComparison } from "./monitoring/clock-comparison.ts";
+import type { Bootstrapper } from "./consensus/bootstrapper.ts";
 import type { Consensus } from "./consensus/consensus.ts";
 import { timeCalls } from "./monitoring/call-timer.ts";
 import type { AnswerDns } from "./dataplane/index.ts";
@@ -32,6 +33,7 @@ import {
 import { RaftConsensus } from "./consensus/raft-consensus.ts";
 import { datacenterMaps } from "./routing/datacenter-router.ts";
 import { RequestLimits } from "./routing/request-limits.ts";
+import type { RpcPort } from "./rpc-port.ts";
 import type { ServerSnapshots } from "./snapshots.ts";
 import { createAclContext, createPermissions, createTokenCatchUp } from "./start/acl-context.ts";
 import { createCaContext } from "./start/ca-context.ts";
@@ -184,14 +186,61 @@ function createParts(setup: ServerSetup, isLeaving: () => boolean) {
   };
 }
 
+type Parts = ReturnType<typeof createParts>;
+
 async function start(setup: ServerSetup): Promise<Server> {
-  const { platform, logger, config, nodeId, pool, scope, lookup, metrics } = setup;
+  const { scope } = setup;
   let isOpen = false;
   let isLeaving = false;
   const parts = createParts(setup, () => isLeaving);
-  const { raft, rpc, wan, leader, backups, verifier, quota } = parts;
+  const { raft, rpc, verifier } = parts;
   const { consensus } = raft;
-  const { loop: leaderLoop, routines } = leader;
+  const leaderLoop = parts.leader.loop;
+  const { requestLimits, timed } = createEntry(setup, parts);
+
+  const port = scope.use(
+    await openRpcPort(setup, {
+      ...parts,
+      delegate: timed,
+      leaderLoop,
+      requestLimits,
+      isOpen: () => isOpen,
+    }),
+  );
+  // These stop before the port, so that pending calls get their errors.
+  for (const part of [consensus, verifier, leaderLoop]) scope.use(part);
+
+  const hasRaft = consensus instanceof RaftConsensus;
+  if (hasRaft) await startRaft(setup, consensus, raft.history);
+  await parts.usage.start();
+  isOpen = true;
+
+  const bootstrap = hasRaft ? await bootstrapCluster(setup, consensus, rpc) : undefined;
+  const established = leaderLoop.start();
+  // A development agent is the leader at once.
+  if (!hasRaft) await established;
+  const clockComparison = scope.use(compareClocks(setup, parts));
+
+  return toServer(setup, parts, {
+    requestLimits,
+    timed,
+    port,
+    bootstrap,
+    clockComparison,
+    markAsLeaving: () => void (isLeaving = true),
+  });
+}
+
+/** The steps that a call from outside of the server passes before the call path. */
+interface Entry {
+  readonly requestLimits: RequestLimits;
+  /** The call path, with a measurement of each call's duration. */
+  readonly timed: Delegate;
+}
+
+function createEntry(setup: ServerSetup, parts: Parts): Entry {
+  const { platform, logger } = setup;
+  const { consensus } = parts.raft;
   const requestLimits = new RequestLimits({
     clock: platform.clock,
     logger: logger.named("rpc-rate-limit"),
@@ -209,35 +258,41 @@ async function start(setup: ServerSetup): Promise<Server> {
     },
     parts.delegate,
   );
-  const port = scope.use(
-    await openRpcPort(setup, {
-      ...parts,
-      delegate: timed,
-      leaderLoop,
-      requestLimits,
-      isOpen: () => isOpen,
-    }),
-  );
-  // These stop before the port, so that pending calls get their errors.
-  for (const part of [consensus, verifier, leaderLoop]) scope.use(part);
-  const hasRaft = consensus instanceof RaftConsensus;
-  if (hasRaft) await startRaft(setup, consensus, raft.history);
-  await parts.usage.start();
-  isOpen = true;
-  const bootstrap = hasRaft ? await bootstrapCluster(setup, consensus, rpc) : undefined;
-  const established = leaderLoop.start();
-  // A development agent is the leader at once.
-  if (!hasRaft) await established;
+  return { requestLimits, timed };
+}
+
+/** Starts to compare this server's wall clock with the clocks of the other servers. */
+function compareClocks(
+  { platform, logger, lookup, nodeId }: ServerSetup,
+  { rpc }: Parts,
+): ClockComparison {
+  return new ClockComparison({
+    clock: platform.clock,
+    logger,
+    otherServers: () => lookup.all.filter(({ id }) => id !== nodeId),
+    wallMsOf: async (server, timeoutMs) =>
+      (await rpc.call(server, "Status.RaftStats", {}, { timeoutMs })).WallMs,
+  });
+}
+
+/** The parts of a server that `start` adds to those of `createParts`. */
+interface StartedParts extends Entry {
+  readonly port: RpcPort;
+  /** Undefined unless this server is configured to bootstrap a cluster. */
+  readonly bootstrap: Bootstrapper | undefined;
+  readonly clockComparison: ClockComparison;
+  /** Makes calls fail at once, instead of waiting for a leader. */
+  readonly markAsLeaving: () => void;
+}
+
+/** Returns the interface through which the agent uses a started server. */
+function toServer(setup: ServerSetup, parts: Parts, started: StartedParts): Server {
+  const { platform, logger, config, nodeId, pool, scope, lookup } = setup;
+  const { raft, rpc, wan, leader } = parts;
+  const { requestLimits, timed, port, bootstrap, clockComparison, markAsLeaving } = started;
+  const { consensus } = raft;
+  const { loop: leaderLoop, routines } = leader;
   const instances = catalogInstances(parts.store, consensus, platform.scheduler);
-  const clockComparison = scope.use(
-    new ClockComparison({
-      clock: platform.clock,
-      logger,
-      otherServers: () => lookup.all.filter(({ id }) => id !== nodeId),
-      wallMsOf: async (server, timeoutMs) =>
-        (await rpc.call(server, "Status.RaftStats", {}, { timeoutMs })).WallMs,
-    }),
-  );
   const leaveOptions: LeaveOptions = {
     consensus,
     lookup,
@@ -257,10 +312,7 @@ async function start(setup: ServerSetup): Promise<Server> {
     permissions: parts.tokens,
     serverToken: () => parts.store.view().systemMetadata(SYSTEM_METADATA.managementToken) ?? "",
     get gauges() {
-      const sources = { consensus, metrics, leaderLoop, routines, backups, verifier, quota };
-      metrics.sampleSaturation(platform.host.loopBusyMs());
-      const state = stateGauges(parts.store, config, platform.clock.wallMs());
-      return [...serverGauges(sources), ...state, ...(parts.peering?.gauges() ?? [])];
+      return readGauges(setup, parts);
     },
     peerListener: parts.peering?.createListener(
       { delegate: parts.delegate, requestLimits },
@@ -294,12 +346,22 @@ async function start(setup: ServerSetup): Promise<Server> {
     transferLeadership: () => transferLeadershipAway(consensus, logger),
     drain: () => port.drain(),
     waitForRemoval: () => {
-      isLeaving = true;
+      markAsLeaving();
       return waitForRemoval(leaveOptions);
     },
     async [Symbol.asyncDispose]() {
-      isLeaving = true;
+      markAsLeaving();
       await scope[Symbol.asyncDispose]();
     },
   };
+}
+
+function readGauges({ platform, config, metrics }: ServerSetup, parts: Parts): readonly Gauge[] {
+  const { backups, verifier, quota } = parts;
+  const { consensus } = parts.raft;
+  const { loop: leaderLoop, routines } = parts.leader;
+  const sources = { consensus, metrics, leaderLoop, routines, backups, verifier, quota };
+  metrics.sampleSaturation(platform.host.loopBusyMs());
+  const state = stateGauges(parts.store, config, platform.clock.wallMs());
+  return [...serverGauges(sources), ...state, ...(parts.peering?.gauges() ?? [])];
 }

@@ -48,10 +48,59 @@ interface StoredObject {
   readonly sizeBytes: number;
 }
 
-export async function s3Storage(
-  cloud: Cloud,
-  { bucket, prefix, ...location }: Extract<BackupLocation, { kind: "s3" }>,
-): Promise<BackupStorage> {
+type S3Location = Extract<BackupLocation, { kind: "s3" }>;
+
+/** Sends signed requests to one bucket. */
+interface Bucket {
+  readonly send: (request: S3Request) => ReturnType<typeof requestBytes>;
+  /**
+   * Returns the root element of the response. S3 can report an error with the status 200, as
+   * another element.
+   */
+  readonly sendForXml: (request: S3Request, root: string) => Promise<XmlElement>;
+}
+
+type XmlElement = ReturnType<typeof elementsAt>[number];
+
+/** Returns the storage for the backups under a prefix of a bucket. */
+export async function s3Storage(cloud: Cloud, location: S3Location): Promise<BackupStorage> {
+  const { prefix } = location;
+  const bucket = await openBucket(cloud, location);
+
+  return {
+    list: async () =>
+      (await listObjects(bucket, prefix)).flatMap(
+        ({ key }) => parseBackupName(key.slice(prefix.length)) ?? [],
+      ),
+    async write({ text }, archive) {
+      const key = prefix + text;
+      const source = new ByteSource(archive);
+      try {
+        const body = await source.readUpTo(PART_BYTES);
+        if (body.length < PART_BYTES) await bucket.send({ method: "PUT", key, body });
+        else await uploadParts(bucket, key, body, source);
+      } finally {
+        await source.close();
+      }
+    },
+    async *read({ text }) {
+      const key = prefix + text;
+      const object = (await listObjects(bucket, key)).find((one) => one.key === key);
+      if (object === undefined) throw refused(`${key} is not in the bucket`);
+      for (let at = 0; at < object.sizeBytes; at += PART_BYTES) {
+        const end = Math.min(at + PART_BYTES, object.sizeBytes);
+        const { body } = await bucket.send({ key, headers: { range: `bytes=${at}-${end - 1}` } });
+        if (body.length !== end - at) throw new Error(`${key}: received an incomplete part`);
+        yield body;
+      }
+    },
+    async remove({ text }) {
+      await bucket.send({ method: "DELETE", key: prefix + text });
+    },
+  };
+}
+
+async function openBucket(cloud: Cloud, { bucket, ...location }: S3Location): Promise<Bucket> {
   const { clock } = cloud.platform;
   const region =
     location.region ||
@@ -82,10 +131,6 @@ export async function s3Storage(
     return requestBytes(caller, { method, url, headers: signed, body }, limits);
   };
 
-  /**
-   * Returns the root element of the response. S3 can report an error with the status 200, as
-   * another element.
-   */
   const sendForXml = async (request: S3Request, root: string) => {
     const document = parseXml(new TextDecoder().decode((await send(request)).body));
     const [result] = elementsAt(document, root);
@@ -94,77 +139,54 @@ export async function s3Storage(
     throw new Error(`${endpoint}: ${error ? xmlText(error, "Code") : "not a response of S3"}`);
   };
 
-  /** Makes a multipart upload. The object appears only with its last request. */
-  const uploadParts = async (key: string, first: Uint8Array, rest: ByteSource): Promise<void> => {
-    const creation = { method: "POST", key, query: { uploads: "" } } as const;
-    const created = await sendForXml(creation, "InitiateMultipartUploadResult");
-    const query = { uploadId: xmlText(created, "UploadId") };
-    try {
-      const parts: string[] = [];
-      for (let body = first; body.length > 0; body = await rest.readUpTo(PART_BYTES)) {
-        const partNumber = String(parts.length + 1);
-        const sent = await send({ method: "PUT", key, query: { partNumber, ...query }, body });
-        const tag = sent.headers.etag ?? "";
-        parts.push(`<Part><PartNumber>${partNumber}</PartNumber><ETag>${tag}</ETag></Part>`);
-      }
-      const body = Buffer.from(
-        `<CompleteMultipartUpload>${parts.join("")}</CompleteMultipartUpload>`,
-      );
-      const headers = { "content-type": "application/xml" };
-      await sendForXml(
-        { method: "POST", key, query, headers, body },
-        "CompleteMultipartUploadResult",
-      );
-    } catch (error) {
-      // The bucket would keep the parts, unlisted. So they are also deleted after this server has
-      // lost the leadership.
-      const { signal } = new AbortController();
-      await send({ method: "DELETE", key, query, signal }).catch(() => undefined);
-      throw error;
+  return { send, sendForXml };
+}
+
+/** Makes a multipart upload. The object appears only with its last request. */
+async function uploadParts(
+  { send, sendForXml }: Bucket,
+  key: string,
+  first: Uint8Array,
+  rest: ByteSource,
+): Promise<void> {
+  const creation = { method: "POST", key, query: { uploads: "" } } as const;
+  const created = await sendForXml(creation, "InitiateMultipartUploadResult");
+  const query = { uploadId: xmlText(created, "UploadId") };
+  try {
+    const parts: string[] = [];
+    for (let body = first; body.length > 0; body = await rest.readUpTo(PART_BYTES)) {
+      const partNumber = String(parts.length + 1);
+      const sent = await send({ method: "PUT", key, query: { partNumber, ...query }, body });
+      const tag = sent.headers.etag ?? "";
+      parts.push(`<Part><PartNumber>${partNumber}</PartNumber><ETag>${tag}</ETag></Part>`);
     }
-  };
+    const body = Buffer.from(
+      `<CompleteMultipartUpload>${parts.join("")}</CompleteMultipartUpload>`,
+    );
+    const headers = { "content-type": "application/xml" };
+    await sendForXml(
+      { method: "POST", key, query, headers, body },
+      "CompleteMultipartUploadResult",
+    );
+  } catch (error) {
+    // The bucket would keep the parts, unlisted. So they are also deleted after this server has
+    // lost the leadership.
+    const { signal } = new AbortController();
+    await send({ method: "DELETE", key, query, signal }).catch(() => undefined);
+    throw error;
+  }
+}
 
-  const listObjects = (start: string): Promise<readonly StoredObject[]> =>
-    readPages(async (token) => {
-      const page = token === "" ? {} : { "continuation-token": token };
-      const query = { ...page, "list-type": "2", prefix: start };
-      const result = await sendForXml({ query }, "ListBucketResult");
-      const items = elementsAt(result, "Contents").map((object) => ({
-        key: xmlText(object, "Key"),
-        sizeBytes: Number(xmlText(object, "Size")),
-      }));
-      return { items, next: xmlText(result, "NextContinuationToken") };
-    });
-
-  return {
-    list: async () =>
-      (await listObjects(prefix)).flatMap(
-        ({ key }) => parseBackupName(key.slice(prefix.length)) ?? [],
-      ),
-    async write({ text }, archive) {
-      const key = prefix + text;
-      const source = new ByteSource(archive);
-      try {
-        const body = await source.readUpTo(PART_BYTES);
-        if (body.length < PART_BYTES) await send({ method: "PUT", key, body });
-        else await uploadParts(key, body, source);
-      } finally {
-        await source.close();
-      }
-    },
-    async *read({ text }) {
-      const key = prefix + text;
-      const object = (await listObjects(key)).find((one) => one.key === key);
-      if (object === undefined) throw refused(`${key} is not in the bucket`);
-      for (let at = 0; at < object.sizeBytes; at += PART_BYTES) {
-        const end = Math.min(at + PART_BYTES, object.sizeBytes);
-        const { body } = await send({ key, headers: { range: `bytes=${at}-${end - 1}` } });
-        if (body.length !== end - at) throw new Error(`${key}: received an incomplete part`);
-        yield body;
-      }
-    },
-    async remove({ text }) {
-      await send({ method: "DELETE", key: prefix + text });
-    },
-  };
+/** Lists the objects whose keys begin with `start`. */
+function listObjects({ sendForXml }: Bucket, start: string): Promise<readonly StoredObject[]> {
+  return readPages(async (token) => {
+    const page = token === "" ? {} : { "continuation-token": token };
+    const query = { ...page, "list-type": "2", prefix: start };
+    const result = await sendForXml({ query }, "ListBucketResult");
+    const items = elementsAt(result, "Contents").map((object) => ({
+      key: xmlText(object, "Key"),
+      sizeBytes: Number(xmlText(object, "Size")),
+    }));
+    return { items, next: xmlText(result, "NextContinuationToken") };
+  });
 }

@@ -84,43 +84,10 @@ export function createFsm({
 }: FsmOptions): Fsm {
   const chunks = new ChunkCollector();
   const operations = random.fork("chunks");
+  const skips = new SkippedEntries(logger);
 
   const commandData = ({ term, data, extensions }: Entry): Uint8Array | undefined =>
     isChunk(extensions) ? chunks.add({ term, data, extensions }) : data;
-
-  let skipCount = 0;
-  const skip = ({ index, term, data }: Entry, error: RollcallError): ApplyResult => {
-    skipCount += 1;
-    if (skipCount <= LOGGED_SKIPS_MAX) {
-      logger.error(
-        "skipped a log entry that cannot be applied: its writer is hostile, faulty or newer",
-        {
-          index,
-          term,
-          type: data[0],
-          error: messageOf(error),
-        },
-      );
-    }
-    const text = `log entry ${index} cannot be applied: ${messageOf(error)}`;
-    return { kind: "refused", error: new RollcallError("request/refused", text, { cause: error }) };
-  };
-
-  // Consul's leaders validate a template only when they apply it. So its refusal is usually right,
-  // but an earlier version has another language, and may have stored the query. Invalid templates
-  // have their own count, so that they cannot hide other skips.
-  let templateCount = 0;
-  const reportTemplate = (index: number, command: Command, result: ApplyResult): void => {
-    if (command.type !== "PreparedQuery" || result.kind !== "refused") return;
-    const { message } = result.error;
-    if (!message.startsWith(INVALID_TEMPLATE)) return;
-    templateCount += 1;
-    if (templateCount > LOGGED_SKIPS_MAX) return;
-    logger.warn(
-      "did not store a prepared query with an invalid template; if the leader lists this query, correct its template",
-      { index, id: command.body.Query.ID.slice(0, 36), error: message.slice(0, 500) },
-    );
-  };
 
   const content = (): SnapshotContent => ({
     tables: store.snapshot(),
@@ -146,10 +113,10 @@ export function createFsm({
           const decoded = data === undefined ? undefined : decodeStamped(data, skipsType);
           if (decoded === undefined) return NOTHING_DONE;
           const result = apply(entry.index, decoded.command, decoded.stamp);
-          reportTemplate(entry.index, decoded.command, result);
+          skips.reportTemplate(entry.index, decoded.command, result);
           return result;
         } catch (error) {
-          if (error instanceof RollcallError) return skip(entry, error);
+          if (error instanceof RollcallError) return skips.skip(entry, error);
           throw error;
         }
       },
@@ -176,6 +143,53 @@ export function createFsm({
       throw new RollcallError("request/too-large", `The request does not fit the log: ${fault}`);
     },
   };
+}
+
+/** Logs the entries that a server does not apply, up to a limit. */
+class SkippedEntries {
+  readonly #logger: Logger;
+  #skipCount = 0;
+  /** Invalid templates have their own count, so that they cannot hide other skips. */
+  #templateCount = 0;
+
+  constructor(logger: Logger) {
+    this.#logger = logger;
+  }
+
+  /** Logs an entry that cannot be applied, and returns the refusal for its writer. */
+  skip({ index, term, data }: Entry, error: RollcallError): ApplyResult {
+    this.#skipCount += 1;
+    if (this.#skipCount <= LOGGED_SKIPS_MAX) {
+      this.#logger.error(
+        "skipped a log entry that cannot be applied: its writer is hostile, faulty or newer",
+        {
+          index,
+          term,
+          type: data[0],
+          error: messageOf(error),
+        },
+      );
+    }
+    const text = `log entry ${index} cannot be applied: ${messageOf(error)}`;
+    return { kind: "refused", error: new RollcallError("request/refused", text, { cause: error }) };
+  }
+
+  /**
+   * Logs a prepared query that the store has refused because of its template. Consul's leaders
+   * validate a template only when they apply it. So the refusal is usually right, but an earlier
+   * version has another template language, and may have stored the query.
+   */
+  reportTemplate(index: number, command: Command, result: ApplyResult): void {
+    if (command.type !== "PreparedQuery" || result.kind !== "refused") return;
+    const { message } = result.error;
+    if (!message.startsWith(INVALID_TEMPLATE)) return;
+    this.#templateCount += 1;
+    if (this.#templateCount > LOGGED_SKIPS_MAX) return;
+    this.#logger.warn(
+      "did not store a prepared query with an invalid template; if the leader lists this query, correct its template",
+      { index, id: command.body.Query.ID.slice(0, 36), error: message.slice(0, 500) },
+    );
+  }
 }
 
 /** Returns the rule of `skip_record_types`, which logs one warning for each type that it meets. */

@@ -291,11 +291,11 @@ const JITTER_FRACTION = 1 / 16;
 const COARSE_GRAIN_MS = 1000;
 
 function timeoutOf(
-  { limits, platform }: EndpointContext,
+  { settings, platform }: EndpointContext,
   requestedMs: number,
 ): { readonly delayMs: number; readonly grainMs: number } {
-  const baseMs = requestedMs === 0 ? limits.defaultQueryTimeMs : requestedMs;
-  const boundedMs = Math.min(baseMs, limits.maxQueryTimeMs);
+  const baseMs = requestedMs === 0 ? settings.defaultQueryTimeMs : requestedMs;
+  const boundedMs = Math.min(baseMs, settings.maxQueryTimeMs);
   const rangeMs = boundedMs * JITTER_FRACTION;
   const grainMs = rangeMs > 2 * COARSE_GRAIN_MS ? COARSE_GRAIN_MS : 1;
   const jitterMs = platform.random.float() * Math.max(0, rangeMs - grainMs);

@@ -115,7 +115,7 @@ export const catalogHandlers: Handlers<"Catalog"> = {
         SkipNodeUpdate: request.SkipNodeUpdate,
       },
     });
-    if (result.kind === "refused" && !context.isLegacyApi) {
+    if (result.kind === "refused" && !context.settings.isLegacyApi) {
       const isKnown = (id: string): boolean =>
         id === "" ||
         id === service?.ID ||

@@ -82,67 +82,28 @@ export interface CommandOrigin extends Author {
   readonly token?: string | undefined;
 }
 
+/** The parts of a server that the handlers of RPC methods use. */
 export interface EndpointContext {
   readonly platform: Pick<Platform, "clock" | "random" | "scheduler">;
   readonly memory: MemoryBudget;
-  readonly store: Store;
   readonly datacenter: string;
-  /** The IP address of this server. */
-  readonly address?: string;
-  readonly limits: QueryLimits;
+  readonly settings: EndpointSettings;
+
+  readonly store: Store;
   /** Appends a command to the Raft log; resolves when it was applied to this server's store. */
   readonly apply: (command: Command, origin?: CommandOrigin) => Promise<ApplyResult>;
-  readonly leadership: Leadership;
-  readonly datacenters: Datacenters;
-  readonly history: History;
-  /** Deletes the history on all servers, this one being the leader. */
-  readonly purgeServers: (token: string) => Promise<HistoryPurge>;
   readonly gates: Gates;
-  /** "": the default policy of ACLs applies. */
-  readonly defaultIntentionPolicy: "" | "allow" | "deny";
-  /**
-   * Whether `api_compatibility` is "1.8". Handlers need this for replies that cannot be translated
-   * afterwards.
-   */
-  readonly isLegacyApi?: boolean;
-  readonly lockFences: Pick<LockFences, "isCurrent">;
-  readonly lockQueues: LockQueues;
-  readonly agentTasks: AgentTasks;
-  /** Key prefixes that are replicated from another datacenter: clients must not write them here. */
-  readonly replicatedPrefixes: readonly KvReplication[];
-  /** The state of KV replication; empty unless this server leads. */
-  readonly replicationStates: () => readonly KvReplicationState[];
-  readonly backupStatus: () => BackupStatus;
-  readonly storageUsage: () => StorageUsage;
-  readonly reportServers: (request: ReportsRequest) => Promise<readonly ServerReport[]>;
-  readonly recordServers: (
-    query: TopRequest,
-    signal?: AbortSignal,
-    caller?: ResolvedToken,
-  ) => Promise<Top>;
-  readonly usage: {
-    report(query: UsageRequest, signal?: AbortSignal, caller?: ResolvedToken): Promise<UsageReport>;
-    exchange(request: UsageExchange): Promise<string>;
-    takeOver(request: UsageExchange): Promise<void>;
-  };
-  /** Compares the state of all servers. */
-  readonly verifyReplicas: (token: string) => Promise<Verification>;
-  readonly sessionTimers: SessionTimers;
+  readonly history: History;
+  readonly locks: Locks;
   /** Collects coordinates, which are written in batches. */
   readonly coordinates: { update(coordinate: NodeCoordinate): void };
-  /** Milliseconds until the key may be locked; 0 if it may be locked now. */
-  readonly lockDelayMs: (key: string) => number;
-  /**
-   * Waits for commands in flight that may start a lock delay of these keys; returns undefined if
-   * there are none. A lock command must be proposed in the same turn of the event loop as that
-   * answer.
-   *
-   * @param ops the operations, if the command is a transaction
-   */
-  readonly pendingLockDelay: (
-    keys: readonly string[],
-    ops?: readonly TxnOp[],
-  ) => Promise<void> | undefined;
+  readonly agentTasks: AgentTasks;
+
+  readonly leadership: Leadership;
+  readonly datacenters: Datacenters;
+  readonly replication: Replication;
+  readonly reports: Reports;
+
   /** The parts that the handlers of ACL methods use. Undefined if access control is disabled. */
   readonly acl?: AclContext | undefined;
   /** The mesh's certificate authority. Undefined if the service mesh is disabled. */
@@ -154,6 +115,62 @@ export interface EndpointContext {
    * client agents.
    */
   readonly autoConfig?: AutoConfigContext | undefined;
+}
+/** The settings of this server that handlers read. A reload does not change them. */
+export interface EndpointSettings {
+  /** The IP address of this server. */
+  readonly address?: string;
+  readonly defaultQueryTimeMs: number;
+  readonly maxQueryTimeMs: number;
+  readonly sessionTtlMinMs: number;
+  /** The rule for connections without an intention. With "", the default policy of ACLs applies. */
+  readonly defaultIntentionPolicy: "" | "allow" | "deny";
+  /**
+   * Whether `api_compatibility` is "1.8". Handlers need this for replies that cannot be translated
+   * afterwards.
+   */
+  readonly isLegacyApi?: boolean;
+}
+/** The state of locks that this server holds outside of its store. */
+export interface Locks {
+  readonly fences: Pick<LockFences, "isCurrent">;
+  readonly queues: LockQueues;
+  /** Returns the milliseconds until the key may be locked; 0 if it may be locked now. */
+  readonly delayMs: (key: string) => number;
+  /**
+   * Waits for commands in flight that may start a lock delay of these keys; returns undefined if
+   * there are none. A lock command must be proposed in the same turn of the event loop as that
+   * answer.
+   *
+   * @param ops the operations, if the command is a transaction
+   */
+  readonly pendingDelay: (
+    keys: readonly string[],
+    ops?: readonly TxnOp[],
+  ) => Promise<void> | undefined;
+}
+/** The replication of keys from other datacenters. */
+export interface Replication {
+  /** Key prefixes that are replicated from another datacenter: clients must not write them here. */
+  readonly readOnlyPrefixes: readonly KvReplication[];
+  /** Returns the state of each replicated prefix; empty unless this server leads. */
+  readonly states: () => readonly KvReplicationState[];
+}
+/** The reports that operators request about this server, or about all servers. */
+export interface Reports {
+  readonly backups: () => BackupStatus;
+  readonly storage: () => StorageUsage;
+  /** Collects the report of each server. */
+  readonly servers: (request: ReportsRequest) => Promise<readonly ServerReport[]>;
+  /** Records the callers of all servers for a while, for `rollcall top`. */
+  readonly top: (query: TopRequest, signal?: AbortSignal, caller?: ResolvedToken) => Promise<Top>;
+  readonly usage: {
+    report(query: UsageRequest, signal?: AbortSignal, caller?: ResolvedToken): Promise<UsageReport>;
+    exchange(request: UsageExchange): Promise<string>;
+    takeOver(request: UsageExchange): Promise<void>;
+  };
+  /** Compares the state of all servers. */
+  readonly verifyReplicas: (token: string) => Promise<Verification>;
 }
 /** The mesh's certificate authority. */
 export interface CaContext {
@@ -225,11 +242,6 @@ export interface BootstrapReset {
 export interface HandlerContext extends EndpointContext {
   readonly timeouts: TimerBuckets;
 }
-export interface QueryLimits {
-  readonly defaultQueryTimeMs: number;
-  readonly maxQueryTimeMs: number;
-  readonly sessionTtlMinMs: number;
-}
 export interface Leadership {
   /** RPC address of the leader, `host:port`; empty without a leader. */
   leader(): string;
@@ -247,6 +259,10 @@ export interface Leadership {
   transferTo(id: string | undefined): Promise<void>;
   /** Removes a server from the Raft configuration. */
   removePeer(id: string): Promise<void>;
+  /** Restarts the TTL of a session. Only the leader has the timers of sessions. */
+  renewSession(sessionId: string): void;
+  /** Deletes the history on all servers. Call it only on the leader. */
+  purgeHistory(token: string): Promise<HistoryPurge>;
 }
 export interface Datacenters {
   /**
@@ -258,10 +274,6 @@ export interface Datacenters {
    *   does
    */
   execute(args: PreparedQueryRemoteExecution): Promise<Answer<PreparedQueryResult>>;
-}
-export interface SessionTimers {
-  /** Restarts the TTL of a session. */
-  renew(sessionId: string): void;
 }
 
 /**
@@ -309,7 +321,10 @@ export const metaOf = ({ leadership }: EndpointContext, Index: number): QueryMet
 });
 
 /** Whether a connection without an intention is allowed. */
-export const allowsByDefault = ({ acl, defaultIntentionPolicy }: EndpointContext): boolean =>
+export const allowsByDefault = ({
+  acl,
+  settings: { defaultIntentionPolicy },
+}: EndpointContext): boolean =>
   defaultIntentionPolicy === ""
     ? acl === undefined || acl.tokens.allowsByDefault
     : defaultIntentionPolicy === "allow";

@@ -9,8 +9,11 @@ export type {
   BootstrapReset,
   CaContext,
   EndpointContext,
+  Leadership,
+  Locks,
   PeeringContext,
   PeeringWrites,
+  Reports,
 } from "./handler.ts";
 export { valueOf } from "./handler.ts";
 export { InstanceJoin } from "./instance-join.ts";

@@ -123,10 +123,10 @@ export const internalHandlers: Handlers<"Internal"> = {
   "Internal.CatalogSummary": summaryHandler,
   "Internal.ExportedServicesForPeer": exportedServicesForPeer,
   "Internal.RecentChanges": listChanges,
-  "Internal.Usage": ({ usage }, ...call) => usage.report(...call),
-  "Internal.ExchangeUsage": ({ usage }, args) => usage.exchange(args),
-  "Internal.HandOverUsage": ({ usage }, args) => usage.takeOver(args),
-  "Internal.PurgeHistory": ({ purgeServers }, { Token }) => purgeServers(Token),
+  "Internal.Usage": ({ reports }, ...call) => reports.usage.report(...call),
+  "Internal.ExchangeUsage": ({ reports }, args) => reports.usage.exchange(args),
+  "Internal.HandOverUsage": ({ reports }, args) => reports.usage.takeOver(args),
+  "Internal.PurgeHistory": ({ leadership }, { Token }) => leadership.purgeHistory(Token),
   "Internal.PurgeOwnHistory": async ({ history }, { Index }) => {
     const names = [history.options.server];
     return (await history.purge(Index))

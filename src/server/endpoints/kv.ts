@@ -61,10 +61,10 @@ export const kvHandlers: Handlers<"KVS"> = {
     const view = context.store.view();
     const mustWait = view.session(session) !== undefined && view.key(key)?.Session !== session;
     if (WaitMs <= 0 || !mustWait) return acquire();
-    return context.lockQueues.wait({
+    return context.locks.queues.wait({
       key,
       session,
-      waitMs: Math.min(WaitMs, context.limits.maxQueryTimeMs),
+      waitMs: Math.min(WaitMs, context.settings.maxQueryTimeMs),
       signal,
       acquire: async () => {
         // The token may have lost its permission while the session waited.
@@ -80,7 +80,7 @@ export const kvHandlers: Handlers<"KVS"> = {
     if (!FENCED_OPERATIONS.has(Op)) throw refused(`Invalid operation ${goQuote(Op)} with a fence`);
     for (let attempt = 0; attempt < FENCED_ATTEMPTS_MAX; attempt += 1) {
       const lock = context.store.view().key(Lock);
-      if (lock === undefined || !context.lockFences.isCurrent(lock, Fence)) return false;
+      if (lock === undefined || !context.locks.fences.isCurrent(lock, Fence)) return false;
       const Ops = [txnOp("check-index", lock), txnOp(Op, DirEnt)];
       const body = { Datacenter: context.datacenter, Ops };
       const value = valueOf(await context.apply({ type: "Txn", body }, { token }));
@@ -219,9 +219,9 @@ async function acquireLock(
     throw refused(`${APPLY_FAILED}invalid session ${goQuote(Session)}`);
   }
   // A lock must not overtake a command in flight that starts a lock delay.
-  for (let wait; (wait = context.pendingLockDelay([Key])) !== undefined;) await wait;
+  for (let wait; (wait = context.locks.pendingDelay([Key])) !== undefined;) await wait;
   // The state machine cannot check this, because only the leader measures lock delays.
-  if (context.lockDelayMs(Key) > 0) return false;
+  if (context.locks.delayMs(Key) > 0) return false;
   const body = { Datacenter: context.datacenter, Op: "lock", DirEnt } as const;
   return applyKvs(context, body, token);
 }
@@ -282,12 +282,12 @@ function truncateKeys(entries: readonly DirEntry[], prefix: string, separator: s
  * @returns an error text; undefined if the operation is allowed
  */
 export function replicatedKeyFault(
-  { replicatedPrefixes }: Pick<EndpointContext, "replicatedPrefixes">,
+  { replication: { readOnlyPrefixes } }: Pick<EndpointContext, "replication">,
   verb: string,
   key: string,
 ): string | undefined {
-  if (replicatedPrefixes.length === 0 || !isKvWrite(verb)) return undefined;
-  const found = replicatedPrefixes.find(({ prefix }) => {
+  if (readOnlyPrefixes.length === 0 || !isKvWrite(verb)) return undefined;
+  const found = readOnlyPrefixes.find(({ prefix }) => {
     return startsWith(key, prefix) || (verb === "delete-tree" && startsWith(prefix, key));
   });
   if (found === undefined) return undefined;

@@ -72,7 +72,7 @@ export function localDelegate(
           if (routingOf(method) !== "leader") {
             return HANDLERS[method](context, given, signal, caller);
           }
-          const source = options?.origin ?? context.address ?? "";
+          const source = options?.origin ?? context.settings.address ?? "";
           const author = { accessorId: caller?.accessor ?? "", source };
           return HANDLERS[method](withAuthor(context, author), given, signal, caller);
         };

@@ -25,13 +25,13 @@ export const operatorHandlers: Handlers<"Operator"> = {
     evaluate: (view) => ({ Usage: usageOf(view.nodeCount(), view.instanceGroups()) }),
     index: (indexes) => indexes.index(indexRow.nodes, indexRow.services),
   })),
-  "Operator.Replications": (context) => context.replicationStates(),
-  "Operator.Backups": (context) => context.backupStatus(),
-  "Operator.Storage": (context) => context.storageUsage(),
-  "Operator.Verify": (context, { Token = "" }) => context.verifyReplicas(Token),
-  "Operator.Top": (context, ...call) => context.recordServers(...call),
+  "Operator.Replications": (context) => context.replication.states(),
+  "Operator.Backups": (context) => context.reports.backups(),
+  "Operator.Storage": (context) => context.reports.storage(),
+  "Operator.Verify": (context, { Token = "" }) => context.reports.verifyReplicas(Token),
+  "Operator.Top": (context, ...call) => context.reports.top(...call),
   "Operator.Reports": async (context, request, _signal, caller) => ({
-    Servers: await context.reportServers(request),
+    Servers: await context.reports.servers(request),
     // Lists do not tell an anonymous caller that ACLs have hidden a part, and `rollcall status`
     // must not call such a list healthy.
     MayReadAllNodes: caller?.authorizer.allowsAll("node", "read") ?? true,

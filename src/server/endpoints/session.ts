@@ -42,17 +42,17 @@ export const sessionHandlers: Handlers<"Session"> = {
     evaluate: (view) => ({ Sessions: view.sessionsOfNode(Node) }),
     ...SESSION_RESULT,
   })),
-  "Session.Renew": ({ store, sessionTimers }, { SessionID }) => {
+  "Session.Renew": ({ store, leadership }, { SessionID }) => {
     const view = store.view();
     const session = view.session(SessionID);
     const Index = view.index(indexRow.sessions);
     if (session === undefined) return { Sessions: [], Index };
-    sessionTimers.renew(session.ID);
+    leadership.renewSession(session.ID);
     return { Sessions: [session], Index };
   },
 };
 
-function requireValidSession({ limits }: EndpointContext, session: Session): void {
+function requireValidSession({ settings }: EndpointContext, session: Session): void {
   if (session.Node === "") throw refused("Must provide Node");
   if (!["", "release", "delete"].includes(session.Behavior)) {
     throw refused(`Invalid Behavior setting '${session.Behavior}'`);
@@ -62,7 +62,7 @@ function requireValidSession({ limits }: EndpointContext, session: Session): voi
   if (ttlNs === undefined) {
     throw refused(`Session TTL '${session.TTL}' invalid: ${durationError(session.TTL)}`);
   }
-  const minNs = limits.sessionTtlMinMs * MILLISECOND;
+  const minNs = settings.sessionTtlMinMs * MILLISECOND;
   if (ttlNs !== 0 && (ttlNs < minNs || ttlNs > TTL_MAX_NS)) {
     // The equals sign is Consul's.
     const bounds = `${formatDuration(minNs)}=${formatDuration(TTL_MAX_NS)}`;

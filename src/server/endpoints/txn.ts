@@ -47,7 +47,7 @@ export const txnHandlers: Handlers<"Txn"> = {
       .map(({ KV }) => KV?.DirEnt.Key ?? "")
       .filter((key) => caller?.authorizer.allows("key", key, "write") !== false);
     // A lock must not overtake a command in flight that starts a lock delay.
-    for (let wait; (wait = context.pendingLockDelay(keysToLock, Ops)) !== undefined;) await wait;
+    for (let wait; (wait = context.locks.pendingDelay(keysToLock, Ops)) !== undefined;) await wait;
     const Errors = validate(context, Ops, caller);
     if (Errors !== undefined) return { Results: null, Errors };
     if (!Ops.some(isTxnWrite)) {
@@ -85,14 +85,15 @@ export const txnHandlers: Handlers<"Txn"> = {
       }
       for (const { OpIndex } of all) exists[OpIndex] = exists[OpIndex] !== true;
       // The records can have other owners now, and the keys a lock delay.
-      for (let wait; (wait = context.pendingLockDelay(keysToLock, Ops)) !== undefined;) await wait;
+      for (let wait; (wait = context.locks.pendingDelay(keysToLock, Ops)) !== undefined;)
+        await wait;
       const faults = validate(context, Ops, caller);
       if (faults !== undefined) return { Results: null, Errors: faults };
     }
   },
   "Txn.Read": async (context, { Ops, Token }) => {
     requireFewOps(Ops);
-    const index = context.isLegacyApi ? 0 : 1;
+    const index = context.settings.isLegacyApi ? 0 : 1;
     // The store would apply a write and roll it back, which takes seconds for a large tree.
     const OpIndex = Ops.findIndex(isTxnWrite);
     if (OpIndex !== -1) {
@@ -189,7 +190,10 @@ function validate(
       // Last, because it tells the state of the key.
       (op.KV?.Verb === "lock" ? lockFault(context, op.KV, ops.slice(0, OpIndex)) : undefined);
     if (What === undefined) continue;
-    (faults ??= []).push({ OpIndex, What: context.isLegacyApi ? legacyServerError(What) : What });
+    (faults ??= []).push({
+      OpIndex,
+      What: context.settings.isLegacyApi ? legacyServerError(What) : What,
+    });
   }
   return faults;
 }
@@ -227,7 +231,7 @@ function lockFault(
 ): string | undefined {
   const { Key, Session } = KV.DirEnt;
   const describe = (): string => `failed to lock key ${goQuote(Key)} due to lock delay`;
-  if (context.lockDelayMs(Key) > 0) return describe();
+  if (context.locks.delayMs(Key) > 0) return describe();
   if (earlier.every((op) => op.KV !== null)) return undefined;
   const view = context.store.view();
   const holder = view.session(view.key(Key)?.Session ?? "");

@@ -308,28 +308,46 @@ export class Autopilot implements Disposable {
   async #prune(): Promise<void> {
     const { servers, config, logger } = this.#options;
     if (!config().CleanupDeadServers) return;
-    const byId = indexById(servers());
-    const peers = this.#observePeers();
-    const silent = peers.filter(({ isLive }) => !isLive);
-    const leaving = selectFailedNonpeers([...byId.values()], peers);
 
-    // Stale peers come first, because they do not return, and so must not count as remaining
-    // voters.
-    const stale = silent.filter(({ id }) => !byId.has(id));
-    const failed = silent.filter(({ id }) => byId.get(id)?.status === "failed");
-    for (const { id, name } of [...stale, ...failed]) {
-      const kind = byId.has(id) ? "prune-failed" : "prune-stale";
+    const { peers, nonpeers } = selectRemovals(servers(), this.#observePeers());
+    for (const { kind, id, name } of peers) {
       const reason = await this.changeVoters({ kind, id });
       if (reason !== undefined) logger.debug("will not remove a dead server", { name, reason });
       else if (kind === "prune-failed") await this.#forceLeave(name);
     }
-    for (const { name } of leaving) await this.#forceLeave(name);
+    for (const { name } of nonpeers) await this.#forceLeave(name);
   }
 
   async #forceLeave(name: string): Promise<void> {
     this.#options.logger.info("Attempting removal of failed server node", { name });
     await this.#options.forceLeave(name);
   }
+}
+
+/** The dead servers that autopilot tries to remove in one round, in the order of the attempts. */
+interface Removals {
+  /** The Raft peers that neither Raft nor gossip reaches. */
+  readonly peers: readonly (VoterRequest & { readonly name: string })[];
+  /** The failed servers outside the Raft configuration, which only have to leave the pool. */
+  readonly nonpeers: readonly KnownServer[];
+}
+
+/** Selects the dead servers. `planVoterChange` then decides whether the quorum can spare a peer. */
+function selectRemovals(servers: readonly KnownServer[], peers: readonly ObservedPeer[]): Removals {
+  const byId = indexById(servers);
+  const silent = peers.filter(({ isLive }) => !isLive);
+  const stale = silent.filter(({ id }) => !byId.has(id));
+  const failed = silent.filter(({ id }) => byId.get(id)?.status === "failed");
+
+  return {
+    // Stale peers come first, because they do not return, and so must not count as remaining
+    // voters.
+    peers: [
+      ...stale.map(({ id, name }) => ({ kind: "prune-stale", id, name }) as const),
+      ...failed.map(({ id, name }) => ({ kind: "prune-failed", id, name }) as const),
+    ],
+    nonpeers: selectFailedNonpeers([...byId.values()], peers),
+  };
 }
 
 /**

@@ -69,11 +69,21 @@ function settingsFault(settings: Settings): string | undefined {
   );
 }
 
+/** An auth method in its role as a client of the provider. */
+interface OidcClient {
+  readonly settings: Settings;
+  readonly platform: LoginPlatform;
+  readonly issuer: Issuer;
+  readonly clientId: string;
+  readonly clientSecret: string;
+}
+
 function openBrowserLogin(settings: Settings, platform: LoginPlatform): BrowserLogin {
   const issuer = new Issuer(platform, issuerOf(settings));
   const verify = issuerVerifier(issuer, settings, platform);
   const clientId = textOf(settings["OIDCClientID"]);
   const clientSecret = textOf(settings["OIDCClientSecret"]);
+  const client = { settings, platform, issuer, clientId, clientSecret };
 
   return {
     async authorizationUrl({ AuthMethod: method, RedirectURI, ClientNonce, Meta }) {
@@ -108,48 +118,57 @@ function openBrowserLogin(settings: Settings, platform: LoginPlatform): BrowserL
       const state = openState(State, { method, clientSecret }, nowMs);
       // The client that completes the login is the one that started it.
       if (state.ClientNonce !== ClientNonce) throw refused("invalid client nonce");
-      const claims = await verify(await redeemCode(Code, state));
-      const fault = idTokenFault(claims, state) ?? claimsFault(claims, settings, nowMs);
+      const claims = await verify(await redeemCode(client, Code, state));
+      const fault = idTokenFault(claims, state, clientId) ?? claimsFault(claims, settings, nowMs);
       if (fault !== undefined) throw refused(fault);
       return { identity: identityOf(claims, settings), meta: { ...state.Meta, ...Meta } };
     },
   };
+}
 
-  /** Returns the ID token for an authorization code (RFC 6749 §4.1.3). */
-  async function redeemCode(code: string, { RedirectURI }: OidcState): Promise<string> {
-    const { tokenEndpoint, readsSecretInBody } = await issuer.metadata();
-    const form = new URLSearchParams({
-      grant_type: "authorization_code",
-      code,
-      redirect_uri: RedirectURI,
-      ...(readsSecretInBody ? { client_id: clientId, client_secret: clientSecret } : {}),
-    });
-    const credentials = [clientId, clientSecret].map(encodeURIComponent).join(":");
-    const authorization = `Basic ${Buffer.from(credentials).toString("base64")}`;
-    const { status, document } = await requestProvider(platform, {
-      url: tokenEndpoint,
-      ca: textOf(settings["OIDCDiscoveryCACert"]),
-      headers: {
-        "content-type": ["application/x-www-form-urlencoded"],
-        ...(readsSecretInBody ? {} : { authorization: [authorization] }),
-      },
-      body: form.toString(),
-    });
-    const token = isRecord(document) ? document["id_token"] : undefined;
-    if (status === "200 OK" && typeof token === "string") return token;
-    const reason = isRecord(document) ? textOf(document["error"]).slice(0, REASON_MAX_CHARS) : "";
-    throw refused(`cannot exchange the authorization code: ${status} ${reason}`.trimEnd());
-  }
+/** Returns the ID token for an authorization code (RFC 6749 §4.1.3). */
+async function redeemCode(
+  { settings, platform, issuer, clientId, clientSecret }: OidcClient,
+  code: string,
+  { RedirectURI }: OidcState,
+): Promise<string> {
+  const { tokenEndpoint, readsSecretInBody } = await issuer.metadata();
+  const form = new URLSearchParams({
+    grant_type: "authorization_code",
+    code,
+    redirect_uri: RedirectURI,
+    ...(readsSecretInBody ? { client_id: clientId, client_secret: clientSecret } : {}),
+  });
+  const credentials = [clientId, clientSecret].map(encodeURIComponent).join(":");
+  const authorization = `Basic ${Buffer.from(credentials).toString("base64")}`;
+  const { status, document } = await requestProvider(platform, {
+    url: tokenEndpoint,
+    ca: textOf(settings["OIDCDiscoveryCACert"]),
+    headers: {
+      "content-type": ["application/x-www-form-urlencoded"],
+      ...(readsSecretInBody ? {} : { authorization: [authorization] }),
+    },
+    body: form.toString(),
+  });
 
-  /**
-   * Returns an error text for an ID token of another client or login (OpenID Connect Core 1.0
-   * §3.1.3.7).
-   */
-  function idTokenFault({ aud, all }: Claims, { Nonce }: OidcState): string | undefined {
-    const party = all["azp"] ?? clientId;
-    if (!aud.includes(clientId) || party !== clientId) {
-      return "error validating signature: oidc: expected audience is the client ID";
-    }
-    return all["nonce"] === Nonce ? undefined : "invalid ID token nonce";
+  const token = isRecord(document) ? document["id_token"] : undefined;
+  if (status === "200 OK" && typeof token === "string") return token;
+  const reason = isRecord(document) ? textOf(document["error"]).slice(0, REASON_MAX_CHARS) : "";
+  throw refused(`cannot exchange the authorization code: ${status} ${reason}`.trimEnd());
+}
+
+/**
+ * Returns an error text for an ID token of another client or login (OpenID Connect Core 1.0
+ * §3.1.3.7).
+ */
+function idTokenFault(
+  { aud, all }: Claims,
+  { Nonce }: OidcState,
+  clientId: string,
+): string | undefined {
+  const party = all["azp"] ?? clientId;
+  if (!aud.includes(clientId) || party !== clientId) {
+    return "error validating signature: oidc: expected audience is the client ID";
   }
+  return all["nonce"] === Nonce ? undefined : "invalid ID token nonce";
 }

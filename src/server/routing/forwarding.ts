@@ -86,10 +86,78 @@ interface ForwardingOptions {
   readonly isLeaving: () => boolean;
 }
 
+/** Returns the delegate that answers a call on this server, or forwards it to the leader. */
 export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
-  const { clock, local, consensus, leader, callRemote, answersLocally } = forwarding;
-  const { localReads, scheduler } = forwarding;
-  const retryOptions: LeaderRetryOptions = {
+  const { clock, local, consensus, leader, answersLocally } = forwarding;
+  const retryOptions = toRetryOptions(forwarding);
+  const callAsFollower = createFollowerCall(forwarding);
+  const forwarded = new ForwardedIndex(clock, consensus);
+  const describe = (
+    method: MethodName,
+    args: unknown,
+    leadership: IncomingCall["leader"],
+  ): IncomingCall => ({
+    method,
+    consistency: (args as Partial<QueryOptions>).Consistency,
+    minQueryIndex: (args as Partial<QueryOptions>).MinQueryIndex ?? 0,
+    leader: leadership,
+    condition: consensus.condition,
+    knowsStateAge: consensus.stateAgeMs !== undefined,
+    appliedIndex: consensus.appliedIndex,
+    forwardedIndex: forwarded.value,
+  });
+
+  const delegate: Delegate = {
+    call: (method, args, options = {}) => {
+      const { Consistency: consistency, MinQueryIndex = 0 } = args as Partial<QueryOptions>;
+      const routeAgain = () => delegate.call(method, returningEarly(args), options);
+      if (answersLocally(describe(method, args, leaderOf(forwarding, method, consistency)))) {
+        return local.call(method, args, options, routeAgain);
+      }
+
+      const { signal } = options;
+      const answersWithoutLeader = () => answererOf(describe(method, args, "none")) === "local";
+      /**
+       * Answers a query that allows stale data from this server's own store, because the leader
+       * cannot answer. When the leader fails, many queries get here at once, so each first waits
+       * for the scheduler to keep the event loop responsive.
+       */
+      const answerStale = async (current: typeof args) => {
+        await waitForTurn(forwarding, method, current, signal);
+        if (!answersWithoutLeader()) throw new RollcallError("raft/no-leader");
+        return local.call(method, current, options, routeAgain);
+      };
+
+      let attemptCount = 0;
+      const attempt = (
+        current: typeof args,
+      ): ReturnType<typeof callAsLeader<typeof method>> | undefined => {
+        attemptCount += 1;
+        if (consensus.isLeader) {
+          return callAsLeader(forwarding, method, current, options, attemptCount > 1);
+        }
+        if (leader() !== undefined) return callAsFollower(method, current, options);
+        return answersWithoutLeader() ? answerStale(current) : undefined;
+      };
+      const reply = callWithLeaderRetry(retryOptions, { method, args, signal, attempt });
+      if (consistency !== "stale") return reply;
+
+      reply.then(forwarded.note, () => {});
+      const answered = MinQueryIndex === 0 ? reply : reply.then(forwarded.waitUntilApplied);
+      return answered.catch((error: unknown) => {
+        const hasNoAnswer = isNoLeader(error) || outcomeOf(error) !== undefined;
+        if (!hasNoAnswer || !answersWithoutLeader() || signal?.aborted === true) throw error;
+        return answerStale(returningEarly(args));
+      });
+    },
+  };
+  return delegate;
+}
+
+/** Returns the rules by which a call waits for a leader, and is retried. */
+function toRetryOptions(forwarding: ForwardingOptions): LeaderRetryOptions {
+  const { consensus } = forwarding;
+  return {
     ...forwarding,
     faultOf: (error) => {
       if (isLeaderRateLimited(error)) return "not sent";
@@ -108,6 +176,14 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
         if (consensus.leader !== undefined) listener();
       }),
   };
+}
+
+/**
+ * Returns the function with which a follower handles a call while it knows a leader. The follower
+ * answers a read itself once it has reached the leader's read index, and forwards all other calls.
+ */
+function createFollowerCall(forwarding: ForwardingOptions): Delegate["call"] {
+  const { clock, scheduler, consensus, leader, callRemote, localReads } = forwarding;
   const callLeader = sharingDelegate(
     {
       call: (method, args, options = {}) => {
@@ -118,6 +194,7 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
     },
     forwarding,
   );
+
   const callPrepared: Delegate["call"] = (method, args, options = {}) => {
     const { Consistency, Token = "" } = args as Partial<QueryOptions>;
     const preparing = localReads.prepare(method, Consistency);
@@ -137,7 +214,8 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
       return turn === undefined ? call() : turn.then(call);
     });
   };
-  const callAsFollower: Delegate["call"] = (method, args, options = {}) => {
+
+  return (method, args, options = {}) => {
     if (method === "Coordinate.Update") {
       const delayMs = alignedDelayMs(clock, COORDINATES_EVERY_MS);
       const batch = new Promise<void>((resolve) => clock.after(delayMs, resolve));
@@ -149,85 +227,40 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
       ) ?? callPrepared(method, args, options)
     );
   };
-  /**
-   * The highest index that this server has returned for a stale query that it forwarded to the
-   * leader.
-   */
-  let forwardedIndex = 0;
-  const noteIndex = (reply: unknown): void => {
+}
+
+/** Tracks how far the leader's answers to forwarded stale queries are ahead of this server. */
+class ForwardedIndex {
+  /** The highest index that this server has returned for such a query. */
+  value = 0;
+  readonly #clock: Clock;
+  readonly #consensus: Consensus;
+
+  constructor(clock: Clock, consensus: Consensus) {
+    this.#clock = clock;
+    this.#consensus = consensus;
+  }
+
+  /** Raises `value` to the index of a reply. */
+  readonly note = (reply: unknown): void => {
     const { meta } = reply as { readonly meta?: { readonly Index: number } };
-    forwardedIndex = Math.max(forwardedIndex, meta?.Index ?? 0);
+    this.value = Math.max(this.value, meta?.Index ?? 0);
   };
+
   /**
    * Delays the answer to a forwarded blocking query until this server has applied the index of that
    * answer. Without the delay, the client's next query would be ahead of this server and be
    * forwarded too, and so would all its later queries.
    */
-  const waitUntilApplied = async <R>(reply: R): Promise<R> => {
-    const end = clock.now() + APPLY_WAIT_MS;
+  readonly waitUntilApplied = async <R>(reply: R): Promise<R> => {
+    const end = this.#clock.now() + APPLY_WAIT_MS;
     const isApplying = (): boolean =>
-      consensus.appliedIndex < forwardedIndex && usesOwnState(consensus);
-    while (isApplying() && clock.now() < end) {
-      await new Promise<void>((resolve) => clock.after(APPLY_POLL_MS, resolve));
+      this.#consensus.appliedIndex < this.value && usesOwnState(this.#consensus);
+    while (isApplying() && this.#clock.now() < end) {
+      await new Promise<void>((resolve) => this.#clock.after(APPLY_POLL_MS, resolve));
     }
     return reply;
   };
-  const describe = (
-    method: MethodName,
-    args: unknown,
-    leadership: IncomingCall["leader"],
-  ): IncomingCall => ({
-    method,
-    consistency: (args as Partial<QueryOptions>).Consistency,
-    minQueryIndex: (args as Partial<QueryOptions>).MinQueryIndex ?? 0,
-    leader: leadership,
-    condition: consensus.condition,
-    knowsStateAge: consensus.stateAgeMs !== undefined,
-    appliedIndex: consensus.appliedIndex,
-    forwardedIndex,
-  });
-  const delegate: Delegate = {
-    call: (method, args, options = {}) => {
-      const { Consistency: consistency, MinQueryIndex = 0 } = args as Partial<QueryOptions>;
-      const routeAgain = () => delegate.call(method, returningEarly(args), options);
-      if (answersLocally(describe(method, args, leaderOf(forwarding, method, consistency)))) {
-        return local.call(method, args, options, routeAgain);
-      }
-      const { signal } = options;
-      const answersWithoutLeader = () => answererOf(describe(method, args, "none")) === "local";
-      /**
-       * Answers a query that allows stale data from this server's own store, because the leader
-       * cannot answer. When the leader fails, many queries get here at once, so each first waits
-       * for the scheduler to keep the event loop responsive.
-       */
-      const answerStale = async (current: typeof args) => {
-        await waitForTurn(forwarding, method, current, signal);
-        if (!answersWithoutLeader()) throw new RollcallError("raft/no-leader");
-        return local.call(method, current, options, routeAgain);
-      };
-      let attemptCount = 0;
-      const attempt = (
-        current: typeof args,
-      ): ReturnType<typeof callAsLeader<typeof method>> | undefined => {
-        attemptCount += 1;
-        if (consensus.isLeader) {
-          return callAsLeader(forwarding, method, current, options, attemptCount > 1);
-        }
-        if (leader() !== undefined) return callAsFollower(method, current, options);
-        return answersWithoutLeader() ? answerStale(current) : undefined;
-      };
-      const reply = callWithLeaderRetry(retryOptions, { method, args, signal, attempt });
-      if (consistency !== "stale") return reply;
-      reply.then(noteIndex, () => {});
-      const answered = MinQueryIndex === 0 ? reply : reply.then(waitUntilApplied);
-      return answered.catch((error: unknown) => {
-        const hasNoAnswer = isNoLeader(error) || outcomeOf(error) !== undefined;
-        if (!hasNoAnswer || !answersWithoutLeader() || signal?.aborted === true) throw error;
-        return answerStale(returningEarly(args));
-      });
-    },
-  };
-  return delegate;
 }
 
 function leaderOf(

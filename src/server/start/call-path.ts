@@ -60,40 +60,17 @@ function toDatacenter({ logger, meter, config }: ServerSetup, { wan }: CallPathO
   return (next) => datacenterForwardingDelegate({ ...router, callRemote: wan.call }, next);
 }
 
-function toLeader(
-  {
-    platform: { clock, scheduler, random },
-    memory,
-    config,
-    tls,
-    rules,
-    lookup,
-    scope,
-  }: ServerSetup,
-  {
-    endpoints: { store, acl },
-    raft,
-    rpc,
-    leaderLoop,
-    tokenCatchUp,
-    feeds,
-    isLeaving,
-  }: CallPathOptions,
-  timeouts: TimerBuckets,
-): Wrapper {
+function toLeader(setup: ServerSetup, options: CallPathOptions, timeouts: TimerBuckets): Wrapper {
+  const { platform, config, rules, lookup, scope } = setup;
+  const { endpoints, raft, rpc, leaderLoop, tokenCatchUp, feeds, isLeaving } = options;
+  const { clock, scheduler, random } = platform;
+  const { store, acl } = endpoints;
   const { consensus } = raft;
   feeds.setCurrent(consensus.condition.kind === "current");
   // A development agent is always the leader.
   if (config.devMode) return (next) => next;
   scope.use(endCallsToPreviousLeader(raft, rpc));
-  const callRemote: RpcPool["call"] = (server, method, args, options) => {
-    if (!isForNewClients(method)) return rpc.call(server, method, args, options);
-    // As in Consul, the leader accepts the call of a new client agent only on a connection for such
-    // agents.
-    const dial = (dialing: AbortSignal) => tls.connectAsNewClient(server.address, dialing);
-    const signal = options?.signal ?? new AbortController().signal;
-    return callAsNewClient({ clock, scheduler, memory, dial, signal }, method, args as never);
-  };
+
   return (next) => {
     const local = scope.use(
       new ConditionGuard({
@@ -118,6 +95,7 @@ function toLeader(
       hasTokens: () => acl?.tokens.hasTokens ?? true,
     });
     feeds.requestCommits = () => localReads.requestCommits();
+
     const forwarding = forwardingDelegate({
       clock,
       scheduler,
@@ -129,7 +107,7 @@ function toLeader(
       local,
       localReads,
       leader: raft.remoteLeader,
-      callRemote,
+      callRemote: createRemoteCall(setup, rpc),
       isReady: () => leaderLoop.isReady && consensus.condition.hasState,
       waitUntilReady: (signal) => leaderLoop.waitUntilReady(signal, config.rpcHoldTimeoutMs),
       isLeaving,
@@ -137,6 +115,21 @@ function toLeader(
         new RollcallError("raft/no-leader", noLeaderText(consensus.members, lookup, clock.now())),
     });
     return withAppliedPermissions(forwarding, tokenCatchUp);
+  };
+}
+
+/** Returns the function that sends a forwarded call to the leader. */
+function createRemoteCall(
+  { platform: { clock, scheduler }, memory, tls }: ServerSetup,
+  rpc: RpcPool,
+): RpcPool["call"] {
+  return (server, method, args, options) => {
+    if (!isForNewClients(method)) return rpc.call(server, method, args, options);
+    // As in Consul, the leader accepts the call of a new client agent only on a connection for such
+    // agents.
+    const dial = (dialing: AbortSignal) => tls.connectAsNewClient(server.address, dialing);
+    const signal = options?.signal ?? new AbortController().signal;
+    return callAsNewClient({ clock, scheduler, memory, dial, signal }, method, args as never);
   };
 }
 

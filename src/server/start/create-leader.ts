@@ -42,12 +42,13 @@ export interface Leader {
 
 /** Creates the leader loop and its duties. The caller starts the loop, and disposes of it. */
 export function createLeader(setup: ServerSetup, options: LeaderOptions): Leader {
-  const { platform, logger, meter, config, currentConfig, nodeId, lookup, pool } = setup;
-  const { store, quota, raft, writes, rpc, delegate, ca, verifier, backups } = options;
+  const { platform, logger, meter, config, currentConfig, pool } = setup;
+  const { store, quota, raft, writes, ca, backups } = options;
   const { consensus, gates } = raft;
   const { applyOrThrow: apply } = writes;
   const { clock } = platform;
   const { datacenter } = config;
+
   const isPrimary = datacenter === config.primaryDatacenter;
   const writing = { platform, logger, store, gates, apply: writes.apply };
   const migrate = async (): Promise<void> => {
@@ -56,29 +57,8 @@ export function createLeader(setup: ServerSetup, options: LeaderOptions): Leader
   const bootstrapConfigEntries = async (): Promise<void> => {
     if (isPrimary) await createBootstrapEntries(writing, currentConfig().bootstrapEntries);
   };
-  const routines = new LeaderRoutines({
-    platform,
-    logger,
-    meter,
-    config,
-    tokens: () => currentConfig().tokens,
-    nodeId,
-    store,
-    quota,
-    consensus,
-    lookup,
-    gates,
-    migrateIntentions: migrate,
-    pool,
-    rpc,
-    delegate,
-    onServerAlive: options.onServerAlive,
-    ca,
-    verifier,
-    apply,
-    applyWithinQuota: async (command) => void valueOf(await writes.applyWithinQuota(command)),
-    onContact: (lastContactMs) => setup.metrics.sampleLastContact(lastContactMs),
-  });
+  const routines = createRoutines(setup, options, migrate);
+
   let onEstablished = (): void => {};
   const established = new Promise<void>((resolve) => (onEstablished = resolve));
   setup.scope.use(
@@ -86,6 +66,7 @@ export function createLeader(setup: ServerSetup, options: LeaderOptions): Leader
       if (!consensus.isLeader && consensus.leader !== undefined) onEstablished();
     }),
   );
+
   const loop = new LeaderLoop({
     clock,
     logger,
@@ -113,4 +94,37 @@ export function createLeader(setup: ServerSetup, options: LeaderOptions): Leader
     },
   });
   return { loop, routines, established, bootstrapConfigEntries };
+}
+
+/** Creates the background tasks of a leader, such as autopilot and the replicators. */
+function createRoutines(
+  setup: ServerSetup,
+  { store, quota, raft, writes, rpc, delegate, onServerAlive, ca, verifier }: LeaderOptions,
+  migrate: () => Promise<void>,
+): LeaderRoutines {
+  const { platform, logger, meter, config, currentConfig, nodeId, lookup, pool } = setup;
+  const { consensus, gates } = raft;
+  return new LeaderRoutines({
+    platform,
+    logger,
+    meter,
+    config,
+    tokens: () => currentConfig().tokens,
+    nodeId,
+    store,
+    quota,
+    consensus,
+    lookup,
+    gates,
+    migrateIntentions: migrate,
+    pool,
+    rpc,
+    delegate,
+    onServerAlive,
+    ca,
+    verifier,
+    apply: writes.applyOrThrow,
+    applyWithinQuota: async (command) => void valueOf(await writes.applyWithinQuota(command)),
+    onContact: (lastContactMs) => setup.metrics.sampleLastContact(lastContactMs),
+  });
 }

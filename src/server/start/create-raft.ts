@@ -14,7 +14,7 @@ import { valueOf, type EndpointContext } from "../endpoints/index.ts";
 import { FeatureGates, trackUnprovenServers, runsRollcall } from "../feature-gates.ts";
 import { createFsm, type Fsm } from "../consensus/fsm.ts";
 import type { History } from "../history/index.ts";
-import { RaftConsensus } from "../consensus/raft-consensus.ts";
+import { RaftConsensus, type RaftConsensusOptions } from "../consensus/raft-consensus.ts";
 import { openRecoveredRaftStorage } from "../consensus/raft-storage.ts";
 import { timeCommands, timeTransport } from "../monitoring/server-metrics.ts";
 import type { ApplyEffects } from "../state/index.ts";
@@ -49,7 +49,7 @@ export function createRaft(
   const { store } = state;
   const fsm = createStoreFsm(setup, state, onApplied);
   const transport = createTransport(setup, () => consensus);
-  const nameOf = (id: string): string => lookup.byId(id)?.name ?? id;
+
   const consensus: Consensus = config.devMode
     ? inMemoryConsensus({ store, self, apply: metrics.timeFsmApply(fsm.applyCommand) })
     : new RaftConsensus({
@@ -69,26 +69,13 @@ export function createRaft(
         settings: config.raft,
         addressOf: (id, configured) => lookup.addressOf(id, configured),
         supportsPreVote: (id) => runsRollcall(lookup.byId(id)),
-        requestReadIndex: ({ id, address }, { follower: ID, term: Term, safety }, limits) => {
-          const args = { ID, Term, Consistent: safety === "round" };
-          const { rpcClientTimeoutMs } = setup.currentConfig().limits;
-          const timeoutMs = Math.min(
-            limits.timeoutMs,
-            rpcClientTimeoutMs > 0 ? rpcClientTimeoutMs : Infinity,
-          );
-          const server = { name: nameOf(id), address };
-          const replying = rpc.call(server, "Status.ReadIndex", args, { ...limits, timeoutMs });
-          return replying.catch((error: unknown) => {
-            // The reads are forwarded next, on the same connection.
-            if (outcomeOf(error) === "unknown") rpc.closeIfSilent(server);
-            throw error;
-          });
-        },
+        requestReadIndex: createReadIndexRequest(setup, rpc),
         onFailure: (error) => onFailure(`raft has failed: ${error.message}`),
       });
   const history: History = recordHistory(setup, store, consensus);
   setup.rules.observe?.(consensus);
   scope.use(metrics.countStateChanges(consensus));
+
   return {
     consensus,
     transport,
@@ -104,12 +91,34 @@ export function createRaft(
     remoteLeader: () => {
       const { leader } = consensus;
       if (leader === undefined || leader.id === self.id) return undefined;
-      return { name: nameOf(leader.id), address: leader.address };
+      return { name: lookup.byId(leader.id)?.name ?? leader.id, address: leader.address };
     },
     hasReadIndex: () => {
       const { leader } = consensus;
       return leader !== undefined && leader.id !== self.id && runsRollcall(lookup.byId(leader.id));
     },
+  };
+}
+
+/** Returns the function with which a follower asks the leader for its read index. */
+function createReadIndexRequest(
+  { currentConfig, lookup }: ServerSetup,
+  rpc: RpcPool,
+): RaftConsensusOptions["requestReadIndex"] {
+  return ({ id, address }, { follower: ID, term: Term, safety }, limits) => {
+    const args = { ID, Term, Consistent: safety === "round" };
+    const { rpcClientTimeoutMs } = currentConfig().limits;
+    const timeoutMs = Math.min(
+      limits.timeoutMs,
+      rpcClientTimeoutMs > 0 ? rpcClientTimeoutMs : Infinity,
+    );
+    const server = { name: lookup.byId(id)?.name ?? id, address };
+    const replying = rpc.call(server, "Status.ReadIndex", args, { ...limits, timeoutMs });
+    return replying.catch((error: unknown) => {
+      // The reads are forwarded next, on the same connection.
+      if (outcomeOf(error) === "unknown") rpc.closeIfSilent(server);
+      throw error;
+    });
   };
 }
 

@@ -10,6 +10,9 @@ import {
   type AclContext,
   type CaContext,
   type EndpointContext,
+  type Leadership,
+  type Locks,
+  type Reports,
 } from "../endpoints/index.ts";
 import { runsConsul } from "../feature-gates.ts";
 import { CoordinateBatches } from "../leader/coordinate-batches.ts";
@@ -33,7 +36,7 @@ interface EndpointOptions {
   readonly acl: AclContext | undefined;
   readonly ca: CaContext | undefined;
   readonly peering: EndpointContext["peering"];
-  readonly usage: EndpointContext["usage"];
+  readonly usage: Reports["usage"];
   readonly verifier: Verifier;
   readonly backups: BackupSchedule | undefined;
 }
@@ -42,38 +45,46 @@ export function createEndpointContext(
   setup: ServerSetup,
   options: EndpointOptions,
 ): EndpointContext {
-  const { platform, logger, config, rules, pool, scope } = setup;
-  const { state, raft, writes, wan, leader, acl, ca, backups } = options;
-  const { store, lockDelays, invalidations } = state;
+  const { platform, logger, config, pool, scope } = setup;
+  const { state, raft, writes, wan, leader, acl, ca, peering } = options;
   const { consensus } = raft;
-  const { clock } = platform;
-  const lockDelayMs = (key: string): number => rules.lockDelayMs(lockDelays.remainingMs(key));
-  const lockQueues = new LockQueues({ clock, store, lockDelayMs });
+
+  const locks = createLocks(setup, state);
   const agentTasks = new AgentTasks({ ...platform, notify: (node) => pool.notifyAgentTask(node) });
   scope.use(
     consensus.subscribe(() => {
       if (consensus.isLeader) return;
-      lockQueues.clear();
+      locks.queues.clear();
       agentTasks.clear();
     }),
   );
+
   return {
     platform,
     memory: setup.memory,
-    store,
     datacenter: config.datacenter,
-    address: config.advertiseAddr,
-    limits: config,
-    apply: writes.applyWithinQuota,
-    leadership: {
-      leader: () => consensus.leader?.address ?? "",
-      peers: () => consensus.members.map(({ address }) => address),
-      stateAgeMs: () => consensus.stateAgeMs ?? 0,
-      servers: () => leader.routines.serverStates,
-      serversIndex: () => consensus.membersIndex,
-      transferTo: (id) => consensus.transferLeadership(id),
-      removePeer: (id) => leader.routines.removePeer(id),
+    settings: {
+      address: config.advertiseAddr,
+      defaultQueryTimeMs: config.defaultQueryTimeMs,
+      maxQueryTimeMs: config.maxQueryTimeMs,
+      sessionTtlMinMs: config.sessionTtlMinMs,
+      defaultIntentionPolicy: config.defaultIntentionPolicy,
+      isLegacyApi: config.http.apiCompatibility === "1.8",
     },
+
+    store: state.store,
+    apply: writes.applyWithinQuota,
+    gates: raft.gates,
+    history: raft.history,
+    locks,
+    coordinates: scope.use(
+      new CoordinateBatches(platform.clock, logger, async (body) => {
+        valueOf(await writes.applyWithinQuota({ type: "CoordinateBatchUpdate", body }));
+      }),
+    ),
+    agentTasks,
+
+    leadership: createLeadership(setup, options),
     datacenters: {
       names: () => wan.datacenters.names,
       execute: (args) =>
@@ -81,39 +92,69 @@ export function createEndpointContext(
           wan.call(server, "PreparedQuery.ExecuteRemote", args),
         ),
     },
-    history: raft.history,
-    purgeServers: (token) => purgeServers(setup, raft, options.rpc, token),
-    replicatedPrefixes: config.replicate.filter(({ writable }) => !writable),
-    replicationStates: () => leader.routines.replications,
-    backupStatus: () => backups?.status ?? NO_BACKUPS,
-    storageUsage: () => state.quota.usage,
-    verifyReplicas: (token) => verifyReplicas(setup, options, token),
-    reportServers: (args) => reportServers({ ...setup, store, consensus, rpc: options.rpc }, args),
-    recordServers: async (query, signal, caller) => {
-      const { recordServers } = await onThreads(clock, import("../monitoring/record-servers.ts"));
-      const parts = { store, authorizer: caller?.authorizer, permissions: acl?.tokens };
-      return recordServers({ ...setup, ...parts, rpc: options.rpc }, query, signal);
+    replication: {
+      readOnlyPrefixes: config.replicate.filter(({ writable }) => !writable),
+      states: () => leader.routines.replications,
     },
-    usage: options.usage,
-    sessionTimers: { renew: (id) => leader.loop.renewSession(id) },
-    coordinates: scope.use(
-      new CoordinateBatches(clock, logger, async (body) => {
-        valueOf(await writes.applyWithinQuota({ type: "CoordinateBatchUpdate", body }));
-      }),
-    ),
-    lockDelayMs,
-    gates: raft.gates,
-    isLegacyApi: config.http.apiCompatibility === "1.8",
-    defaultIntentionPolicy: config.defaultIntentionPolicy,
-    lockFences: state.lockFences,
-    lockQueues,
-    agentTasks,
-    pendingLockDelay: (keys, ops = []) =>
-      rules.awaitsInvalidations ? invalidations.wait(keys, ops) : undefined,
+    reports: createReports(setup, options),
+
     acl,
     ca,
-    peering: options.peering,
+    peering,
     autoConfig: createAutoConfigContext({ ...setup, logins: acl?.logins ?? loadLogins(platform) }),
+  };
+}
+
+function createLocks(
+  { platform: { clock }, rules }: ServerSetup,
+  { store, lockFences, lockDelays, invalidations }: LocalState,
+): Locks {
+  const lockDelayMs = (key: string): number => rules.lockDelayMs(lockDelays.remainingMs(key));
+  return {
+    fences: lockFences,
+    queues: new LockQueues({ clock, store, lockDelayMs }),
+    delayMs: lockDelayMs,
+    pendingDelay: (keys, ops = []) =>
+      rules.awaitsInvalidations ? invalidations.wait(keys, ops) : undefined,
+  };
+}
+
+function createLeadership(setup: ServerSetup, { raft, rpc, leader }: EndpointOptions): Leadership {
+  const { consensus } = raft;
+  return {
+    leader: () => consensus.leader?.address ?? "",
+    peers: () => consensus.members.map(({ address }) => address),
+    stateAgeMs: () => consensus.stateAgeMs ?? 0,
+    servers: () => leader.routines.serverStates,
+    serversIndex: () => consensus.membersIndex,
+    transferTo: (id) => consensus.transferLeadership(id),
+    removePeer: (id) => leader.routines.removePeer(id),
+    renewSession: (id) => leader.loop.renewSession(id),
+    purgeHistory: (token) => purgeServers(setup, raft, rpc, token),
+  };
+}
+
+function createReports(setup: ServerSetup, options: EndpointOptions): Reports {
+  const {
+    state: { store, quota },
+    raft: { consensus },
+    rpc,
+    acl,
+    backups,
+    usage,
+  } = options;
+  const { clock } = setup.platform;
+  return {
+    backups: () => backups?.status ?? NO_BACKUPS,
+    storage: () => quota.usage,
+    servers: (args) => reportServers({ ...setup, store, consensus, rpc }, args),
+    top: async (query, signal, caller) => {
+      const { recordServers } = await onThreads(clock, import("../monitoring/record-servers.ts"));
+      const parts = { store, authorizer: caller?.authorizer, permissions: acl?.tokens };
+      return recordServers({ ...setup, ...parts, rpc }, query, signal);
+    },
+    usage,
+    verifyReplicas: (token) => verifyReplicas(setup, options, token),
   };
 }
 

@@ -39,39 +39,41 @@ interface PortOptions {
 }
 
 /** @throws {RollcallError} `net/bind` */
-export function openRpcPort(
-  {
+export function openRpcPort(setup: ServerSetup, options: PortOptions): Promise<RpcPort> {
+  const { platform, logger, meter, memory, config, tls, gateways, recorder, scope } = setup;
+  const { store, raft, delegate, requestLimits, snapshots, feeds, isOpen } = options;
+  const handlers = createHandlers(setup, options);
+
+  return listenRpc({
     platform,
     logger,
     meter,
     memory,
     config,
     tls,
-    pool,
-    metrics,
-    lookup,
-    gateways,
-    recorder,
-    scope,
-  }: ServerSetup,
-  {
-    store,
-    quota,
-    raft,
-    leaderLoop,
-    wan,
-    delegate,
-    requestLimits,
+    handlers,
     snapshots,
-    verifier,
-    feeds,
+    loadGrpc: async () => {
+      const { createGrpcServer } = await import("../grpc/index.ts");
+      const { clock, scheduler } = platform;
+      const parts = { clock, scheduler, meter, memory, config, scope, store, delegate, recorder };
+      return createGrpcServer({ ...parts, feeds, requestLimits, logger: logger.named("grpc") });
+    },
+    acceptGossip: gateways?.acceptGossip.bind(gateways),
+    acceptRaft: (stream, connection) => raft.transport.accept(stream, connection),
+    isServerAddress: handlers.isServerAddress,
     isOpen,
-  }: PortOptions,
-): Promise<RpcPort> {
-  const isServerAddress = (host: string): boolean => lookup.hasAddress(undefined, host);
-  const handlers: RpcHandlers = {
+  });
+}
+
+/** Returns the handlers of RPC calls. The hooks answer the methods that have no endpoint. */
+function createHandlers(
+  { platform, memory, config, tls, pool, metrics, lookup, recorder }: ServerSetup,
+  { quota, raft, leaderLoop, wan, delegate, requestLimits, verifier, feeds }: PortOptions,
+): RpcHandlers & { readonly isServerAddress: (host: string) => boolean } {
+  return {
     refusalOf: (name, rate, caller) => requestLimits.refusalOf(name, rate, caller),
-    isServerAddress,
+    isServerAddress: (host) => lookup.hasAddress(undefined, host),
     recorder,
     call: metrics.countRequests((method, args, options) =>
       memory.isHeapFull && !isVital(method, args)
@@ -102,26 +104,6 @@ export function openRpcPort(
         signClientAgent({ config, tls, delegate }, request, signal),
     },
   };
-  return listenRpc({
-    platform,
-    logger,
-    meter,
-    memory,
-    config,
-    tls,
-    handlers,
-    snapshots,
-    loadGrpc: async () => {
-      const { createGrpcServer } = await import("../grpc/index.ts");
-      const { clock, scheduler } = platform;
-      const parts = { clock, scheduler, meter, memory, config, scope, store, delegate, recorder };
-      return createGrpcServer({ ...parts, feeds, requestLimits, logger: logger.named("grpc") });
-    },
-    acceptGossip: gateways?.acceptGossip.bind(gateways),
-    acceptRaft: (stream, connection) => raft.transport.accept(stream, connection),
-    isServerAddress,
-    isOpen,
-  });
 }
 
 const VITAL_OPERATIONS = /^(?:delete|destroy|unlock)/;

@@ -100,8 +100,8 @@ async function start(options: StartAgentOptions, scope: DisposableScope): Promis
   autoTls.renewThrough(cluster.pools, calls.agentDelegate);
   await restoreCache(base, calls);
 
-  // 6. Restore the services and checks of this agent, and then start anti-entropy, which writes them
-  // to the catalog. The ports are still closed, so no client sees only a part of the services.
+  // 6. Restore the services and checks of this agent, and then start anti-entropy, which writes
+  // them to the catalog. The ports are still closed, so no client sees only some of the services.
   const local = await restoreLocalState(base, cluster, calls);
 
   // 7. Prepare what the HTTP API needs: the audit log, and reloads. A reload updates the configured

@@ -72,7 +72,7 @@ export function createCalls(base: Base, { role, rpcRate, recorder }: Cluster): C
   };
 }
 
-/** Loads the saved agent cache of a client agent, and keeps its file current, if that is enabled. */
+/** Loads the saved cache of a client agent, and keeps its file current, if that is enabled. */
 export async function restoreCache(
   { scope, platform, logger, config }: Base,
   { cache }: Calls,

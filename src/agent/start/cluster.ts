@@ -1,4 +1,4 @@
-/** Starts the components that make an agent a part of its cluster: its gossip pools and its role. */
+/** Starts the gossip pools of an agent, and its role: server or client. */
 import { DISK_DEADLINE_MS, waitAtMost } from "../../platform/index.ts";
 import { CallRecorder } from "../../top/index.ts";
 import type { GatewayTunnel } from "../pools/gateway-tunnel.ts";

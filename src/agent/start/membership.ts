@@ -13,7 +13,7 @@ import type { Cluster } from "./cluster.ts";
 /** The parts of an agent's membership that the later phases use. */
 export interface Membership {
   readonly userEvents: UserEvents;
-  /** The state of the DNS token, which the DNS server updates and a gossip tag announces. */
+  /** The result of the check of the DNS token, which a gossip tag announces. */
   readonly dnsAccess: DnsAccess;
   /** Joins the configured addresses. It makes no attempt before one of its methods is called. */
   readonly joiner: PoolJoiner;

@@ -1,4 +1,4 @@
-/** Restores the services and checks of a starting agent, and starts to write them to the catalog. */
+/** Restores the services and checks of an agent, and starts to write them to the catalog. */
 import { consulVersionOf } from "../../model/index.ts";
 import type { Gauge, Platform } from "../../platform/index.ts";
 import type { TlsConfigurator } from "../../tls/index.ts";

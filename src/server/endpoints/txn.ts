@@ -85,8 +85,9 @@ export const txnHandlers: Handlers<"Txn"> = {
       }
       for (const { OpIndex } of all) exists[OpIndex] = exists[OpIndex] !== true;
       // The records can have other owners now, and the keys a lock delay.
-      for (let wait; (wait = context.locks.pendingDelay(keysToLock, Ops)) !== undefined;)
+      for (let wait; (wait = context.locks.pendingDelay(keysToLock, Ops)) !== undefined;) {
         await wait;
+      }
       const faults = validate(context, Ops, caller);
       if (faults !== undefined) return { Results: null, Errors: faults };
     }

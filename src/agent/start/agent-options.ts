@@ -7,7 +7,8 @@ import type { ServerRules } from "../../server/index.ts";
 export interface StartAgentOptions {
   readonly platform: Platform;
   /**
-   * If the logger supports it, a reload sets its level, and `/v1/agent/monitor` returns its lines.
+   * The agent's logger. If it has `setLevel`, a reload sets its level. If it has `subscribe`,
+   * `/v1/agent/monitor` returns its lines.
    */
   readonly logger: Logger & Partial<Pick<LineLogger, "setLevel" | "subscribe">>;
   readonly loaded: LoadedConfig;
@@ -23,7 +24,7 @@ export interface StartAgentOptions {
   readonly onFailure: (message: string) => void;
   /** Called if the start has to wait until a server responds, possibly for long. */
   readonly onWaiting?: () => void;
-  /** Default: there is no web UI. */
+  /** Reads the files of the web UI. Without this function, there is no web UI. */
   readonly readWebUi?: HttpContext["readWebUi"];
   /** Overrides rules of the server. Only for tests. */
   readonly serverRules?: Partial<ServerRules> | undefined;

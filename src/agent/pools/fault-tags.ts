@@ -86,6 +86,7 @@ export function announceFaults(
       delayMs: { announce: 35_000, withdraw: 0 },
     });
   }
+
   for (const pool of wan === undefined ? [lan] : [lan, wan]) {
     announceTag(base, pool, {
       name: INDIRECT_TAG,

@@ -65,6 +65,7 @@ export function handlePoolEvents(
     external?.rebalance();
   };
   scope.use({ [Symbol.dispose]: () => rebalancing?.[Symbol.dispose]() });
+
   const floodJoin = scope.use(new FloodJoin({ clock: platform.clock, logger, datacenter, pools }));
   scope.use(
     pools.lan.subscribe((event) => {
@@ -84,6 +85,7 @@ export function handlePoolEvents(
       } else userEvents.receive(event);
     }),
   );
+
   // Members that rejoined from the Serf snapshot may have joined before the subscription.
   for (const member of pools.lan.members()) role.memberChanged(pools.toLanMember(member));
   pools.identity.cluster.onClusterChange = () => {

@@ -91,6 +91,7 @@ export const catalogHandlers: Handlers<"Catalog"> = {
       const fault = validateUuid(request.ID);
       if (fault !== undefined) throw refused(`Bad node ID: ${fault}`);
     }
+
     const service = request.Service && serviceWithDefaults(request.Service);
     const Checks = checksWithDefaults(request);
     // A deregistration with an empty ID would remove the whole node.
@@ -99,6 +100,7 @@ export const catalogHandlers: Handlers<"Catalog"> = {
       throw refused(`${describeMissingId("check")} on node ${goQuote(request.Node)}`);
     }
     requireFewRepeatedTags(context.store.view(), service === null ? [] : [service], Checks);
+
     const result = await withAuthor(context, { isCallerUnknown: !request.IsFromCaller }).apply({
       type: "Register",
       body: {
@@ -353,6 +355,7 @@ function instancesQuery(
   );
   const { ServiceName, ServiceTags, NodeMetaFilters } = args;
   const nodes = selectComparableNodes(args, caller);
+
   return {
     cacheKey: cacheKeyOf(
       method,

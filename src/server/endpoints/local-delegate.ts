@@ -53,6 +53,7 @@ export function localDelegate(
   const context: HandlerContext = { ...endpointContext, timeouts };
   const { acl } = context;
   const access = acl && { acl, context: accessContextOf(context, acl) };
+
   return {
     call: <M extends MethodName>(
       method: M,
@@ -64,6 +65,7 @@ export function localDelegate(
         if (Datacenter !== "" && Datacenter !== context.datacenter) {
           throw new RollcallError("dc/unknown");
         }
+
         const handle = (
           given: typeof args,
           signal: AbortSignal | undefined,
@@ -76,6 +78,7 @@ export function localDelegate(
           const author = { accessorId: caller?.accessor ?? "", source };
           return HANDLERS[method](withAuthor(context, author), given, signal, caller);
         };
+
         const reply =
           access === undefined
             ? handle(args, options?.signal)

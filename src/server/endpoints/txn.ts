@@ -42,6 +42,7 @@ export const txnHandlers: Handlers<"Txn"> = {
     requireFewOps(given);
     const Ops = given.map(withDefaults);
     const caller = await context.acl?.tokens.resolve(Token);
+
     // Waiting for a key without permission would tell who holds its lock.
     const keysToLock = Ops.filter(({ KV }) => KV?.Verb === "lock")
       .map(({ KV }) => KV?.DirEnt.Key ?? "")
@@ -50,6 +51,7 @@ export const txnHandlers: Handlers<"Txn"> = {
     for (let wait; (wait = context.locks.pendingDelay(keysToLock, Ops)) !== undefined;) await wait;
     const Errors = validate(context, Ops, caller);
     if (Errors !== undefined) return { Results: null, Errors };
+
     if (!Ops.some(isTxnWrite)) {
       // Reads need no permission, so they must not fill the log. An empty command shows that this
       // server is still the leader.
@@ -58,6 +60,7 @@ export const txnHandlers: Handlers<"Txn"> = {
       );
       return read(context, Ops, caller);
     }
+
     const applied = withoutIgnored(caller, Ops);
     requireFewRepeatedTags(
       context.store.view(),
@@ -69,12 +72,14 @@ export const txnHandlers: Handlers<"Txn"> = {
       op !== null && isDeletion(op.Verb) ? [[op.Node, op.Service.ID] as const] : [],
     );
     const writer = caller ? withAuthor(context, { accessorId: caller.accessor }) : context;
+
     for (let attempt = 1; ; attempt += 1) {
       const body = { Datacenter: context.datacenter, Ops: withoutGetOrEmpty(applied, exists) };
       const value = valueOf(await applyDeletion(writer, { type: "Txn", body }, deleted, Token));
       if (typeof value !== "object" || value === null || !("Errors" in value)) {
         throw new Error("the result of a transaction is not a response");
       }
+
       const isUnexpected = ({ OpIndex }: TxnError): boolean =>
         applied[OpIndex]?.KV?.Verb === GET_OR_EMPTY;
       const all = value.Errors ?? [];
@@ -83,6 +88,7 @@ export const txnHandlers: Handlers<"Txn"> = {
         const shown = Errors.length > 0 ? Errors : value.Errors;
         return readable(caller, { ...value, Errors: shown }, Ops, applied);
       }
+
       for (const { OpIndex } of all) exists[OpIndex] = exists[OpIndex] !== true;
       // The records can have other owners now, and the keys a lock delay.
       for (let wait; (wait = context.locks.pendingDelay(keysToLock, Ops)) !== undefined;) {

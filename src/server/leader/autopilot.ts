@@ -134,6 +134,7 @@ export class Autopilot implements Disposable {
     const leader = { term: consensus.lastTerm, index: consensus.lastIndex };
     const byId = indexById(known);
     const stats = await Promise.all(states.map(({ ID }) => this.#statsOf(byId.get(ID))));
+
     const settings = config();
     const health = new Map<string, ServerState>();
     this.#replicas = new Set();
@@ -144,11 +145,13 @@ export class Autopilot implements Disposable {
         health.set(ID, { ...state, StableSinceMs: this.#stableSince(ID, false) });
         continue;
       }
+
       let lastContactMs = parseLastContact(raft.LastContact) ?? Infinity;
       if (lastContactMs === REPLICA_CONTACT_MS) {
         this.#replicas.add(ID);
         lastContactMs = state.Leader ? 0 : consensus.lastResponseMs(ID);
       } else if (lastContactMs > 0 && lastContactMs < Infinity) onContact(lastContactMs);
+
       const { Condition, Reason } = this.#options.isWrong(ID) ? DIFFERENT : raft;
       // A server with a quota of processor time is frozen for most of the time. When it runs again,
       // it can read this request before a heartbeat that has waited just as long. So the time until
@@ -171,6 +174,7 @@ export class Autopilot implements Disposable {
         StableSinceMs: this.#stableSince(ID, Healthy),
       });
     }
+
     this.#health = health;
   }
 

@@ -42,7 +42,11 @@ export interface Agent extends AsyncDisposable {
   readonly isGossipEncrypted: boolean;
   /** Returns the metrics of the last interval as lines of text. */
   dumpMetrics(): string;
-  /** @throws if the new configuration is invalid; the old one stays in use */
+  /**
+   * Reads the configuration again, and applies the settings that can change while the agent runs.
+   *
+   * @throws if the new configuration is invalid; the old one stays in use
+   */
   reload(): Promise<void>;
   /**
    * Joins the addresses of `start_join` or `start_join_wan`.

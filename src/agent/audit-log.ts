@@ -16,10 +16,13 @@ import { openLogFile, type LogFile, type Logger, type Platform } from "../platfo
 
 /** The size limit of one record of the audit log, with all its fields. */
 const RECORD_MAX_BYTES = 16 * 1024;
-/** A transaction has at most 128 operations. */
+/** The largest number of objects that a record names. A transaction has at most 128 operations. */
 const OBJECTS_MAX = 256;
 const TEXT_MAX_CHARS = 1024;
-/** A record that is too large with texts of this length loses objects. */
+/**
+ * The length below which texts are not shortened. A record that is still too large then loses
+ * objects instead.
+ */
 const TEXT_MIN_CHARS = 64;
 /**
  * The records of requests that anybody can send, in units: 1 MiB at once, and then less than 9 MB a
@@ -37,6 +40,8 @@ export interface AuditLogOptions {
 }
 
 /**
+ * Opens the files of the audit log.
+ *
  * @returns undefined if the configuration has no audit log
  * @throws {RollcallError} `disk/failed` if a file cannot be created
  */

@@ -23,7 +23,7 @@ import type { CachedQuery, CachedResult, Encoding, SavedResults } from "../rpc/i
 import type { Base } from "./start/base.ts";
 
 const FILE_MAX_BYTES = 16 * 1024 * 1024;
-/** A record without its reply. */
+/** The estimated size of a record without its reply. */
 const RECORD_BYTES = 400;
 const CHECK_INTERVAL_MS = 5000;
 const WRITE_INTERVAL_MS = 60_000;
@@ -59,7 +59,10 @@ interface CacheFileOptions extends Pick<Base, "platform" | "logger" | "config"> 
 export class CacheFile implements SavedResults, AsyncDisposable {
   readonly #options: CacheFileOptions;
   readonly #path: string;
-  /** Version, datacenter and ACL policy. A file with other ones is ignored. */
+  /**
+   * The version, the datacenter and the default ACL policy to which the saved results belong. A
+   * file with other values is ignored.
+   */
   readonly #scope: string;
   /** The saved results, by their `Key`. */
   readonly #records: SizedCache<SavedRecord>;

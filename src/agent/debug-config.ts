@@ -20,7 +20,7 @@ const namedValues = (values: Values): Values =>
     ),
   );
 
-/** Values that cannot be configured. */
+/** The values of `DebugConfig` that no setting can change. */
 const FIXED = {
   AEInterval: "1m0s",
   CheckDeregisterIntervalMin: "1m0s",

@@ -87,7 +87,11 @@ class EmptyLookups {
   }
 }
 
-/** @param query undefined: without labels */
+/**
+ * Counts a lookup of a service in the metrics.
+ *
+ * @param query undefined: without labels
+ */
 function countLookup(
   meter: Meter,
   names: MetricNames,
@@ -112,8 +116,8 @@ function countLookup(
  */
 export function withToken(delegate: Delegate, ownToken: () => string): Delegate {
   /**
-   * Frozen arguments are used again and again, and servers recognize them: so the copy with the
-   * token stays the same, too.
+   * The copy with the token for each frozen object of arguments. Such an object is used again and
+   * again, and servers recognize it by its identity, so its copy must stay the same too.
    */
   const copies = new WeakMap<object, { readonly Token: string }>();
   const withOwnToken = <A extends object>(args: A, Token: string): A => {

@@ -10,7 +10,10 @@ import { pause, type Clock, type LogFields, type Logger } from "../platform/inde
 import type { Delegate } from "../rpc/index.ts";
 import { describeToken } from "./describe-token.ts";
 
-/** A client agent may have to ask a server for the token each time. */
+/**
+ * The interval at which the token of DNS is checked. It is long because a client agent may have to
+ * ask a server for the token each time.
+ */
 const INTERVAL_MS = 60_000;
 const RETRY_MS = 10_000;
 /** The initial tokens reach the other servers shortly after the first election. */

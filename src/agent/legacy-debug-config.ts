@@ -46,6 +46,8 @@ RaftTrailingLogs ServerRejoinAgeMax UseStreamingBackend XDSUpdateRateLimit`.spli
 type Values = Readonly<Record<string, unknown>>;
 
 /**
+ * Returns the settings under the names that Consul 1.8 gives them.
+ *
  * @param values by configuration key
  * @param named by the `debugName` of the key
  */

@@ -15,7 +15,11 @@ import type { Watches } from "./watches/index.ts";
 import type { Base } from "./start/base.ts";
 import type { Cluster } from "./start/cluster.ts";
 
-/** @throws if the new configuration is invalid; the old one stays in use */
+/**
+ * Reads the configuration again, and applies it to the running agent.
+ *
+ * @throws if the new configuration is invalid; the old one stays in use
+ */
 export async function reloadConfig(
   base: Base,
   cluster: Cluster,

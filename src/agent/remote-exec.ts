@@ -109,7 +109,11 @@ export class RemoteExec implements AsyncDisposable {
     return decodeJob(Buffer.from(value).toString());
   }
 
-  /** @returns the exit code */
+  /**
+   * Runs the command or the script of a job.
+   *
+   * @returns the exit code
+   */
   async #execute(job: RemoteExecJob, write: Write): Promise<number> {
     const { Args, Command, Script } = job;
     if (Script === null || Script.length === 0 || (Args ?? []).length > 0) {

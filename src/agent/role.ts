@@ -42,7 +42,11 @@ export interface RoleOptions {
   readonly serverRules?: Partial<ServerRules> | undefined;
 }
 
-/** @throws {RollcallError} `net/bind`, `disk/failed` */
+/**
+ * Starts the part of the agent that makes it a server or a client.
+ *
+ * @throws {RollcallError} `net/bind`, `disk/failed`
+ */
 export function startRole(options: RoleOptions): Role | Promise<Role> {
   const { platform, logger, meter, memory, config, currentConfig, nodeId, pools, tls, onFailure } =
     options;

@@ -15,7 +15,11 @@ export class RpcRate {
   readonly #meter: Meter;
   readonly #config: () => RuntimeConfig;
 
-  /** @param config returns the configuration since the last reload */
+  /**
+   * Creates a limit that follows the configuration.
+   *
+   * @param config returns the configuration since the last reload
+   */
   constructor(clock: Clock, meter: Meter, config: () => RuntimeConfig) {
     this.#bucket = new TokenBucket(clock);
     this.#meter = meter;

@@ -22,9 +22,12 @@ import {
 } from "../rpc/wire/index.ts";
 
 const EVENTS_MAX = 256;
-/** Received events whose filters are not checked yet. Further ones are dropped. */
+/**
+ * The largest number of received events that wait for the check of their filters. Further ones are
+ * dropped.
+ */
 const WAITING_MAX = 4096;
-/** Time for the filters of one event, over all services and tags. */
+/** The time limit for the filters of one event, over all services and tags. */
 const FILTER_MAX_MS = 500;
 const NO_PAYLOAD = new Uint8Array(0);
 
@@ -67,6 +70,8 @@ export class UserEvents {
   }
 
   /**
+   * Sends a user event to the members of a datacenter.
+   *
    * @returns the event as it was sent, without its Lamport time
    * @throws {RollcallError} `request/refused` for invalid filters, or an event that is too large
    *   for a packet
@@ -142,7 +147,11 @@ export class UserEvents {
     this.#options.scheduler.add({ kind: "user events", run });
   }
 
-  /** @throws {RollcallError} `request/refused` for filters that are invalid or take too long */
+  /**
+   * Stores a received event if its filters match this node.
+   *
+   * @throws {RollcallError} `request/refused` for filters that are invalid or take too long
+   */
   #add(event: UserEvent): void {
     if (!this.#matchesFilters(event)) return;
     if (event.Name === REMOTE_EXEC_EVENT) {

@@ -69,7 +69,11 @@ export function allNodesQuery(dns: DnsConfig): NodeMetaQuery {
   return { ...queryOptions(dns, ""), NodeMetaFilters: {} };
 }
 
-/** @param address in the notation of the catalog */
+/**
+ * Returns the query for the service instances at an address.
+ *
+ * @param address in the notation of the catalog
+ */
 export function instancesAtQuery(dns: DnsConfig, address: string): ServiceQuery {
   return { ...allNodesQuery(dns), ServiceName: "", ServiceTags: [], ServiceAddress: address };
 }
@@ -100,7 +104,11 @@ type CatalogMethod =
   | "Catalog.NodeServices"
   | "PreparedQuery.Execute";
 
-/** @returns undefined if the datacenter or the prepared query is unknown */
+/**
+ * Sends a query to the catalog, and returns its result without the metadata.
+ *
+ * @returns undefined if the datacenter or the prepared query is unknown
+ */
 export async function readCatalog<M extends CatalogMethod>(
   delegate: Delegate,
   method: M,

@@ -50,6 +50,8 @@ export function serviceAddress(
 }
 
 /**
+ * Returns the port of an instance for an SRV record.
+ *
  * @param name of a port; undefined for the default port. Only that has a number for other networks
  */
 export function servicePort(
@@ -92,7 +94,11 @@ export function hexOf(bytes: Uint8Array): string {
   return hex;
 }
 
-/** @returns undefined if `hex` is not an even number of hexadecimal digits */
+/**
+ * Parses hexadecimal digits into bytes.
+ *
+ * @returns undefined if `hex` is not an even number of hexadecimal digits
+ */
 export function parseHex(hex: string): Uint8Array | undefined {
   if (hex.length % 2 !== 0 || !/^[0-9a-fA-F]*$/.test(hex)) return undefined;
   return Uint8Array.from({ length: hex.length / 2 }, (_, i) =>

@@ -25,9 +25,9 @@ export interface Block extends EncodedRecord {
 }
 export interface Blocks {
   readonly list: readonly Block[];
-  /** Size if all placeholders become pointers. */
+  /** The size of the records if each placeholder for a name becomes a compression pointer. */
   readonly sizeBytes: number;
-  /** Size if all placeholders become names. */
+  /** The size of the records if each placeholder becomes the full name. */
   readonly sizeWithNamesBytes: number;
   /** The size of these records without name compression. */
   readonly plainSizeBytes: number;
@@ -36,7 +36,9 @@ export interface Blocks {
 export interface AnswerBlock extends EncodedRecord {
   /** Offset of the SRV target in `bytes`, or 0. */
   readonly targetAt: number;
-  /** Equal for answers with equal SRV targets; -1 for other types. */
+  /**
+   * A number that is equal for answers with the same SRV target, or -1 for other types of records.
+   */
   readonly targetId: number;
   /** All additional records of this answer. */
   readonly full: Blocks;
@@ -71,7 +73,11 @@ export interface CompiledReply extends Pick<
   readonly isTargetIncluded: Uint32Array;
 }
 
-/** @param compressTo the question's name, or undefined to disable compression */
+/**
+ * Encodes all records of a reply, so that each query only has to select among them.
+ *
+ * @param compressTo the question's name, or undefined to disable compression
+ */
 export function compileReply(reply: Reply, compressTo: Name | undefined): CompiledReply {
   const targetIds = new Map<string, number>();
   const answers = reply.answers.map((group) => compileAnswer(group, compressTo, targetIds));

@@ -20,11 +20,17 @@ import {
 } from "../platform/index.ts";
 import type { Handle } from "./handler.ts";
 
-/** Queries without a reply yet, on all addresses. Further datagrams are dropped. */
+/**
+ * The largest number of UDP queries that wait for their reply, on all addresses together. Further
+ * datagrams are dropped.
+ */
 export const DATAGRAMS_OUTSTANDING_MAX = 4096;
-/** Larger datagrams are dropped if they would have to wait. Queries are much smaller. */
+/**
+ * The size of the largest datagram that may wait for its turn. Larger ones are dropped, and real
+ * queries are much smaller.
+ */
 const WAITING_MAX_BYTES = 4096;
-/** Load balancers can have thousands of addresses. */
+/** The largest number of addresses that get a socket each. A load balancer can have thousands. */
 const ADDRESS_SOCKETS_MAX = 64;
 /**
  * The interval at which the addresses of the host are read again, because Node does not report
@@ -38,7 +44,8 @@ interface DatagramServerOptions {
   readonly logger: Logger;
   readonly handle: Handle;
   /**
-   * A server evaluates its own queries at once, and hundreds of expensive ones can arrive together.
+   * Spreads queries over the event loop, because a server evaluates its own queries at once, and
+   * hundreds of expensive ones can arrive together.
    */
   readonly scheduler: Scheduler;
   /**
@@ -48,6 +55,8 @@ interface DatagramServerOptions {
 }
 
 /**
+ * Answers DNS queries over UDP on an address, or on each address of the host for a wildcard.
+ *
  * @throws {RollcallError} `net/bind`; with a wildcard, only logs if a single address cannot be
  *   bound
  */

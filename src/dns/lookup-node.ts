@@ -26,7 +26,11 @@ export interface NodeQuestion extends AddressContext {
   readonly type: number;
 }
 
-/** @param resolveName called if the node's address is a name */
+/**
+ * Builds the reply to a question about a node.
+ *
+ * @param resolveName called if the node's address is a name
+ */
 export async function nodeReply(
   node: Node,
   question: NodeQuestion,
@@ -57,7 +61,8 @@ export async function nodeReply(
 const PLAIN_KEY_PREFIX = "rfc1035-";
 
 /**
- * Longer metadata is omitted, because a record is limited to 64 KiB. Escapes can double the length.
+ * The length from which a pair of metadata is omitted, because a record is limited to 64 KiB.
+ * Escapes can double the length.
  */
 const TEXT_MAX_CHARS = 8192;
 

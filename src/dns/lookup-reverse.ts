@@ -15,7 +15,7 @@ import { RECORD_TYPES } from "./records.ts";
 import { reply, subdomainOf, toAnswer, type Reply, type Zone } from "./reply.ts";
 
 export interface ReverseQuestion {
-  /** undefined if the name does not contain a valid address. */
+  /** The IP address in the question's name. Undefined if the name does not contain a valid one. */
   readonly address: IpBytes | undefined;
   readonly name: Name;
   readonly type: number;
@@ -25,7 +25,11 @@ export class ReverseLookup {
   /** For each list of nodes from the catalog, the node names by their address in hexadecimal. */
   readonly #nodes = new WeakMap<object, ReadonlyMap<string, string>>();
 
-  /** @returns undefined if the catalog does not contain the address */
+  /**
+   * Builds the reply with the name of the node or the service that has an address.
+   *
+   * @returns undefined if the catalog does not contain the address
+   */
   async reply(
     delegate: Delegate,
     { address, name, type }: ReverseQuestion,

@@ -43,8 +43,9 @@ const MESSAGE_MAX_BYTES = 65_535;
 /** Size of a record with a compressed name and without data. */
 const RECORD_MIN_BYTES = 12;
 /**
- * Four times the addresses that fit into a message. A larger service has a random selection,
- * because all answers are encoded at once.
+ * The largest number of answers that are encoded for one service: four times the addresses that fit
+ * into a message. Of a larger service, a random selection is used, because all answers are encoded
+ * at once.
  */
 const ANSWERS_MAX = 16_384;
 
@@ -115,7 +116,10 @@ function noData({ zone }: ServiceQuestion): BuiltReply {
   return { reply: negativeReply("NOERROR", zone), reusable: false };
 }
 
-/** `<service>.virtual`: the address at which transparent proxies reach a service. */
+/**
+ * Builds the reply for `<service>.virtual`, with the address at which transparent proxies reach a
+ * service.
+ */
 export function virtualIpReply(
   address: string,
   question: Pick<ServiceQuestion, "config" | "name" | "service" | "type" | "zone">,
@@ -196,7 +200,11 @@ export function addressKey(node: CheckServiceNode, question: ServiceQuestion): s
   return host.kind === "ip" ? hexOf(host.ip) : host.text;
 }
 
-/** @returns undefined for an IP address or an invalid name */
+/**
+ * Returns a host as an encoded DNS name.
+ *
+ * @returns undefined for an IP address or an invalid name
+ */
 function nameOfHost(host: Host): Name | undefined {
   return host.kind === "name" ? encodeName(host.text) : undefined;
 }
@@ -265,7 +273,10 @@ interface SrvTarget {
   readonly instance: Instance;
   readonly name: Name;
   readonly port: number;
-  /** undefined if it is not a valid DNS name. Such a node can still be reached by its address. */
+  /**
+   * The DNS name of the instance's node. Undefined if it is not a valid name. Such a node can still
+   * be reached by its address.
+   */
   readonly nodeName: Name | undefined;
 }
 

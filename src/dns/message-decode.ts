@@ -30,7 +30,7 @@ export const FLAGS = { QR: 0x8000, AA: 0x0400, TC: 0x0200, RD: 0x0100, RA: 0x008
 export const OPCODE_BITS = 0x7800;
 const OPCODE_QUERY = 0;
 
-/** Queries with more records are refused. */
+/** The largest number of records in each section of a query. Queries with more are refused. */
 const SECTION_MAX = { answers: 1, authorities: 1, additionals: 2 };
 
 export interface Question {
@@ -55,7 +55,7 @@ export interface Refusal {
   readonly id: number;
   readonly echoedFlags: number;
   readonly rcode: Rcode;
-  /** undefined if the question could not be decoded. */
+  /** The question of the refused query. Undefined if it could not be decoded. */
   readonly question: Question | undefined;
 }
 export type Decoded =

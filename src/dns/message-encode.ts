@@ -77,7 +77,7 @@ export interface Encoding {
   readonly sizeMaxBytes: number;
 }
 
-/** `encode` reuses a buffer, which is safe because it is synchronous. */
+/** Encodes responses. It reuses one buffer, which is safe because encoding is synchronous. */
 export class MessageEncoder {
   readonly #scratch = new Uint8Array(2 * 0x10000);
 

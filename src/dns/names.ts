@@ -8,8 +8,8 @@
 import { RollcallError } from "../errors/index.ts";
 
 /**
- * Uncompressed, with the final zero byte. At most 255 bytes, with labels of at most 63 (RFC 1035
- * §2.3.4).
+ * A domain name in wire format: uncompressed, and with the final zero byte. It has at most 255
+ * bytes, with labels of at most 63 (RFC 1035 §2.3.4).
  */
 export type Name = Uint8Array;
 
@@ -17,8 +17,8 @@ export const NAME_MAX_BYTES = 255;
 const LABEL_MAX_BYTES = 63;
 const POINTER_BITS = 0xc0;
 /**
- * A name has at most 127 labels, and needs no more pointers. A chain could have 8,000, for each
- * name of a message.
+ * The largest number of compression pointers in one name, which has at most 127 labels. Without a
+ * limit, a chain could have 8,000, for each name of a message.
  */
 const POINTERS_MAX = 127;
 /** The name that `readName` is decoding. */

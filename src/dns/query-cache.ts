@@ -2,7 +2,7 @@
 import { SizedCache } from "../platform/index.ts";
 
 export const QUERIES_MAX = 8192;
-/** Larger packets are not cached, because their options rarely repeat. */
+/** The size of the largest packet that is cached. Larger ones have options that rarely repeat. */
 const PACKET_MAX_BYTES = 160;
 const ID_BYTES = 2;
 

@@ -35,12 +35,12 @@ export type Lookup =
   | Readonly<{ kind: "node"; node: string } & Scope>
   | Readonly<{ kind: "service"; service: string; tag: string | undefined } & Scope>
   | Readonly<{ kind: MeshKeyword; service: string } & Scope>
-  /** `query` is the name or ID of a prepared query. */
+  /** A prepared query. `query` is its name or its ID. */
   | Readonly<{ kind: "query"; query: string } & Scope>
   | Readonly<{ kind: "address"; address: IpBytes }>
   | Readonly<{ kind: "start-of-authority" }>
   | Readonly<{ kind: "name-servers" }>
-  /** `address` is undefined if the name does not contain a valid one. */
+  /** A reverse lookup. `address` is undefined if the name does not contain a valid one. */
   | Readonly<{ kind: "reverse"; address: IpBytes | undefined }>
   | Readonly<{ kind: "nxdomain" }>
   /**
@@ -148,7 +148,11 @@ const PARSERS: ReadonlyMap<string, LookupParser> = new Map<string, LookupParser>
   ["ingress", withoutPeer(parseMeshLookup("ingress"))],
 ]);
 
-/** @param labels the lower-case labels of the question's name, without the empty last one */
+/**
+ * Returns what a question asks for.
+ *
+ * @param labels the lower-case labels of the question's name, without the empty last one
+ */
 export function parseLookup(labels: readonly string[], type: number, zones: Zones): Lookup {
   for (const zone of zones) {
     const below = removeZone(labels, zone);

@@ -10,7 +10,10 @@ import { findSharedSuffix, type Name } from "./names.ts";
 export const QUESTION_OFFSET = 12;
 export const CLASS_IN = 1;
 
-/** RFC 1035 §3.3, RFC 3596 (AAAA), RFC 2782 (SRV, whose target is not compressed). */
+/**
+ * The code and the encoder of each type of record: RFC 1035 §3.3, RFC 3596 (AAAA), and RFC 2782
+ * (SRV, whose target is not compressed).
+ */
 export const RECORD_TYPES = {
   A: { code: 1, write: (to: DataWriter, address: Uint8Array) => to.bytes(address) },
   NS: { code: 2, write: (to: DataWriter, host: Name) => to.name(host) },
@@ -89,7 +92,11 @@ export interface EncodedRecord {
   readonly plainSizeBytes: number;
 }
 
-/** @param compressTo the question's name, or undefined to disable compression */
+/**
+ * Encodes one resource record.
+ *
+ * @param compressTo the question's name, or undefined to disable compression
+ */
 export function encodeRecord(record: ResourceRecord, compressTo: Name | undefined): EncodedRecord {
   const to = new DataWriter(compressTo);
   to.name(record.name);

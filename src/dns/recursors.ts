@@ -28,9 +28,9 @@ import type { Recursion } from "./settings.ts";
 import { createRandomInt, shuffled, type RandomInt } from "./shuffle.ts";
 import { UDP_PLAIN_MAX_BYTES, type Transport } from "./truncate.ts";
 
-/** Concurrent queries. Each can use a socket. */
+/** The largest number of queries that wait for recursors. Each can use a socket. */
 export const RECURSIONS_MAX = 512;
-/** Attempts per recursor after responses that do not match the query. */
+/** The largest number of attempts at one recursor whose responses do not match the query. */
 export const ATTEMPTS_MAX = 3;
 
 const RCODE_BITS = 0x000f;
@@ -207,7 +207,11 @@ export class Recursors implements Disposable {
     }
   }
 
-  /** @throws {RollcallError} `net/dial`, `wire/malformed`, or the signal's reason */
+  /**
+   * Sends a query to one recursor, with a random ID, and returns its response.
+   *
+   * @throws {RollcallError} `net/dial`, `wire/malformed`, or the signal's reason
+   */
   async #send(
     recursor: IpAddress,
     { message, questionBytes, transport, responseMaxBytes }: RecursiveQuery,
@@ -300,6 +304,8 @@ function isConclusive({ rcode }: RecursorResponse): boolean {
 }
 
 /**
+ * Decodes a recursor's response, and checks that it belongs to the query.
+ *
  * @param query the message that was sent; its question has `questionBytes`
  * @throws {RollcallError} `wire/malformed` if the response is malformed or does not match the query
  */

@@ -73,13 +73,15 @@ export type ResolveName = (name: Name) => Promise<readonly ResourceRecord[]>;
 export interface Zone {
   readonly settings: DnsSettings;
   readonly config: RuntimeConfig;
-  /** Names in replies are in this domain. */
+  /** The domain in which the names of replies lie. */
   readonly domain: Name;
   readonly soa: RecordOf<"SOA">;
   readonly hasRecursors: boolean;
 }
 
 /**
+ * Returns the zone of a domain, with its SOA record.
+ *
  * @param domain of the names in replies
  * @param serial seconds since 1970
  */

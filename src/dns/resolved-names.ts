@@ -10,8 +10,8 @@ import { textOf, type Name } from "./names.ts";
 import type { ResourceRecord } from "./records.ts";
 
 /**
- * Services can refer to each other's names, so the number of levels is limited. The last one is for
- * other domains.
+ * The largest number of levels through which names are followed, because services can refer to each
+ * other's names. The last level is for other domains.
  */
 export const LEVELS_MAX = 4;
 /**
@@ -29,6 +29,8 @@ export class ResolvedNames {
   readonly #waitForStart: () => Promise<void> | undefined;
 
   /**
+   * Starts with no resolved names.
+   *
    * @param waitForStart called before each name. Reading many large services at once would block
    *   the event loop.
    */
@@ -38,6 +40,8 @@ export class ResolvedNames {
   }
 
   /**
+   * Returns the records of a name. `resolve` is called only once for each name and level.
+   *
    * @param level 0 for the names in the reply, 1 for the names that these lead to …
    * @returns no records if there are too many names or levels
    */

@@ -79,7 +79,7 @@ export interface ParsedQuestion {
   readonly domain: Name;
   readonly lookup: Lookup;
   readonly read: CatalogRead;
-  /** Equal for questions that have the same reply for the same catalog value. */
+  /** A key that is equal for all questions that get the same reply from the same catalog result. */
   readonly cacheKey: string;
 }
 
@@ -107,7 +107,7 @@ export interface ResolverOptions {
   /** Delays each further name that a query resolves. Default: no delay. */
   readonly waitForStart?: ((client: string) => Promise<void>) | undefined;
 }
-/** "recurse": the catalog has no answer, but a recursor may have one. */
+/** A compiled reply, or "recurse" if the catalog has no answer but a recursor may have one. */
 export type Resolution = CompiledReply | "recurse";
 
 interface CurrentZone {
@@ -245,6 +245,8 @@ export class Resolver {
   }
 
   /**
+   * Reads the catalog, and returns the compiled reply to a question.
+   *
    * @param client IP address by which prepared queries can sort, or an empty string
    * @param answerMax maximum number of SRV records in the reply
    * @param Token replaces that of the agent in this datacenter, unless it is empty
@@ -504,8 +506,8 @@ export class Resolver {
   }
 
   /**
-   * A query for one type of address gets only that type behind a CNAME (RFC 1034 §3.6.2). Consul
-   * adds the other type.
+   * Returns the function that resolves the target of a CNAME. A query for one type of address gets
+   * only that type (RFC 1034 §3.6.2), whereas Consul adds the other type.
    */
   #nameResolver(
     settings: DnsSettings,

@@ -28,14 +28,16 @@ import {
   type ConnectionOptions,
 } from "./tcp-connection.ts";
 
-/** Concurrent TCP connections on all addresses. */
+/** The largest number of TCP connections, on all addresses together. */
 export const CONNECTIONS_MAX = 1024;
 
 export interface DnsServerOptions {
   readonly platform: Platform;
   /** The agent's logger. */
   readonly logger: Logger;
-  /** Called for every query, so that a reload takes effect at once. */
+  /**
+   * Returns the configuration. It is called for every query, so that a reload takes effect at once.
+   */
   readonly config: () => RuntimeConfig;
   readonly delegate: Delegate;
   readonly meter: Meter;
@@ -50,6 +52,8 @@ export interface DnsServer extends AsyncDisposable {
 }
 
 /**
+ * Starts to answer DNS queries over UDP and TCP, on all configured addresses.
+ *
  * @throws {RollcallError} `net/bind`, which lists all addresses that cannot be bound; closes the
  *   others
  */
@@ -130,7 +134,10 @@ function catchErrors(handle: Handle, logger: Logger): Handle {
   };
 }
 
-/** A longer query counts as several. */
+/**
+ * The size that counts as one query toward the limit on outstanding ones. A longer query counts as
+ * several.
+ */
 const BYTES_PER_QUERY = 4096;
 
 /** Limits the outstanding TCP queries, including those of closed connections. */

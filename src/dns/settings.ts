@@ -28,7 +28,11 @@ export interface DnsSettings {
   readonly metricLabels: Labels;
 }
 
-/** @throws {RollcallError} `config/invalid` */
+/**
+ * Parses the domains and the recursors of a configuration.
+ *
+ * @throws {RollcallError} `config/invalid`
+ */
 export function parseSettings(config: RuntimeConfig): DnsSettings {
   const domain = parseDomain(config.dnsDomain);
   const altDomain = config.dnsAltDomain === "" ? undefined : parseDomain(config.dnsAltDomain);

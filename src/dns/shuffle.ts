@@ -9,7 +9,10 @@ export type RandomInt = (bound: number) => number;
 
 const TWO_POW_32 = 4294967296;
 
-/** xorshift128 (Marsaglia, "Xorshift RNGs", 2003, §3.1), scaled to the bound by multiplication. */
+/**
+ * Returns a fast generator of random integers below a bound. It uses xorshift128 (Marsaglia,
+ * "Xorshift RNGs", 2003, §3.1), scaled by multiplication.
+ */
 export function createRandomInt(random: Random): RandomInt {
   const seed = random.bytes(16);
   const view = new DataView(seed.buffer, seed.byteOffset, 16);

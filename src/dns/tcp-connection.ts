@@ -10,7 +10,10 @@ import type { Duplex } from "node:stream";
 import type { Clock, Instant, Scheduler } from "../platform/index.ts";
 import type { Handle } from "./handler.ts";
 
-/** Queries without a reply yet. Each reply can have 64 KiB. */
+/**
+ * The largest number of queries on one connection that wait for their reply. Each reply can have 64
+ * KiB.
+ */
 export const OUTSTANDING_MAX = 8;
 export const IDLE_TIMEOUT_MS = 8000;
 const LENGTH_BYTES = 2;
@@ -20,7 +23,10 @@ export interface ConnectionOptions {
   readonly stream: Duplex;
   readonly clock: Clock;
   readonly handle: Handle;
-  /** Shared by all connections: thousands of them can each have thousands of pipelined queries. */
+  /**
+   * Spreads the queries of all connections over the event loop, because thousands of connections
+   * can each have thousands of pipelined queries.
+   */
   readonly scheduler: Scheduler;
   /** IP address of the client. */
   readonly client: string;

@@ -29,7 +29,7 @@ const TCP_SRV_ANSWERS_MAX = 1024;
  * records would be enough.
  */
 const SMALL_EXCESS_BYTES = 100;
-/** Compression pointers have 14 bits (RFC 1035 §4.1.4). */
+/** The largest offset that a compression pointer can reach with its 14 bits (RFC 1035 §4.1.4). */
 export const POINTER_REACH_BYTES = 0x4000;
 
 export interface Limits {
@@ -47,7 +47,7 @@ export interface Limits {
 }
 export interface LimitsInput {
   readonly transport: Transport;
-  /** undefined if the query has no OPT record. */
+  /** The UDP size that the query announces. Undefined if it has no OPT record. */
   readonly ednsUdpSizeBytes: number | undefined;
   /** Size of the reply's OPT record, or 0. */
   readonly optSizeBytes: number;
@@ -73,7 +73,7 @@ export function limitsOf(query: LimitsInput): Limits {
   return { sizeMaxBytes, clientMaxBytes, answerMax, compressed, isUdp: true };
 }
 
-/** An SRV record with a compressed name, and the shortest target. */
+/** The size of the smallest SRV record: one with a compressed name, and the shortest target. */
 const SRV_MIN_BYTES = 19;
 /** Returns how many SRV records a reply can contain at most. */
 export const srvAnswerMax = ({ answerMax, sizeMaxBytes }: Limits): number =>
@@ -172,8 +172,8 @@ const sizeWithNames: Measure = {
 };
 
 /**
- * Additional records point to the SRV target. If it may be out of reach of a pointer, counts their
- * names in full.
+ * Returns how the size of a compressed reply is measured. Additional records point to the SRV
+ * target. If that may be out of reach of a pointer, their names count in full.
  */
 function compressedMeasure(reply: CompiledReply): Measure {
   return reply.packed.length > POINTER_REACH_BYTES / 2 ? sizeWithNames : sizeWithPointers;

@@ -10,7 +10,11 @@ export class Awareness {
   readonly #max: number;
   #score = 0;
 
-  /** @param max upper limit of the score, exclusive */
+  /**
+   * Starts with the score 0.
+   *
+   * @param max upper limit of the score, exclusive
+   */
   constructor(max: number) {
     this.#max = max;
   }

@@ -21,7 +21,11 @@ export interface Binding extends AsyncDisposable {
   readonly socket: DatagramSocket;
 }
 
-/** @throws {RollcallError} `net/bind` */
+/**
+ * Binds a UDP socket and a TCP listener to the same port.
+ *
+ * @throws {RollcallError} `net/bind`
+ */
 export async function bindUdpAndTcp(
   network: Pick<Network, "listen" | "bindDatagram">,
   local: IpAddress,

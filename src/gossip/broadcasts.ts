@@ -39,7 +39,11 @@ export class Broadcasts {
     this.#options = options;
   }
 
-  /** @param onDone called when the message has reached its transmit limit or was replaced */
+  /**
+   * Queues a message about a member, in place of any earlier one about it.
+   *
+   * @param onDone called when the message has reached its transmit limit or was replaced
+   */
   add(memberName: string, message: MemberMessage, onDone?: () => void): void {
     const { sharedMembers, onAdded } = this.#options;
     const encoded =

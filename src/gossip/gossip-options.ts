@@ -9,7 +9,7 @@ import type { SharedMembers } from "./member-table.ts";
 
 /** Callbacks of the layer above, such as Serf. All are synchronous. */
 export interface GossipDelegate {
-  /** Metadata of this node, at most 512 bytes. */
+  /** Returns the metadata of this node, which may have at most 512 bytes. */
   meta(): Uint8Array;
   /** Called for a user message, from a packet or a stream. The callee owns `bytes`. */
   onUserMessage(bytes: Uint8Array): void;
@@ -18,18 +18,26 @@ export interface GossipDelegate {
    * `limitBytes`.
    */
   broadcasts(overheadBytes: number, limitBytes: number): readonly Uint8Array[];
-  /** User state to send in a push/pull. */
+  /** Returns the delegate's own state, which is sent along in a push/pull. */
   localState(join: boolean): Uint8Array;
   mergeRemoteState(bytes: Uint8Array, join: boolean): void;
   onJoin(member: GossipMember): void;
   /** The member failed or left, see `member.state`. */
   onLeave(member: GossipMember): void;
   onUpdate(member: GossipMember): void;
-  /** Two addresses use the same name. Called for each conflicting message. */
+  /** Called for each message that gives the name of a member to another address. */
   onConflict(existing: GossipMember, other: GossipMember): void;
-  /** @throws to reject a push/pull that joins */
+  /**
+   * Checks the members of a cluster that this node is about to merge with.
+   *
+   * @throws to reject a push/pull that joins
+   */
   checkMerge(members: readonly GossipMember[]): void;
-  /** @throws to reject an alive message */
+  /**
+   * Checks a member before an alive message about it is accepted.
+   *
+   * @throws to reject an alive message
+   */
   checkAlive(member: GossipMember): void;
   ackPayload(): Uint8Array | undefined;
   /**
@@ -68,16 +76,19 @@ export interface GossipOptions {
   /** Six version bytes, see `GossipMember.vsn`. */
   readonly vsn: Uint8Array;
   readonly profile: GossipProfile;
-  /** Packets and streams are encrypted if the keyring has keys. */
+  /** The encryption keys. Packets and streams are encrypted if there are any. */
   readonly keyring?: Keyring;
-  /** Appended to the error of a join with a member that has none of the keys. */
+  /** A text that is appended to the error of a join with a member that has none of the keys. */
   readonly keyAdvice?: string | undefined;
   /**
-   * Called for each message, so that the result can change while a cluster migrates to encryption.
-   * Default: both true.
+   * Returns whether encryption is required in each direction, by default in both. It is called for
+   * each message, so that the result can change while a cluster migrates to encryption.
    */
   readonly verification?: () => Verification;
-  /** Messages with another label are rejected (memberlist 0.3 and later). */
+  /**
+   * The name of the cluster in each message. Messages with another label are rejected (memberlist
+   * 0.3 and later).
+   */
   readonly label?: string;
   readonly delegate: GossipDelegate;
   /**
@@ -94,7 +105,7 @@ export interface GossipOptions {
 export interface Gossip extends AsyncDisposable {
   readonly local: GossipMember;
   readonly address: IpAddress;
-  /** Alive and suspect members, this node included. */
+  /** Returns the alive and the suspect members, this node included. */
   members(): readonly GossipMember[];
   /** Number of known members, this node and dead ones included. */
   readonly memberCount: number;
@@ -155,9 +166,15 @@ export interface Gossip extends AsyncDisposable {
 export interface GossipProfile {
   readonly tcpTimeoutMs: number;
   readonly indirectChecks: number;
-  /** A broadcast is sent `retransmitMult * ceil(log10(n + 1))` times. */
+  /**
+   * Scales how often a broadcast is sent: `retransmitMult * ceil(log10(n + 1))` times, for n
+   * members.
+   */
   readonly retransmitMult: number;
-  /** Minimum suspicion timeout: `suspicionMult * max(1, log10(n)) * probeIntervalMs`. */
+  /**
+   * Scales the shortest suspicion timeout, which is
+   * `suspicionMult * max(1, log10(n)) * probeIntervalMs` for n members.
+   */
   readonly suspicionMult: number;
   /**
    * Maximum suspicion timeout, as a multiple of the minimum. 1 disables Lifeguard's dynamic
@@ -186,8 +203,8 @@ export interface GossipProfile {
    */
   readonly gossipToTheDeadMs: number;
   /**
-   * Time after which another address can take over a dead member's name; 0: only the name of a
-   * member that left.
+   * The time after which another address can take over the name of a dead member. With 0, it can
+   * take over only the name of a member that left.
    */
   readonly deadNodeReclaimMs: number;
   /** Compression of streams. Packets are sent uncompressed. Both are accepted either way. */
@@ -250,7 +267,10 @@ export interface SurveyLimits {
   readonly signal: AbortSignal;
   /** The time for the answers. The host names have the same time before, to be resolved. */
   readonly timeoutMs: number;
-  /** Fewer resolved addresses than `min` are not asked, and of more than `max` only the first. */
+  /**
+   * The range for the number of resolved addresses. With fewer than `min`, none is asked. With more
+   * than `max`, only the first `max` are.
+   */
   readonly addressCount: Readonly<Record<"min" | "max", number>>;
 }
 

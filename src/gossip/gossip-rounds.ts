@@ -55,7 +55,11 @@ export class GossipRounds implements Disposable {
     this.#timer?.[Symbol.dispose]();
   }
 
-  /** @returns whether anything was sent */
+  /**
+   * Sends the queued broadcasts to a few random members.
+   *
+   * @returns whether anything was sent
+   */
   #gossip(): boolean {
     const { clock, meter, membership, packets, profile } = this.#options;
     const startedAt = clock.now();

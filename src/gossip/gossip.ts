@@ -39,7 +39,11 @@ import { pushPullIntervalMs, PushPulls } from "./push-pull.ts";
 import { admissionCheck, MembershipDriver } from "./membership-driver.ts";
 import { WrapPolicy } from "./wrap-policy.ts";
 
-/** @throws {RollcallError} `config/invalid` */
+/**
+ * Checks that a member's name is neither empty nor too long.
+ *
+ * @throws {RollcallError} `config/invalid`
+ */
 export function requireValidMemberName(name: string): void {
   if (name === "") throw invalidConfig("a member needs a name");
   if (name.length <= NAME_MAX_CHARS) return;

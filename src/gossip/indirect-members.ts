@@ -14,13 +14,13 @@ import type { Membership } from "./membership.ts";
 import type { Packets } from "./packets.ts";
 
 /**
- * Unanswered pings after which a member is reported. At 30 % packet loss, one series in 700,000 is
- * lost by chance.
+ * The number of unanswered pings after which a member is reported. At 30 % packet loss, one series
+ * in 700,000 is lost by chance.
  */
 const LOST_PINGS_MIN = 20;
 /**
- * Maximum number of members that are pinged. The other side of each further pair can still report
- * it.
+ * The largest number of members that this node examines at a time. A further member can still
+ * report the fault from its own side.
  */
 const MEMBERS_MAX = 16;
 const WARNING_INTERVAL_MS = 300_000;

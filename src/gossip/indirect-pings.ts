@@ -26,7 +26,11 @@ export class PendingAcks {
   readonly #handlers = new Map<number, AckHandler>();
   #lastNumber = 0;
 
-  /** @returns the sequence number to send, valid until `close`; undefined at the limit */
+  /**
+   * Registers the handler for the ack to a ping.
+   *
+   * @returns the sequence number to send, valid until `close`; undefined at the limit
+   */
   open(handler: AckHandler): number | undefined {
     if (this.#handlers.size >= PENDING_MAX) return undefined;
     this.#lastNumber = (this.#lastNumber + 1) >>> 0;
@@ -110,7 +114,11 @@ export function replyAddress(
   return hasSource ? { host: ipText(SourceAddr), port: SourcePort, name } : { ...from };
 }
 
-/** @throws {TypeError} if the host is not an IP address: a bug in the caller */
+/**
+ * Returns the fields of a ping that tell its receiver where to send the ack.
+ *
+ * @throws {TypeError} if the host is not an IP address: a bug in the caller
+ */
 export function pingSourceOf(name: string, { host, port }: IpAddress): PingSource {
   const SourceAddr = parseZonedIp(host);
   if (SourceAddr === undefined) throw new TypeError(`not an IP address: ${host}`);

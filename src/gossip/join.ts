@@ -56,7 +56,11 @@ export async function joinAll(addresses: readonly string[], options: JoinOptions
   return joinedCount;
 }
 
-/** @throws {RollcallError} for an invalid address or an unknown host name */
+/**
+ * Resolves a join address to the IP addresses and the port to contact.
+ *
+ * @throws {RollcallError} for an invalid address or an unknown host name
+ */
 export async function addressesOf(
   text: string,
   { network, defaultPort }: Pick<JoinOptions, "network" | "defaultPort">,

@@ -9,7 +9,11 @@ import { gossipKey, type GossipKey } from "./wire/index.ts";
 export class Keyring {
   #keys: readonly GossipKey[] = [];
 
-  /** @throws {RollcallError} `wire/malformed` for a key that does not have 16, 24 or 32 bytes */
+  /**
+   * Creates a keyring whose primary key is the first of `keys`.
+   *
+   * @throws {RollcallError} `wire/malformed` for a key that does not have 16, 24 or 32 bytes
+   */
   constructor(keys: readonly Uint8Array[] = []) {
     for (const key of keys) this.install(key);
   }

@@ -9,7 +9,10 @@
 import type { Awareness } from "./awareness.ts";
 import type { Clock, Instant } from "../platform/index.ts";
 
-/** Timers are often slightly late; below this a deadline is not extended. */
+/**
+ * The delay up to which a timer counts as punctual, so that its deadline is not extended. Timers
+ * are often slightly late.
+ */
 const PUNCTUAL_MS = 10;
 /** Limits how often a deadline is extended, for a loop that is always late. */
 const EXTENSIONS_MAX = 3;
@@ -17,7 +20,10 @@ const EXTENSIONS_MAX = 3;
 interface LoopLagOptions {
   readonly clock: Clock;
   readonly awareness: Awareness;
-  /** A timer may be late by half of this, scaled with the health score. */
+  /**
+   * The probe timeout. A timer that is late by more than half of it, scaled with the health score,
+   * shows a stall.
+   */
   readonly probeTimeoutMs: number;
   /** Lag that raises the health score by one more point. */
   readonly probeIntervalMs: number;
@@ -27,7 +33,10 @@ interface LoopLagOptions {
 
 export class LoopLag {
   readonly #options: LoopLagOptions;
-  /** Lag before this time is already counted: one stall delays many timers. */
+  /**
+   * The time up to which lag is already counted. One stall delays many timers, and must count only
+   * once.
+   */
   #countedUntil: number;
 
   constructor(options: LoopLagOptions) {

@@ -9,7 +9,7 @@ import type { Instant, Random } from "../platform/index.ts";
 import { MEMBERS_MAX, type MemberMessage } from "./wire/index.ts";
 import { isPresent, type Entry, type GossipMember } from "./member.ts";
 
-/** A member that left is kept for this long, so that old messages do not bring it back. */
+/** The time for which a member that left is kept, so that old messages do not bring it back. */
 const LEFT_KEPT_MS = 24 * 3_600_000;
 
 /** Members and encoded messages that the nodes of a large simulation share to save memory. */
@@ -30,7 +30,10 @@ export class MemberTable {
   readonly #self: string;
   readonly #random: Random;
   readonly #shared: SharedMembers | undefined;
-  /** Entries that differ from the shared ones. Undefined: a shared member that was removed here. */
+  /**
+   * The entries that differ from the shared ones, by name. The value undefined marks a shared
+   * member that this node has removed.
+   */
   readonly #byName = new Map<string, Entry | undefined>();
   readonly #order: string[] = [];
   #nextProbe = 0;
@@ -63,7 +66,11 @@ export class MemberTable {
     return this.#order.map((name) => this.#at(name).member);
   }
 
-  /** @returns false if the table is full */
+  /**
+   * Adds a member, or replaces its state.
+   *
+   * @returns false if the table is full
+   */
   put(received: GossipMember, now: Instant): boolean {
     const member = this.#shared?.deduplicate(received) ?? received;
     const entry = this.#ownEntry(member.name);

@@ -4,10 +4,13 @@ import { refused } from "../errors/index.ts";
 import type { NodeState } from "./wire/index.ts";
 import { ipText } from "../go/index.ts";
 
-/** Immutable: each change creates a new object. */
+/** A member as this node knows it. It is immutable: each change creates a new object. */
 export interface GossipMember {
   readonly name: string;
-  /** 4 or 16 bytes, as received: other members compare the bytes. */
+  /**
+   * The member's IP address in 4 or 16 bytes, exactly as it was received, because other members
+   * compare the bytes.
+   */
   readonly addr: Uint8Array;
   readonly port: number;
   /** Metadata for the layer above: Serf's tags. */
@@ -29,7 +32,10 @@ export const TCP_PING_PROTOCOL = 3;
 export const NACK_PROTOCOL = 4;
 export const CRC_PROTOCOL = 5;
 
-/** Characters of a member's name. Each packet about the member contains it, with others. */
+/**
+ * The length of the longest name of a member. Each packet about the member contains its name,
+ * together with other names.
+ */
 export const NAME_MAX_CHARS = 512;
 export const VSN_BYTES = 6;
 

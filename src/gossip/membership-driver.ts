@@ -24,8 +24,8 @@ interface MembershipDriverOptions {
 }
 
 /**
- * Metric names. Not concatenated for each message, because a large cluster receives thousands per
- * second.
+ * The name of the metric for each kind of message. The names are not concatenated each time,
+ * because a large cluster receives thousands of messages per second.
  */
 const COUNTERS = {
   alive: "memberlist.msg.alive",
@@ -53,7 +53,12 @@ export class MembershipDriver implements Disposable {
     this.perform(membership.apply(message, clock.now()));
   }
 
-  /** @param onSpread called when a broadcast has reached its transmit limit */
+  /**
+   * Performs the effects of a change of membership, and sets the timer for the next suspicion that
+   * expires.
+   *
+   * @param onSpread called when a broadcast has reached its transmit limit
+   */
   perform(effects: readonly Effect[], onSpread?: () => void): void {
     if (effects.length === 0) return;
     for (const effect of effects) this.#perform(effect, onSpread);

@@ -35,8 +35,8 @@ import {
 import { Suspicion, SuspicionQueue, type SuspicionSettings } from "./suspicion.ts";
 
 /**
- * `confirm`: the message confirms a suspicion. `refute`: it is a false message about this node.
- * `conflict`: two addresses use the same name.
+ * What to do with a message about a member. `confirm`: it confirms a suspicion. `refute`: it is a
+ * false message about this node. `conflict`: two addresses use the same name.
  */
 type Decision = "ignore" | "accept" | "confirm" | "refute" | "conflict";
 
@@ -181,7 +181,7 @@ export class Membership {
     return this.#isLeaving;
   }
 
-  /** Time of the next call of `expire`, if a member is suspect. */
+  /** When `expire` must be called next. Undefined if no member is suspect. */
   get nextExpiryAt(): Instant | undefined {
     return this.#suspicions.nextDueAt;
   }
@@ -362,6 +362,8 @@ function reuseBytes(bytes: Uint8Array, current: Uint8Array | undefined): Uint8Ar
 }
 
 /**
+ * Returns the effect that broadcasts a message about a member.
+ *
  * @param memberName the string from the member table, so that the one decoded from the message can
  *   be freed
  */

@@ -31,7 +31,7 @@ const PINGS_BEFORE_EXCHANGE = 2;
  */
 const SPREAD_MS_PER_MEMBER = 5;
 const CHECKS_MAX = 4096;
-/** Concurrent push/pulls. Each response can need 100 MB. */
+/** The largest number of push/pulls that run at the same time. Each response can need 100 MB. */
 const EXCHANGES_MAX = 4;
 
 interface MovedMembersOptions {

@@ -22,13 +22,18 @@ import type { WrapPolicy } from "./wrap-policy.ts";
 type Checksum = "crc32" | "none";
 
 /**
- * Time for received messages in one iteration of the event loop; further ones are dropped. Usual
- * ones take microseconds.
+ * The time that received messages may take in one iteration of the event loop. Further ones are
+ * dropped. A usual message takes microseconds.
  */
 const ITERATION_MS = 200;
-/** Shorter packets do not count, to save timers. */
+/**
+ * The processing time below which a packet is not counted toward `ITERATION_MS`, to save timers.
+ */
 const MEASURED_MS = 2;
-/** A packet counts at most this much, so that one pause of the process drops no other packets. */
+/**
+ * The most that one packet counts toward `ITERATION_MS`, so that one pause of the process drops no
+ * other packets.
+ */
 const COUNTED_MAX_MS = 50;
 
 interface PacketsOptions {
@@ -54,7 +59,7 @@ export class Packets {
     this.#logFailure = createReceiveFailureLog(options.logger, options.clock);
   }
 
-  /** Packets are dropped until a socket is attached. */
+  /** Sets the socket on which packets are sent. Until then, they are dropped. */
   attach(socket: DatagramSocket): void {
     this.#socket = socket;
   }
@@ -88,7 +93,7 @@ export class Packets {
     return messages.length > 0;
   }
 
-  /** Invalid packets are logged and dropped. */
+  /** Decodes a packet, and passes on its messages. An invalid packet is logged and dropped. */
   receive(bytes: Uint8Array, from: IpAddress): void {
     const { clock, wrapPolicy, logger, meter, onMessage } = this.#options;
     meter.count("memberlist.udp.received", bytes.length);

@@ -48,7 +48,11 @@ interface ProberOptions {
   readonly packets: Packets;
   readonly pending: PendingAcks;
   readonly source: PingSource;
-  /** @throws if there is no ack */
+  /**
+   * Pings a member over TCP, in case UDP is blocked.
+   *
+   * @throws if there is no ack
+   */
   readonly pingOverTcp: (
     member: GossipMember,
     options: { readonly timeoutMs: number; readonly signal: AbortSignal },
@@ -64,7 +68,7 @@ interface ProberOptions {
  */
 const PINGS_PER_TIMEOUT = 4;
 
-/** `unknown`: our event loop was blocked. */
+/** The result of a probe. It is `unknown` if our own event loop was blocked. */
 type Outcome = "acked" | "acked indirectly" | "acked over TCP" | "failed" | "unknown";
 
 interface Probe {
@@ -139,7 +143,11 @@ export class Prober implements Disposable {
     });
   }
 
-  /** @returns false if too many pings are pending */
+  /**
+   * Sends a direct ping to the target of a probe.
+   *
+   * @returns false if too many pings are pending
+   */
   #ping(probe: Probe): boolean {
     const { clock, profile } = this.#options;
     const sentAt = clock.now();
@@ -155,7 +163,11 @@ export class Prober implements Disposable {
     return true;
   }
 
-  /** @returns the sequence number for a ping; undefined if too many are pending */
+  /**
+   * Registers the handlers for the ack and the nacks of one ping.
+   *
+   * @returns the sequence number for a ping; undefined if too many are pending
+   */
   #expectAck(probe: Probe, onAck: (payload: Uint8Array) => void): number | undefined {
     const onNack = (): void => void (probe.nacksReceived += 1);
     const number = this.#options.pending.open({ onAck, onNack });

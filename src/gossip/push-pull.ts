@@ -25,7 +25,7 @@ import type { Membership } from "./membership.ts";
 import type { MembershipDriver } from "./membership-driver.ts";
 import type { StreamResponse, Streams } from "./streams.ts";
 
-/** `join`: the first exchange, which either side may reject. */
+/** The reason for a push/pull. A `join` is the first exchange, which either side may reject. */
 type Purpose = "join" | "refresh";
 
 interface PushPullsOptions {
@@ -48,7 +48,11 @@ export class PushPulls {
     this.#options = options;
   }
 
-  /** @throws if the other node is unreachable, or one side rejects the other's state */
+  /**
+   * Sends our state to another node, and merges its reply.
+   *
+   * @throws if the other node is unreachable, or one side rejects the other's state
+   */
   async exchange(
     to: IpAddress,
     purpose: Purpose,
@@ -127,6 +131,8 @@ export class PushPulls {
   }
 
   /**
+   * Merges the state of another node into ours, in steps.
+   *
    * @throws if versions are incompatible or the delegate rejects the members; nothing is merged
    *   then
    */

@@ -8,7 +8,7 @@ import { RepeatLimit, type Clock, type IpAddress, type Logger } from "../platfor
  */
 const KEY_MISMATCH = /could decrypt|is (not )?encrypted/;
 
-/** memberlist's texts, on which alerts match. */
+/** The log messages for a wrong key. They are memberlist's texts, on which alerts match. */
 const MISMATCH_TEXTS = { packet: "Decrypt packet failed", stream: "failed to receive" } as const;
 const OTHER_TEXTS = { packet: "dropped a packet", stream: "a stream failed" } as const;
 

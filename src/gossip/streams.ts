@@ -46,7 +46,11 @@ interface StreamsOptions {
   readonly timeoutMs: number;
   readonly logger: Logger;
   readonly meter: Meter;
-  /** @returns the response; undefined to close the stream without one */
+  /**
+   * Handles the message of an incoming stream.
+   *
+   * @returns the response; undefined to close the stream without one
+   */
   readonly onMessage: (message: StreamMessage) => StreamResponse | undefined;
 }
 /** Work that yields between its steps, so that other work can run. */

@@ -9,7 +9,7 @@ import { strict as assert } from "node:assert";
 import type { Instant } from "../platform/index.ts";
 
 interface SuspicionTiming {
-  /** Members that confirmed the suspicion after the first one, each counted once. */
+  /** The number of members that confirmed the suspicion after the first one, each counted once. */
   readonly confirmations: number;
   /** Number of confirmations at which the timeout is `minMs`. */
   readonly expected: number;
@@ -87,7 +87,11 @@ export class Suspicion {
     return this.#dueAt;
   }
 
-  /** @returns whether the confirmation counts, and is to be gossiped */
+  /**
+   * Records that another member suspects this one too, which shortens the timeout.
+   *
+   * @returns whether the confirmation counts, and is to be gossiped
+   */
   confirm(by: string): boolean {
     if (this.confirmationCount >= this.expected || this.#suspectedBy.includes(by)) return false;
     this.#suspectedBy.push(by);
@@ -157,7 +161,11 @@ export class SuspicionQueue {
     this.#sink(last);
   }
 
-  /** @returns whether the confirmation counts, and is to be gossiped */
+  /**
+   * Records that the member `by` confirms the suspicion of the member `name`.
+   *
+   * @returns whether the confirmation counts, and is to be gossiped
+   */
   confirm(name: string, by: string): boolean {
     const entry = this.#byName.get(name);
     if (entry?.suspicion.confirm(by) !== true) return false;

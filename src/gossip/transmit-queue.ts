@@ -11,7 +11,7 @@
 import { lowerBound } from "../collections/index.ts";
 
 export interface Transmission {
-  /** A later message with the same key replaces this one. */
+  /** A key by which a later message replaces this one in the queue. */
   readonly key?: string;
   /** Called once, when the message has reached its transmit limit, was replaced, or was dropped. */
   readonly onDone?: () => void;
@@ -21,7 +21,10 @@ export interface Take {
   readonly overheadBytes: number;
   /** The space for all messages together, including the overhead of each. */
   readonly limitBytes: number;
-  /** Transmit limit. Every message is sent at least once. */
+  /**
+   * The number of transmissions after which a message leaves the queue. Every message is sent at
+   * least once.
+   */
   readonly transmitLimit: number;
   readonly maxMessages?: number;
 }

@@ -16,9 +16,11 @@ import {
 import type { GossipOptions } from "./gossip-options.ts";
 
 const LABEL_HEADER_BYTES = 2;
-/** Version 1, which memberlist 0.2 and later can decrypt. */
+/**
+ * The bytes that encryption adds. We send version 1, which memberlist 0.2 and later can decrypt.
+ */
 const ENCRYPTION_BYTES = ENCRYPTION_BYTES_MAX[1];
-/** Shorter messages do not get smaller. */
+/** The size from which a stream is compressed. Shorter messages do not get smaller. */
 const COMPRESS_FROM_BYTES = 100;
 /** Afterwards the member may have the primary key. If not, it says so at the next ping over TCP. */
 const OTHER_KEY_MS = 60_000;
@@ -55,14 +57,16 @@ export class WrapPolicy {
   }
 
   /**
-   * Packets are not compressed: they fit into a frame, and compression would take most of the CPU
-   * time of gossip.
+   * Returns the options for wrapping a packet. Packets are not compressed: they fit into a frame,
+   * and compression would take most of the CPU time of gossip.
    */
   forPacket(to: IpAddress): Omit<WrapOptions, "crc"> {
     return this.#optionsFor(this.keyFor(to), false);
   }
 
   /**
+   * Returns the options for wrapping a stream.
+   *
    * @param sizeBytes size of the message: a compressed stream stays compressed even if it is larger
    */
   forStream(key: GossipKey | undefined, sizeBytes: number): Omit<WrapOptions, "crc"> {

@@ -11,7 +11,7 @@ import type { Query } from "./query-string.ts";
 export const BLOCKED_TEXT = "Endpoint is blocked by agent configuration";
 
 const KV = "/v1/kv/";
-/** Make a request concern all keys that begin with its path. */
+/** The query parameters that make a request concern all keys that begin with its path. */
 const TREE_PARAMETERS = ["recurse", "keys", "count"];
 /** The endpoints that return the records of a kind of change. */
 const PATHS_OF_CHANGES: Readonly<Record<Exclude<ChangeKind, "key">, readonly string[]>> = {
@@ -40,7 +40,11 @@ const ORIGINAL_PATHS: ReadonlyMap<string, string> = new Map([
 const WATCH_KV = "/v1/watch/kv/";
 const WATCH_SERVICE = "/v1/watch/service/";
 
-/** @param path decoded, and clean up to the name of a record */
+/**
+ * Whether `block_endpoints` forbids a request.
+ *
+ * @param path decoded, and clean up to the name of a record
+ */
 export function isBlocked(
   blockEndpoints: readonly string[],
   path: string,
@@ -89,6 +93,8 @@ export function blockedChangeKinds(
 }
 
 /**
+ * Refuses access to a key that `block_endpoints` forbids.
+ *
  * @throws {RollcallError} `request/forbidden` if the key, or for a tree a key that starts with it,
  *   is blocked
  */

@@ -51,7 +51,11 @@ export class BrowserRequests {
     };
   }
 
-  /** @throws {RollcallError} `request/forbidden` for an unknown name of a loopback address */
+  /**
+   * Checks the header `Host` of a request from this machine, against DNS rebinding.
+   *
+   * @throws {RollcallError} `request/forbidden` for an unknown name of a loopback address
+   */
   checkHost(host: string | undefined, peerHost: string): void {
     if (host === undefined || this.#acceptedHosts.has(host)) return;
     if (!this.#checksLoopback || !isLoopback(peerHost)) return;

@@ -5,13 +5,21 @@ import { RollcallError } from "../errors/index.ts";
 import { atoi } from "../go/index.ts";
 import { ANY_AGE, type CacheControl } from "../rpc/index.ts";
 
-/** @param ageMs undefined for a miss */
+/**
+ * Returns the headers `X-Cache` and `Age` for a cached response.
+ *
+ * @param ageMs undefined for a miss
+ */
 export const cacheHeaders = (ageMs: number | undefined): readonly string[] =>
   ageMs === undefined
     ? ["X-Cache", "MISS"]
     : ["X-Cache", "HIT", "Age", String(Math.floor(ageMs / 1000))];
 
-/** @throws {RollcallError} `request/bad` for an invalid number of seconds */
+/**
+ * Parses the header `Cache-Control` of a request.
+ *
+ * @throws {RollcallError} `request/bad` for an invalid number of seconds
+ */
 export function parseCacheControl(header: string): CacheControl {
   let control = ANY_AGE;
   if (header === "") return control;

@@ -110,7 +110,12 @@ async function requestConfiguration(
   );
 }
 
-/** @returns undefined if the file cannot be read: the reason is logged */
+/**
+ * Returns the JSON Web Token with which the agent proves its identity, from the configuration or
+ * from its file.
+ *
+ * @returns undefined if the file cannot be read: the reason is logged
+ */
 async function readIntroToken(
   { platform, logger }: AutoConfigOptions,
   { autoConfig: { introToken, introTokenFile: path } }: RuntimeConfig,
@@ -149,7 +154,11 @@ async function renewCertificate(
   }
 }
 
-/** @throws {RollcallError} `wire/malformed` without a certificate for this key */
+/**
+ * Returns the servers' response with the agent's private key added to its certificate.
+ *
+ * @throws {RollcallError} `wire/malformed` without a certificate for this key
+ */
 function withKey(
   response: AutoConfigResponse,
   certificate: AutoConfigResponse["Certificate"],

@@ -65,7 +65,10 @@ export async function callAnyServer<M extends NewClientMethod, T>(
   return undefined;
 }
 
-/** Agents that start together do not all ask the same server. */
+/**
+ * Returns the addresses in random order, so that agents that start together do not all ask the same
+ * server.
+ */
 const shuffle = (addresses: readonly string[], random: Random): readonly string[] =>
   addresses
     .map((address) => ({ address, order: random.float() }))

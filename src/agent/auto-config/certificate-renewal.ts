@@ -16,8 +16,8 @@ import {
 import { parseValidity, type AutoCertificate } from "../../tls/index.ts";
 
 /**
- * Longest waiting time between two rounds. Consul continues to double it, so that agents return
- * late after an outage.
+ * The longest wait between two rounds of requests. Consul continues to double its wait, so that its
+ * agents return late after an outage.
  */
 const RETRY_MAX_MS = 60_000;
 /**
@@ -25,12 +25,16 @@ const RETRY_MAX_MS = 60_000;
  * return together.
  */
 const RETRY_JITTER = 0.25;
-/** A certificate is renewed after a random part of its life. */
+/**
+ * The earliest part of its life after which a certificate is renewed. The actual part is random, up
+ * to `RENEW_MAX`.
+ */
 const RENEW_MIN = 0.6;
 const RENEW_MAX = 0.9;
 /**
- * Timers stop while a machine sleeps, so the age is checked often. After a change of the root, each
- * agent renews at its next check: these are at different times.
+ * The interval at which the certificate's age is checked. It is short because timers stop while a
+ * machine sleeps. After a change of the root, each agent renews at its next check, and so at a
+ * different time.
  */
 const CHECK_INTERVAL_MS = 30_000;
 
@@ -59,7 +63,7 @@ export interface CertificateRenewalOptions {
   readonly use: (issued: AutoCertificate) => void;
   /** Called once if the first round fails. */
   readonly onWaiting: () => void;
-  /** Logged after each round that fails. */
+  /** The message that is logged after each round that fails. */
   readonly failureText: string;
 }
 
@@ -154,7 +158,11 @@ function ageOf({ certificate }: AutoCertificate, clock: Clock): number {
   return Math.max(0, clock.wallMs() - parseValidity(validFrom));
 }
 
-/** @param failures number of rounds that failed in a row */
+/**
+ * Returns the wait before the next round of requests.
+ *
+ * @param failures number of rounds that failed in a row
+ */
 export function retryDelayMs(failures: number, random: Random): number {
   if (failures < 2) return 0;
   const delayMs = backoffMs(failures - 1, { maxMs: RETRY_MAX_MS });

@@ -54,7 +54,11 @@ export function warnOfInvalidNames(
   }
 }
 
-/** @throws {RollcallError} `wire/malformed` if the certificate is not for this key */
+/**
+ * Checks that an issued certificate belongs to the agent's private key.
+ *
+ * @throws {RollcallError} `wire/malformed` if the certificate is not for this key
+ */
 export function checkCertificate(certificate: string, privateKey: string): void {
   try {
     const key = createPrivateKey(privateKey);

@@ -10,7 +10,7 @@ import { parseValidity, type AutoCertificate } from "../../tls/index.ts";
 import type { NewClientOptions } from "./call-any-server.ts";
 import { checkCertificate } from "./certificate-request.ts";
 
-/** Neither function rejects: they log their failures. */
+/** Returns the functions that read and write the file. Neither rejects: they log their failures. */
 export function storedCertificate({ platform, logger, config, tls }: NewClientOptions) {
   const { dataDir, datacenter, nodeName, tls: settings } = config();
   const path = join(dataDir, "auto-encrypt.json");

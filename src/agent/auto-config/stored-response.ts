@@ -50,7 +50,11 @@ export class StoredResponse {
     }
   }
 
-  /** @throws {RollcallError} `disk/failed` */
+  /**
+   * Saves the servers' response, unless the agent has no data directory.
+   *
+   * @throws {RollcallError} `disk/failed`
+   */
   async write(response: AutoConfigResponse): Promise<void> {
     if (this.#path === undefined) return;
     const text = JSON.stringify(AutoConfigResponse.toJson(response), withoutRenamed, 3);

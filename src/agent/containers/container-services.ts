@@ -14,7 +14,10 @@ export interface Container {
   readonly Names?: readonly string[] | null;
   readonly Labels?: Readonly<Record<string, string>> | null;
   readonly Ports?: readonly ContainerPort[] | null;
-  /** `host`, `container:ID` for the network of another container, or the name of a network. */
+  /**
+   * The container's network mode: `host`, `container:ID` for the network of another container, or
+   * the name of a network.
+   */
   readonly HostConfig?: { readonly NetworkMode?: string };
   readonly NetworkSettings?: {
     readonly Networks?: Readonly<Record<string, ContainerAddresses | null>> | null;
@@ -33,10 +36,14 @@ interface ContainerPort {
 
 /** The field `State` in the answer to `GET /containers/ID/json`. */
 export interface ContainerState {
-  /** `running`, or another word such as `paused`, `restarting` or `exited`. */
+  /**
+   * The state of the container: `running`, or another word such as `paused`, `restarting` or
+   * `exited`.
+   */
   readonly Status: string;
   /**
-   * `starting`, `healthy` or `unhealthy`. Without a health check, it is missing, empty or `none`.
+   * The result of the container's own health check: `starting`, `healthy` or `unhealthy`. Without
+   * such a check, it is missing, empty or `none`.
    */
   readonly Health?: { readonly Status?: string } | null;
 }
@@ -148,10 +155,10 @@ export function servicesOfContainer(
 interface Endpoint {
   /** The port on which the service listens inside the container. */
   readonly port: number;
-  /** "" for the address of the node. */
+  /** The address at which clients reach the port, or "" for the address of the node. */
   readonly address: string;
   readonly publicPort: number;
-  /** `8080` or `53:udp`, as in the IDs of Registrator. */
+  /** The port as the IDs of Registrator have it, such as `8080` or `53:udp`. */
   readonly id: string;
 }
 
@@ -274,7 +281,7 @@ function checkOf(
   };
 }
 
-/** Names have a leading slash. */
+/** Returns the name of a container without its leading slash, or else its short ID. */
 const nameOf = ({ Names, Id }: Container): string =>
   (Names?.[0] ?? Id.slice(0, 12)).replace(/^\//, "");
 

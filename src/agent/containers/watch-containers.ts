@@ -35,8 +35,8 @@ export interface ContainerWatchOptions {
   readonly logger: Logger;
   readonly nodeName: string;
   /**
-   * `unix:///path` or `tcp://host:port`; "": the environment variable DOCKER_HOST, or Docker's
-   * socket.
+   * The address of the engine: `unix:///path` or `tcp://host:port`. With "", the environment
+   * variable DOCKER_HOST applies, or else Docker's socket.
    */
   readonly host: string;
   /** Returns the present token for the services. */
@@ -52,17 +52,20 @@ export interface ContainerWatchOptions {
 const COMPARE_INTERVAL_MS = 30_000;
 const RETRY_MS = 5000;
 const LIST_TIMEOUT_MS = 10_000;
-/** A container that hangs blocks its inspection, which delays the next batch by this time. */
+/**
+ * The time limit for inspecting a container. One that hangs blocks its inspection, and delays the
+ * next batch by this time.
+ */
 const INSPECT_TIMEOUT_MS = 3000;
 /**
- * Number of concurrent inspections. One after the other, 30 that hang would let the health checks
- * of all containers expire.
+ * The number of containers that are inspected at the same time. One after the other, 30 that hang
+ * would let the health checks of all containers expire.
  */
 const INSPECT_BATCH_SIZE = 32;
 const RESPONSE_MAX_BYTES = 32 * 1024 * 1024;
 /**
- * Events of this time before the first comparison are sent again, so that none is lost between the
- * two.
+ * The seconds before the first comparison from which events are requested, so that no change is
+ * lost between the comparison and the stream of events.
  */
 const OVERLAP_S = 2;
 const EVENTS = {
@@ -252,7 +255,11 @@ class ContainerWatch {
     return JSON.parse(text) as T;
   }
 
-  /** @throws {Error} if there is no successful response */
+  /**
+   * Sends a GET request to the engine, and returns the body.
+   *
+   * @throws {Error} if there is no successful response
+   */
   async #request(
     target: string,
     { signal, onData }: { readonly signal: AbortSignal; readonly onData?: () => void },

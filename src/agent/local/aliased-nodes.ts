@@ -15,9 +15,9 @@ const STALE_MAX_MS = 15_000;
 
 interface Target {
   readonly node: string;
-  /** "": the agent's default token */
+  /** The token that reads the node, or "" for the agent's default token. */
   readonly token: string;
-  /** "" for an alias of the node itself. */
+  /** The ID of the watched service, or "" for an alias of the node itself. */
   readonly serviceId: string;
 }
 type AliasedNode = AliasedChecks & { readonly index: number };

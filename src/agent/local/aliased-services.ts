@@ -13,7 +13,7 @@ import type { LocalState } from "./local-state.ts";
 interface AliasedService {
   readonly listeners: Set<() => void>;
   readonly subscriptions: readonly Disposable[];
-  /** undefined until an alias reads them. */
+  /** The cached checks that decide the service's status. Undefined until an alias reads them. */
   checks: readonly HealthCheck[] | undefined;
   /**
    * The timer that notifies the alias checks of a change. Undefined if no notification is pending.

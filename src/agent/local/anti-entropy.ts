@@ -69,8 +69,8 @@ export class AntiEntropy implements Disposable {
     check: new Map(),
   };
   /**
-   * IDs of services that a full storage has refused during this sync, or with a check that it or
-   * ACLs have refused.
+   * The IDs of the services that could not be synced completely in this sync: a full storage has
+   * refused the service, or a full storage or ACLs have refused one of its checks.
    */
   readonly #blockedServices = new Set<string>();
   #isNodeRefused = false;
@@ -533,6 +533,8 @@ export class AntiEntropy implements Disposable {
   }
 
   /**
+   * Writes the record of this node to the catalog.
+   *
    * @throws also if the servers refuse the node for another reason than its permissions or a full
    *   storage: every registration needs it
    */

@@ -27,6 +27,8 @@ import type { CheckEntry, LocalState, Removal, ServiceEntry } from "./local-stat
 export type Removals = Map<string, Removal>;
 
 /**
+ * Marks the services that differ from the catalog, and those that only the catalog has.
+ *
  * @param refused removals that the servers refused earlier: they are marked again, with their
  *   tokens
  */
@@ -58,7 +60,11 @@ export async function markServices(
   }
 }
 
-/** @param refused see `markServices` */
+/**
+ * Marks the checks that differ from the catalog, and those that only the catalog has.
+ *
+ * @param refused see `markServices`
+ */
 export async function markChecks(
   scheduler: Scheduler,
   state: LocalState,

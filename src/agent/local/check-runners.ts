@@ -24,7 +24,8 @@ import type { RegistrationContext } from "./registration-context.ts";
  */
 const AUTHORIZATION_WAIT_MS = 500;
 /**
- * An agent that starts this soon after its machine assumes that the services have restarted too.
+ * The uptime of the machine, in seconds, below which a starting agent assumes that its services
+ * have restarted too.
  */
 const BOOT_S = 120;
 

@@ -87,7 +87,8 @@ export async function readStoredServices(
 }
 
 /**
- * Queue keys: the files of a service and its checks share one. The key of a TTL state is its path.
+ * The prefix of the queue key that the files of a service and of its checks share. The key of a TTL
+ * state is its path.
  */
 const SERVICE = "service ";
 const NODE = "node ";
@@ -97,7 +98,8 @@ const keyOfList = ({ serviceId, checkIds }: CheckList): string =>
   serviceId === "" ? nodeKey(checkIds[0] ?? "") : serviceKey(serviceId);
 
 /**
- * An application that waits for a hung disk would miss its next update, and its check would expire.
+ * The longest time for which an update of a TTL check waits for the disk. An application that
+ * waited for a hung disk would miss its next update, and its check would expire.
  */
 const STATUS_WAIT_MS = 2000;
 
@@ -151,7 +153,7 @@ class DiskRegistrationStore implements RegistrationStore {
   readonly #restoredTtlStates = new Map<string, PersistedTtlState>();
   /** The latest TTL states, written or to be written. */
   readonly #ttlStates = new Map<string, PersistedTtlState>();
-  /** Incomplete writes that change a status, by check ID. */
+  /** The writes in progress that change the status of a check, by check ID. */
   readonly #statusWrites = new Map<string, Promise<void>>();
 
   constructor(options: RegistrationStoreOptions) {

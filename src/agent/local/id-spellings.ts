@@ -12,7 +12,11 @@ import type { RegistrationContext } from "./registration-context.ts";
 
 type Context = Pick<RegistrationContext, "state" | "logger">;
 
-/** @throws {RollcallError} `request/bad` */
+/**
+ * Checks that no new service has an ID that differs from a registered one only in case.
+ *
+ * @throws {RollcallError} `request/bad`
+ */
 export function requireDistinctServiceIds(
   context: Context,
   ids: readonly string[],
@@ -26,6 +30,8 @@ export function requireDistinctServiceIds(
 }
 
 /**
+ * Checks that no new check has an ID that differs from a registered one only in case.
+ *
  * @param replaced the IDs of the services that lose all checks except those of `ids`
  * @throws {RollcallError} `request/bad`
  */

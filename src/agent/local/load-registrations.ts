@@ -48,7 +48,11 @@ export async function registerConfigured(
   await registerConfiguredChecks(services, configured);
 }
 
-/** @throws {RollcallError} `config/invalid` */
+/**
+ * Registers the services of the configuration files.
+ *
+ * @throws {RollcallError} `config/invalid`
+ */
 export async function registerConfiguredServices(
   services: LocalServices,
   configured: ConfiguredRegistrations,
@@ -64,7 +68,11 @@ export async function registerConfiguredServices(
   services.saveSidecarPorts();
 }
 
-/** @throws {RollcallError} `config/invalid` */
+/**
+ * Registers the checks of the configuration files.
+ *
+ * @throws {RollcallError} `config/invalid`
+ */
 export async function registerConfiguredChecks(
   services: LocalServices,
   configured: ConfiguredRegistrations,

@@ -64,7 +64,10 @@ export interface RegisterServiceOptions {
   readonly callerToken?: string | undefined;
 }
 interface RegisterCheckOptions extends Pick<RegisterServiceOptions, "callerToken"> {
-  /** "" for a check of a service definition. */
+  /**
+   * How the check's record shows a duration that is not set. It is "" for a check inside a service
+   * definition.
+   */
   readonly zeroDuration?: "0s" | "";
   /** Whether the agent had this check before its start, so that its ID cannot be refused. */
   readonly isLost?: boolean;
@@ -138,7 +141,11 @@ export class LocalServices {
     store.saveSidecarPorts(new Map(sidecars.map(({ service }) => [service.ID, service.Port])));
   }
 
-  /** @returns the IDs of the checks that changed */
+  /**
+   * Puts a service and its checks into the local state.
+   *
+   * @returns the IDs of the checks that changed
+   */
   #putService(
     { service, checks, warnings, token }: Registration,
     options: RegisterServiceOptions & { readonly isSidecar?: boolean },

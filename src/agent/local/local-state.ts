@@ -68,7 +68,7 @@ export interface Removal {
 export class LocalState {
   readonly services = new Map<string, ServiceEntry>();
   readonly checks = new Map<string, CheckEntry>();
-  /** IDs of records that differ from the catalog. */
+  /** The IDs of the services that differ from the catalog. */
   readonly unsyncedServices = new Set<string>();
   readonly unsyncedChecks = new Set<string>();
   /**
@@ -84,7 +84,7 @@ export class LocalState {
   readonly unconfiguredProxies = new Set<string>();
   /** IDs of proxies with `expose { checks = true }`. */
   readonly exposingProxies = new Set<string>();
-  /** Records to remove from the catalog, by ID. */
+  /** The services to remove from the catalog, by ID. */
   readonly removedServices = new Map<string, Removal>();
   readonly removedChecks = new Map<string, Removal>();
   /**
@@ -132,7 +132,11 @@ export class LocalState {
     this.#notify(service.ID);
   }
 
-  /** @returns whether the registration changed */
+  /**
+   * Sets the function that adds the settings of config entries to a proxy, and applies it.
+   *
+   * @returns whether the registration changed
+   */
   configureProxy(id: string, addSettings: AddSettings): boolean {
     const entry = this.services.get(id);
     if (entry === undefined) return false;
@@ -166,7 +170,11 @@ export class LocalState {
     this.#notify(proxyId);
   }
 
-  /** @param ExposedPort 0: the check runs directly */
+  /**
+   * Sets the proxy's port through which a check runs.
+   *
+   * @param ExposedPort 0: the check runs directly
+   */
   setExposedPort(checkId: string, ExposedPort: number): void {
     const entry = this.checks.get(checkId);
     if (entry === undefined || entry.check.ExposedPort === ExposedPort) return;
@@ -232,7 +240,11 @@ export class LocalState {
     this.#notifyOfCheck(serviceId);
   }
 
-  /** @returns what changed. A changed output is marked later. */
+  /**
+   * Stores the result of a check.
+   *
+   * @returns what changed. A changed output is marked later.
+   */
   updateCheck(id: string, status: CheckStatus, output: string): "nothing" | "output" | "status" {
     const entry = this.checks.get(id);
     if (entry === undefined) return "nothing";
@@ -278,7 +290,11 @@ export class LocalState {
       : this.unsyncedChecks.has(id) || this.removedChecks.has(id);
   }
 
-  /** @param serviceId "": returns the checks of the node */
+  /**
+   * Returns the checks of a service.
+   *
+   * @param serviceId "": returns the checks of the node
+   */
   checksOfService(serviceId: string): readonly CheckEntry[] {
     return this.#checksByService.get(serviceId).flatMap((id) => this.checks.get(id) ?? []);
   }
@@ -400,7 +416,10 @@ class LocalService implements ServiceEntry {
     this.origin = origin;
     this.isSidecar = isSidecar;
   }
-  /** Computed on demand: it costs more than the rest of a registration, and is rarely read. */
+  /**
+   * The hash of the service's definition. It is computed on demand, because it costs more than the
+   * rest of a registration, and is rarely read.
+   */
   get contentHash(): string {
     return (this.#contentHash ??= hashOf(this.service));
   }

@@ -21,8 +21,8 @@ const ANY_ADDRESSES = new Set(["0.0.0.0", "::", "[::]"]);
 const STATUSES = new Set(["", "passing", "warning", "critical"]);
 const DNS_NAME = /^[a-zA-Z0-9-]{1,63}$/;
 /**
- * A pattern that repeats over a text of several megabytes can overflow the stack. This one does
- * not.
+ * Matches a character that a DNS name may not contain. A pattern for the whole name would repeat
+ * over the text, and could overflow the stack on several megabytes.
  */
 const NOT_IN_DNS_NAMES = /[^a-zA-Z0-9-]/;
 
@@ -41,7 +41,11 @@ export interface PreparedService {
   readonly warnings: readonly string[];
 }
 
-/** @throws {RollcallError} with Consul's text and status */
+/**
+ * Validates a service definition, and converts it into the catalog's record and its checks.
+ *
+ * @throws {RollcallError} with Consul's text and status
+ */
 export function prepareService(
   definition: ServiceDefinition,
   kind: "service" | "sidecar" = "service",

@@ -16,8 +16,8 @@ type Request = Methods["ConfigEntry.ResolveServiceConfig"]["args"];
 
 const RETRY_MS = 5000;
 /**
- * Settings up to this size open no account, so that the proxies of one service cannot stop the
- * updates of ordinary ones.
+ * The size up to which a proxy's settings need no memory account, so that the proxies of one
+ * service with large settings cannot stop the updates of ordinary ones.
  */
 const SMALL_SETTINGS_BYTES = 64 * 1024;
 

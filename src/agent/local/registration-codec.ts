@@ -41,7 +41,7 @@ import {
 } from "../../model/index.ts";
 import type { CheckEntry, ServiceEntry } from "./local-state.ts";
 
-/** Options that Consul 1.8 does not have. */
+/** The options of a check that Consul 1.8 does not have. */
 const refinements = {
   DisableRedirects: omitEmpty(bool()),
   TCPUseTLS: omitEmpty(bool()),
@@ -175,7 +175,11 @@ export function encodeService(
 
 const UNREFINED = zeroValue(Refined);
 
-/** @param unknown the options that this version does not have, with their defaults */
+/**
+ * Creates the format in which one version of Consul names and encodes its files.
+ *
+ * @param unknown the options that this version does not have, with their defaults
+ */
 function fileFormat(
   hash: string,
   unknown: Partial<Static<typeof Refined>>,
@@ -218,7 +222,11 @@ export const FILE_FORMATS = {
   "1.8": fileFormat("md5", UNREFINED, legacyCheckFields),
 } as const;
 
-/** @throws {Error} with the reason why the text is invalid */
+/**
+ * Decodes the file of a service.
+ *
+ * @throws {Error} with the reason why the text is invalid
+ */
 export function decodeService(json: string): PersistedService & Pick<CheckList, "checkIds"> {
   const { Service, Token, LocallyRegisteredAsSidecar: isSidecar, Checks } = readServiceFile(json);
   if (Service.ID === "" || Service.Service === "") throw new Error("the service has no ID or name");
@@ -228,13 +236,21 @@ export function decodeService(json: string): PersistedService & Pick<CheckList, 
   return { service, token: Token, isSidecar, checkIds: Checks ?? [] };
 }
 
-/** @throws {Error} with the reason why the text is invalid */
+/**
+ * Decodes a file that lists the checks of a service.
+ *
+ * @throws {Error} with the reason why the text is invalid
+ */
 export function decodeCheckList(json: string): CheckList {
   const { ServiceID, Checks } = readCheckListFile(json);
   return { serviceId: ServiceID, checkIds: Checks ?? [] };
 }
 
-/** @throws {Error} with the reason why the text is invalid */
+/**
+ * Decodes the file of a check.
+ *
+ * @throws {Error} with the reason why the text is invalid
+ */
 export function decodeCheck(json: string): PersistedCheck {
   const { Check, ChkType: type, Refined: refined, Token } = readCheckFile(json);
   if (Check.CheckID === "") throw new Error("the check has no ID");
@@ -260,7 +276,11 @@ function definitionOf(
 const STATUSES: ReadonlySet<string> = new Set(["passing", "warning", "critical"]);
 const isStatus = (status: string): status is CheckStatus => STATUSES.has(status);
 
-/** @throws {Error} with the reason why the text is invalid */
+/**
+ * Decodes the file with the last state of a TTL check.
+ *
+ * @throws {Error} with the reason why the text is invalid
+ */
 export function decodeTtlState(json: string): PersistedTtlState {
   const { CheckID, Output, Status, Expires } = readStateFile(json);
   if (CheckID === "") throw new Error("the check has no ID");

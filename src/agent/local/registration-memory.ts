@@ -32,6 +32,8 @@ export class RegistrationMemory {
   }
 
   /**
+   * Checks that there is memory for new registrations.
+   *
    * @throws {LimitError} `memory_local` if the records need more memory than those that they
    *   replace, and it is not available
    */

@@ -14,7 +14,8 @@ import { MsgpackWriter } from "../../msgpack/index.ts";
 import type { CheckEntry } from "./local-state.ts";
 
 /**
- * Size of the checks that are written together. A longer check is written alone, after its service.
+ * The limit for the size of the checks that are written together. A longer check is written alone,
+ * after its service.
  */
 const GROUP_BYTES = 256 * 1024;
 /**
@@ -48,6 +49,8 @@ export function withoutTags(check: HealthCheck): HealthCheck {
 }
 
 /**
+ * Checks that a service and each of its checks fit into a log entry.
+ *
  * @throws {RollcallError} `request/too-large` if the servers would refuse the service or one of its
  *   checks
  */
@@ -56,7 +59,11 @@ export function requireServiceFits(service: NodeService, checks: readonly CheckT
   for (const check of checks) requireCheckFits(check);
 }
 
-/** @throws {RollcallError} `request/too-large` if the servers would refuse the check */
+/**
+ * Checks that a check fits into a log entry.
+ *
+ * @throws {RollcallError} `request/too-large` if the servers would refuse the check
+ */
 export function requireCheckFits(check: CheckTexts): void {
   requireFits(sizeOfCheck(check));
 }

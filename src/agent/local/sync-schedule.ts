@@ -6,7 +6,10 @@
 import { backoffMs, type Clock, type Instant, type Random } from "../../platform/index.ts";
 
 const FULL_SYNC_MS = 60_000;
-/** Earlier retries come sooner, as most failures are caused by short elections. */
+/**
+ * The longest delay before a failed sync is retried. The first retries come sooner, because most
+ * failures are caused by short elections.
+ */
 const RETRY_MAX_MS = 15_000;
 const SERVERS_CHANGED_MS = 3000;
 /** The interval grows with each doubling of the pool beyond this size. */

@@ -16,7 +16,11 @@ export class TrackedFiles {
     this.#digests.set(path, digestOf(bytes));
   }
 
-  /** @throws {RollcallError} `disk/failed` */
+  /**
+   * Replaces a file, unless it has this content already.
+   *
+   * @throws {RollcallError} `disk/failed`
+   */
   write(path: string, text: string): Promise<void> {
     return this.#enqueueChange(path, async () => {
       const bytes = withChecksum(text);
@@ -29,7 +33,11 @@ export class TrackedFiles {
     });
   }
 
-  /** @throws {RollcallError} `disk/failed` */
+  /**
+   * Deletes a file, if it exists.
+   *
+   * @throws {RollcallError} `disk/failed`
+   */
   remove(path: string): Promise<void> {
     return this.#enqueueChange(path, async () => {
       if (!this.#digests.has(path)) return;
@@ -39,7 +47,10 @@ export class TrackedFiles {
     });
   }
 
-  /** Two services change the same file when a check moves from one to the other. */
+  /**
+   * Runs a change of a file after the earlier changes of that file. Two services change the same
+   * file when a check moves from one to the other.
+   */
   async #enqueueChange(path: string, change: () => Promise<void>): Promise<void> {
     const changed = this.#lastChanges.get(path)?.then(change, change) ?? change();
     this.#lastChanges.set(path, changed);

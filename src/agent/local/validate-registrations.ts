@@ -15,6 +15,8 @@ import { EMPTY_STORE } from "./registration-store.ts";
 const NO_RUNNERS = { start: () => {}, stop: () => {}, ttlSetter: () => undefined };
 
 /**
+ * Checks that the services and checks of a configuration could be registered.
+ *
  * @param registered returns the services of the API. Called only if a configured check needs one of
  *   them.
  * @throws {RollcallError} `config/invalid`, with the text of the real registration

@@ -7,7 +7,10 @@ import type { CaRoots } from "../../model/index.ts";
 import { pause, type Clock } from "../../platform/index.ts";
 import { DEFAULT_QUERY, LastReply, type Answer, type Delegate } from "../../rpc/index.ts";
 
-/** Short: client agents cannot connect to a server before it knows the roots. */
+/**
+ * The delay before the first read of the roots is retried. It is short because client agents cannot
+ * connect to a server before it knows the roots.
+ */
 const FIRST_RETRY_MS = 1000;
 
 export interface CaRootsOptions {
@@ -36,7 +39,11 @@ export class CaRootsCache implements Disposable {
     return this.get();
   }
 
-  /** @throws {RollcallError} the error of the servers, as long as they have never returned roots */
+  /**
+   * Returns the current roots, with their age.
+   *
+   * @throws {RollcallError} the error of the servers, as long as they have never returned roots
+   */
   async get(): Promise<RootsAnswer> {
     const { reply, ageMs } = await this.#load();
     return { ...reply, ageMs };

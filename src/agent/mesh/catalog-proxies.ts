@@ -29,7 +29,11 @@ const withStaleReads = (next: Delegate): Delegate => ({
     next.call(method, "Consistency" in args ? { ...args, Consistency: "stale" } : args, options),
 });
 
-/** @param local serves the proxies that are registered with the server's own agent */
+/**
+ * Returns a source that also serves the proxies that are only in the catalog.
+ *
+ * @param local serves the proxies that are registered with the server's own agent
+ */
 export function withCatalogProxies(
   local: ProxySource,
   instances: Server["instances"],

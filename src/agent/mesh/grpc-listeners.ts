@@ -17,7 +17,11 @@ interface GrpcListenersOptions extends GrpcServerOptions {
   readonly tls: Pick<TlsConfigurator, "acceptGrpc">;
 }
 
-/** @throws {RollcallError} `net/bind` if one of the addresses is unavailable */
+/**
+ * Listens on the plain and the TLS port of gRPC.
+ *
+ * @throws {RollcallError} `net/bind` if one of the addresses is unavailable
+ */
 export async function startGrpcListeners(
   options: GrpcListenersOptions,
   scope: DisposableScope,

@@ -23,7 +23,11 @@ export interface GrpcServerOptions extends Omit<
   readonly config: () => RuntimeConfig;
 }
 
-/** @param scope disposes of the server and its parts */
+/**
+ * Creates the gRPC server with its services.
+ *
+ * @param scope disposes of the server and its parts
+ */
 export async function createGrpcServer(
   options: GrpcServerOptions,
   scope: DisposableScope,

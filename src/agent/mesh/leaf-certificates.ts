@@ -23,7 +23,10 @@ import type { CaRootsCache } from "./ca-roots.ts";
 /** Renewals are spread over this share of the lifetime, and over this time after a rotation. */
 const RENEWAL = { earliest: 0.6, latest: 0.9 } as const;
 const ROTATION_SPREAD_MS = 30_000;
-/** A certificate that cannot be renewed is used until it expires. */
+/**
+ * The interval at which a failed renewal is retried. A certificate that cannot be renewed is used
+ * until it expires.
+ */
 const RETRY_MS = 30_000;
 /**
  * The limit for the length of a token and a service name together, both of which a caller without
@@ -31,9 +34,10 @@ const RETRY_MS = 30_000;
  */
 const CALLER_MAX_CHARS = 12_288;
 /**
- * A server refuses requests that would wait half a second for `csr_max_per_second`. This many wait
- * less, down to 16 certificates a second. Without the limit, most requests of an agent with many
- * sidecars fail together, and are repeated together.
+ * The largest number of signing requests that the agent has in flight. A server refuses requests
+ * that would wait half a second for `csr_max_per_second`. This many wait less, down to 16
+ * certificates a second. Without the limit, most requests of an agent with many sidecars fail
+ * together, and are repeated together.
  */
 const SIGNING_MAX = 8;
 
@@ -45,10 +49,13 @@ export interface LeafCertificatesOptions {
 }
 export interface LeafRequest extends BlockingOptions {
   readonly service: string;
-  /** Requests the identity of the datacenter's mesh gateways, instead of that of `service`. */
+  /**
+   * Whether to request the identity of the datacenter's mesh gateways, instead of that of
+   * `service`.
+   */
   readonly isMeshGateway?: boolean;
   readonly token: string;
-  /** Names for clients outside of the mesh. */
+  /** The DNS names that the certificate needs for clients outside the mesh. */
   readonly dnsNames?: readonly string[];
 }
 export interface LeafAnswer {
@@ -90,7 +97,12 @@ export class LeafCertificates implements Disposable {
     this.#subscription = options.roots.subscribe(({ ActiveRootID }) => this.#rotate(ActiveRootID));
   }
 
-  /** @throws {RollcallError} the error of the servers; the signal's reason */
+  /**
+   * Returns the certificate of a service, and requests a new one if it is due. A blocking request
+   * first waits for a change.
+   *
+   * @throws {RollcallError} the error of the servers; the signal's reason
+   */
   async get(request: LeafRequest, signal: AbortSignal): Promise<LeafAnswer> {
     const { clock } = this.#options.platform;
     const entry = this.#entryOf(request);
@@ -164,7 +176,7 @@ export class LeafCertificates implements Disposable {
     return hasBegun || clock.now() - leaf.requestedAt < RETRY_MS;
   }
 
-  /** Concurrent requests share one renewal. */
+  /** Replaces the certificate of an entry. Concurrent requests share one renewal. */
   async #renew(entry: Entry, request: LeafRequest): Promise<Leaf> {
     const { clock, random } = this.#options.platform;
     entry.issuing ??= this.#issueWithinLimits(request)

@@ -55,7 +55,10 @@ const TRANSLATORS: Readonly<Record<string, Translate>> = {
 
 /** Collects changes that come together. */
 const REBUILD_DELAY_MS = 50;
-/** Other proxies can have released memory by then. */
+/**
+ * The delay after which a configuration that did not fit into memory is built again. Other proxies
+ * can have released memory by then.
+ */
 const RETRY_MS = 60_000;
 
 /**
@@ -111,7 +114,10 @@ interface Encoded {
   readonly resources: ResourceSet;
   /** The snapshot from which the resources follow; missing if they have older clusters. */
   readonly snapshot?: ProxySnapshot;
-  /** A snapshot beyond a limit can lack these upstreams, but their clusters stay. */
+  /**
+   * The clusters of the upstreams that authorize traffic, by service. A snapshot beyond a limit can
+   * lack these upstreams, but their clusters stay.
+   */
   readonly authorizers: ReadonlyMap<string, string>;
 }
 
@@ -388,6 +394,8 @@ export class ProxyConfiguration implements Disposable {
   }
 
   /**
+   * Encodes the resources of a snapshot, and accounts for their memory.
+   *
    * @throws {LimitError} if the resources do not fit into memory, or their names into a request of
    *   Envoy
    */

@@ -13,8 +13,8 @@ import {
 import { SharedSources } from "./shared-sources.ts";
 
 /**
- * A token can lose its permission while nothing changes. Until the next check, its stream receives
- * new private keys.
+ * The interval at which the token of an Envoy's stream is checked again. It can lose its permission
+ * while nothing else changes, and until the next check the stream receives new private keys.
  */
 const AUTHORIZE_EVERY_MS = 10_000;
 
@@ -32,7 +32,7 @@ const hasSameIdentity = (a: NodeService, b: NodeService | undefined): boolean =>
   a.Kind === b?.Kind && a.Service === b.Service && identityOf(a) === identityOf(b);
 
 export interface ProxyConfigurationsOptions extends MeshOptions {
-  /** undefined: access control is disabled */
+  /** Resolves the tokens of Envoys. Undefined if access control is disabled. */
   readonly permissions: PermissionSource | undefined;
 }
 

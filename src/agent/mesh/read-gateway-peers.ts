@@ -122,7 +122,11 @@ const asExported = oncePer((chain: DiscoveryChain): DiscoveryChain => {
   };
 });
 
-/** @param datacenter "" for a peer */
+/**
+ * Returns a destination of a mesh gateway that includes unhealthy instances.
+ *
+ * @param datacenter "" for a peer
+ */
 const destinationOf = (
   name: string,
   datacenter: string,

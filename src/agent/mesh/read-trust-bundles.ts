@@ -58,9 +58,9 @@ export function readTrustBundle(
 }
 
 /**
- * Peers with the same trust domain get only the roots that all of them have sent. Roots are public,
- * so a peer could otherwise copy those of another one, and add its own. The oldest bundle comes
- * first.
+ * Returns the valid trust bundles, the oldest first. Peers with the same trust domain get only the
+ * roots that all of them have sent. Roots are public, so a peer could otherwise copy those of
+ * another one, and add its own.
  */
 const withCommonRoots = oncePer((bundles: readonly TrustBundle[]): readonly PeerBundle[] => {
   const byAge = bundles.toSorted((a, b) => a.CreateIndex - b.CreateIndex).flatMap(validPartOf);

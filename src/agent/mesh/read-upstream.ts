@@ -29,7 +29,10 @@ export interface SnapshotContext extends SourceOptions {
   readonly refuse: (error: LimitError) => void;
   /** Reports whether a change still waits for the target with this ID, which is not known. */
   readonly waitsFor: (target: string) => boolean;
-  /** Valid only while the snapshot is read. */
+  /**
+   * The upstreams of the last snapshot, which can be reused. Valid only while the new snapshot is
+   * read.
+   */
   readonly previous: PreviousUpstreams;
   readonly config: () => Pick<
     RuntimeConfig,
@@ -102,8 +105,9 @@ export function readUpstream(
 }
 
 /**
- * Config entries add the key `protocol`. The key `Protocol` of a registration takes precedence,
- * unless a router or splitter needs HTTP.
+ * Returns a chain with the protocol that the upstream's registration sets in the key `Protocol`.
+ * That takes precedence over the key `protocol` from config entries, unless a router or splitter
+ * needs HTTP.
  */
 function withOwnProtocol(chain: DiscoveryChain, config: Upstream["Config"]): DiscoveryChain {
   const Protocol = protocolIn({ protocol: config?.["Protocol"] });
@@ -193,8 +197,8 @@ export function readImportedProxies(
 }
 
 /**
- * Connections to a peer always pass its mesh gateways. In the mode `local`, they first pass the own
- * ones.
+ * Reads how a target in a peer is reached. Connections to a peer always pass its mesh gateways. In
+ * the mode `local`, they first pass those of this datacenter.
  */
 export function readPeeredTarget(
   context: SnapshotContext,

@@ -172,6 +172,8 @@ export class Dependencies implements Disposable {
   #readBytes = 0;
 
   /**
+   * Creates an empty set of dependencies.
+   *
    * @param maxBytes for the values of one run. Each counts as often as it is read, since the result
    *   repeats it.
    */

@@ -9,7 +9,11 @@ import { DiscoveryChain, DiscoveryTarget, zeroValue } from "../../model/index.ts
 const DEFAULT_TIMEOUT_MS = 5000;
 export const ONLY_TARGET = "only";
 
-/** @param datacenter that of the agent */
+/**
+ * Returns a discovery chain that leads directly to one target.
+ *
+ * @param datacenter that of the agent
+ */
 export function singleTargetChain(
   { Config, Datacenter, DestinationName }: UpstreamSnapshot["upstream"],
   datacenter: string,

@@ -47,7 +47,11 @@ export async function readClusterFile({ disk }: Platform, dataDir: string): Prom
   }
 }
 
-/** @throws {RollcallError} `disk/failed` */
+/**
+ * Saves the ID of the cluster and its Raft peers, with a checksum.
+ *
+ * @throws {RollcallError} `disk/failed`
+ */
 export function writeClusterFile(
   { disk }: Platform,
   dataDir: string,

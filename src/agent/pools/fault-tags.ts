@@ -33,7 +33,9 @@ const POLL_MS = 5000;
  * thousands of members.
  */
 const SPREAD_MS_PER_MEMBER = 200;
-/** Time for which a closed connection explains the failures of calls. */
+/**
+ * The time after a connection was refused by TLS during which that explains the failures of calls.
+ */
 const TLS_REFUSAL_MS = 120_000;
 
 interface FaultTag {

@@ -25,8 +25,8 @@ import type { TlsConfigurator } from "../../tls/index.ts";
 import { discoverAddresses, type DiscoveryPlatform } from "./discover-addresses.ts";
 
 /**
- * Half of the time that callers wait, so that a gateway that drops all packets leaves time for
- * another one.
+ * The time limit for one gateway. It is half of the time that callers wait, so that a gateway that
+ * drops all packets leaves time for another one.
  */
 const ATTEMPT_MS = 5000;
 /** The time after a failure during which a gateway is tried only after all others. */
@@ -61,6 +61,8 @@ export class GatewayDialer {
   }
 
   /**
+   * Connects to a server of another datacenter, through the first gateway that works.
+   *
    * @param member the server's name in the WAN pool: `node.datacenter`; `*.datacenter` for any
    *   server
    * @param protocol for ALPN

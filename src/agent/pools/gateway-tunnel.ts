@@ -25,7 +25,10 @@ const PACKET_BYTES = 65_535;
  */
 const LIFETIME_MS = 100_000;
 
-/** A ping names the member that gets the ack, and without a gossip key anybody can send one. */
+/**
+ * The largest number of connections that are being opened. A limit is needed because a ping names
+ * the member that gets the ack, and without a gossip key anybody can send one.
+ */
 const DIALS_AT_ONCE = 64;
 
 interface Outgoing {

@@ -61,13 +61,18 @@ const SNAPSHOTS: Readonly<Record<PoolName, string>> = {
 export const poolLabels = (config: Pick<RuntimeConfig, "http">, pool: PoolName): Labels =>
   config.http.apiCompatibility === "1.8" ? [] : [["network", pool]];
 
-/** Gossip has no labels of its own. */
+/**
+ * Returns a meter that adds a pool's labels to each metric, because gossip has no labels of its
+ * own.
+ */
 const poolMeter = (meter: Meter, labels: Labels): Meter => ({
   count: (name, by) => meter.count(name, by, labels),
   sample: (name, value) => meter.sample(name, value, labels),
 });
 
 /**
+ * Starts this agent's Serf node in the LAN or the WAN pool.
+ *
  * @param onOtherMember called for each event about another member
  * @throws {RollcallError} `net/bind`, or `config/invalid` for an invalid key
  */
@@ -219,7 +224,10 @@ export function reconnectTimeoutMsOf(tags: Tags): number | undefined {
   return ns === undefined || ns <= 0 ? undefined : ns / MILLISECOND;
 }
 
-/** `migrate check` reads this tag, also through the agents of Consul. */
+/**
+ * Returns the tag with a server's storage quota. `migrate check` reads it, even through the agents
+ * of Consul.
+ */
 export const quotaTag = ({ server, devMode, limits }: RuntimeConfig, host: Host): Tags =>
   server && !devMode
     ? { [QUOTA_TAG]: String(quotaOf(limits.storageMaxBytes, host.memoryLimitBytes)) }

@@ -13,8 +13,8 @@ import { ExpectedFile } from "../start/expected-file.ts";
 
 const KEYRING_FILES = { lan: "local.keyring", wan: "remote.keyring" } as const;
 /**
- * A copy of the first keyring file. It exists until the agent has found another member, which shows
- * that the key is right.
+ * The name of a copy of the first keyring file. The copy exists until the agent has found another
+ * member, which shows that the key is right.
  */
 const UNCONFIRMED_FILE = "unconfirmed.keyring";
 const KEYRING_FILE_MODE = 0o600;

@@ -15,7 +15,11 @@ export function toApiMember(member: SerfMember): Member {
   };
 }
 
-/** @param event the event about the member, if any */
+/**
+ * Converts a Serf member into the form that the server uses.
+ *
+ * @param event the event about the member, if any
+ */
 export function toPoolMember(member: SerfMember, event?: MemberEventKind): PoolMember {
   const { name, addr, tags, status } = member;
   return {

@@ -23,7 +23,10 @@ import { serverGossipAddresses } from "./members.ts";
 type Claimant = Omit<Candidate, "state">;
 
 const PING_INTERVAL_MS = 30_000;
-/** Push/pulls repeat a conflict. This is longer than their interval in the largest pools. */
+/**
+ * The time for which another agent's claim to our name counts. Push/pulls repeat a conflict, and
+ * this is longer than their interval in the largest pools.
+ */
 const CLAIM_MS = 600_000;
 
 export class NameConflict {

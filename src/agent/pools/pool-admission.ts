@@ -71,6 +71,8 @@ export function admitAddresses(
 }
 
 /**
+ * Checks that joining servers run a release that can work with this one.
+ *
  * @throws {RollcallError} `gossip/refused` for a running server of a release before the previous
  *   one
  */
@@ -85,6 +87,8 @@ export function admitVersions(members: readonly JoiningMember[]): void {
 }
 
 /**
+ * Checks that members may be in the LAN pool, for example that they belong to this datacenter.
+ *
  * @throws {RollcallError} `gossip/refused`, with Consul's text, for the first member that must not
  *   be in the LAN pool
  */
@@ -143,7 +147,11 @@ export function admitBesideServer(
   }
 }
 
-/** @throws {RollcallError} `gossip/refused` for a member that is not a server */
+/**
+ * Checks that members may be in the WAN pool.
+ *
+ * @throws {RollcallError} `gossip/refused` for a member that is not a server
+ */
 export function admitToWan(members: readonly JoiningMember[]): void {
   for (const { name, tags } of members) {
     if (serverOf(tags) === undefined) throw refuse(`Member '${name}' is not a server`);

@@ -46,6 +46,8 @@ export class PoolJoiner implements Disposable {
   }
 
   /**
+   * Joins the addresses of `start_join`.
+   *
    * @returns the number of joined members; undefined if no addresses are configured
    * @throws {RollcallError} if no member could be joined. As in Consul 1.16, the addresses are then
    *   retried in the background.
@@ -147,7 +149,7 @@ export interface RetryJoinOptions {
   /** "LAN" or "WAN", for the log. */
   readonly cluster: string;
   readonly intervalMs: number;
-  /** Attempts after the first one. 0: no limit. */
+  /** The number of attempts after the first one. 0 means no limit. */
   readonly maxRetries: number;
   /** Whether the pauses begin at one second, and double until they reach `intervalMs`. */
   readonly startsFast?: boolean;

@@ -46,7 +46,11 @@ export class Pools implements AsyncDisposable {
   readonly #datacenter: string;
   readonly #scope: DisposableScope;
 
-  /** @throws {RollcallError} `net/bind`, `config/invalid`; no pool is left running then */
+  /**
+   * Starts the LAN pool, and on a server also the WAN pool.
+   *
+   * @throws {RollcallError} `net/bind`, `config/invalid`; no pool is left running then
+   */
   static async start(options: PoolOptions): Promise<Pools> {
     const { platform, logger, config } = options;
     const scope = new DisposableScope();
@@ -137,6 +141,8 @@ export class Pools implements AsyncDisposable {
   }
 
   /**
+   * Joins a pool through the given addresses, and returns how many were joined.
+   *
    * @param oldEvents whether to deliver events from before the join
    * @throws {RollcallError} `request/refused`, with the reason for each address
    */

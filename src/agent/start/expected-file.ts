@@ -9,7 +9,7 @@ import type { Disk, Logger } from "../../platform/index.ts";
 export const EXPECTED_DIRECTORY = "expected";
 
 export class ExpectedFile {
-  /** An operator deletes it to accept the loss. */
+  /** The path of the empty marker file. An operator deletes it to accept the loss. */
   readonly marker: string;
   readonly #disk: Disk;
 
@@ -18,7 +18,11 @@ export class ExpectedFile {
     this.marker = join(dataDir, EXPECTED_DIRECTORY, basename(path));
   }
 
-  /** @throws {RollcallError} `disk/failed` */
+  /**
+   * Whether the marker shows that the file has existed.
+   *
+   * @throws {RollcallError} `disk/failed`
+   */
   async hasExisted(): Promise<boolean> {
     return (await this.#disk.read(this.marker)) !== undefined;
   }

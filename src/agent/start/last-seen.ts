@@ -26,6 +26,8 @@ type Machine = Pick<Platform, "clock" | "disk">;
 const pathOf = ({ dataDir }: RuntimeConfig): string => join(dataDir, "server_metadata.json");
 
 /**
+ * Refuses the start of a server that was last running longer ago than `server_rejoin_age_max`.
+ *
  * @throws {RollcallError} `config/invalid` if the server was stopped for too long; `disk/failed`
  */
 export async function requireRecentlySeen(

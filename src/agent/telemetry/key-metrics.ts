@@ -6,7 +6,8 @@
 import type { DeclaredMetric } from "../../platform/index.ts";
 
 /**
- * Kind, names, and the value of gauges. An unknown expiry is NaN, with which no comparison holds.
+ * A row of the table: the kind of the metrics, their names, and the initial value of gauges. An
+ * unknown expiry is NaN, with which no comparison holds.
  */
 type Row = readonly [kind: DeclaredMetric["kind"], names: string, value?: number];
 

@@ -23,6 +23,8 @@ import { DatagramSink, StreamSink, type MetricsSink, type MetricsSinkOptions } f
 export type TelemetryConfig = RuntimeConfig["telemetry"];
 
 /**
+ * Returns the rules for the names of metrics: their prefix and their filters.
+ *
  * @param hostname added to the names of gauges if the metrics are exported, to distinguish the
  *   machines
  */

@@ -7,14 +7,19 @@ import { formatDuration, MILLISECOND } from "../../go/index.ts";
 import { pause, type Clock, type Logger } from "../../platform/index.ts";
 import type { WatchPlan } from "./watch-plan.ts";
 
-/** Multiplied by the square of the number of consecutive failures. */
+/**
+ * The delay after a failure. It is multiplied by the square of the number of consecutive failures.
+ */
 const RETRY_MS = 5000;
 const RETRY_MAX_MS = 180_000;
 
 export interface WatchResponse {
   readonly status: number;
   readonly body: string;
-  /** X-Consul-Index, or 0 without one. Indexes of events need all 64 bits. */
+  /**
+   * The value of the header `X-Consul-Index`, or 0 without it. It is a bigint because the indexes
+   * of events need all 64 bits.
+   */
   readonly index: bigint;
   /** The value of the header `X-Consul-Contenthash`, if the response has it. */
   readonly hash?: string;
@@ -84,7 +89,9 @@ export async function* watchChanges(options: WatchChangesOptions): AsyncGenerato
   }
 }
 
-/** `hash` is empty unless the plan uses it. */
+/**
+ * The result of one poll. `hash` is empty unless the watch blocks on a hash instead of an index.
+ */
 type PollResult = WatchChange & { readonly hash: string };
 
 async function poll(

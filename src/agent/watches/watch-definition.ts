@@ -34,7 +34,11 @@ const HOOK_KEYS = new Set(Object.keys(HTTP_HANDLER_FIELDS));
 
 type WatchConfig = Readonly<Record<string, unknown>>;
 
-/** @throws {RollcallError} `config/invalid`, with Consul's text */
+/**
+ * Parses one entry of `watches`.
+ *
+ * @throws {RollcallError} `config/invalid`, with Consul's text
+ */
 export function watchDefinition(config: WatchConfig): WatchDefinition {
   const handlerType = stringAt(config, "handler_type") || "script";
   if (handlerType !== "script" && handlerType !== "http") {

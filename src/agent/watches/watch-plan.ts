@@ -51,7 +51,7 @@ interface WatchType {
   readonly allowed: readonly WatchParameter[];
   /** The required parameter, if any. */
   readonly required?: WatchParameter;
-  /** `valueOf` returns the first value of a parameter, or "". */
+  /** Plans the request of a watch. `valueOf` returns the first value of a parameter, or "". */
   plan(valueOf: (name: WatchParameter) => string, parameters: WatchParameters): WatchPlan;
 }
 
@@ -130,7 +130,11 @@ const TYPES: Readonly<Record<string, WatchType>> = {
   },
 };
 
-/** @throws {RollcallError} `config/invalid`, with Consul's text */
+/**
+ * Checks the parameters of a watch, and returns the plan of its request.
+ *
+ * @throws {RollcallError} `config/invalid`, with Consul's text
+ */
 export function planWatch(type: string, given: WatchParameters): WatchPlan {
   const row = Object.hasOwn(TYPES, type) ? TYPES[type] : undefined;
   if (row === undefined) throw invalidConfig(`Unsupported watch type: ${type}`);

@@ -35,13 +35,17 @@ const OUTPUT_MAX_BYTES = 4096;
 const DEPRECATED_HANDLER =
   "The 'handler' field in watches has been deprecated and replaced with the 'args' field. See https://www.consul.io/docs/agent/watches.html";
 
-/** @throws {RollcallError} `config/invalid` for an invalid watch */
+/**
+ * Parses all watches of a configuration.
+ *
+ * @throws {RollcallError} `config/invalid` for an invalid watch
+ */
 export const parseWatches = ({ watches }: RuntimeConfig): readonly WatchDefinition[] =>
   watches.map(watchDefinition);
 
 export class Watches implements Disposable {
   readonly #options: WatchesOptions;
-  /** `json` is the entry of the configuration. */
+  /** The running watches. `json` is the entry of the configuration that defines each. */
   #running: readonly { readonly json: string; readonly stop: AbortController }[] = [];
   #isClosed = false;
 

@@ -49,7 +49,11 @@ export class BroadcastQueues {
     return this.#queues[name].messages.length;
   }
 
-  /** @param onDone called when the message has reached its transmit limit or was dropped */
+  /**
+   * Queues a message for broadcasting. One that exceeds the packet size is dropped.
+   *
+   * @param onDone called when the message has reached its transmit limit or was dropped
+   */
   add(name: QueueName, message: Uint8Array, onDone?: () => void): void {
     if (message.length > this.#options.packetBytesMax) {
       this.#options.logger.debug(
@@ -113,7 +117,10 @@ export class BroadcastQueues {
   }
 }
 
-/** `add` limits the length, which depends on the number of members. */
+/**
+ * Returns an empty queue without a limit of its own. `add` enforces the limit, which depends on the
+ * number of members.
+ */
 function newQueue(): Queue {
   return { messages: new TransmitQueue({ maxMessages: Number.POSITIVE_INFINITY }), dropped: 0 };
 }

@@ -22,7 +22,11 @@ const PENDING_MAX = 1024;
 
 interface EventCoalescer {
   readonly size: number;
-  /** @returns false if the event is not coalesced */
+  /**
+   * Takes an event, to emit it later together with others.
+   *
+   * @returns false if the event is not coalesced
+   */
   add(event: SerfEvent): boolean;
   flush(): readonly SerfEvent[];
 }

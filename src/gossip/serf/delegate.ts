@@ -28,7 +28,11 @@ interface DelegateOptions extends PushPullContext {
   readonly queries: Queries;
   readonly responder: QueryResponder;
   readonly coordinates: Coordinates | undefined;
-  /** @throws to reject the members */
+  /**
+   * Checks the members that want to join.
+   *
+   * @throws to reject the members
+   */
   readonly checkMerge: ((members: readonly Candidate[]) => void) | undefined;
   readonly onConflict?: ((other: Candidate) => void) | undefined;
   readonly oldEvents: () => OldEvents;
@@ -37,10 +41,16 @@ interface DelegateOptions extends PushPullContext {
   readonly metrics: Meter;
 }
 
-/** Serf sends these messages only in packets, but a stream can contain one of megabytes. */
+/**
+ * The size of the largest Serf message that is accepted. Serf sends them only in packets, but a
+ * stream could contain one of megabytes.
+ */
 const USER_MESSAGE_BYTES_MAX = 65_535;
 
-/** Invalid messages are logged and never throw. Only `checkMerge` rejects by throwing. */
+/**
+ * Returns Serf's delegate for memberlist. It logs invalid messages and never throws, except that
+ * `checkMerge` rejects by throwing.
+ */
 export function gossipDelegate(components: DelegateOptions): GossipDelegate {
   const { membership, broadcasts, coordinates, checkMerge, logger, metrics } = components;
   return {
@@ -87,6 +97,8 @@ export function gossipDelegate(components: DelegateOptions): GossipDelegate {
 }
 
 /**
+ * Decodes a Serf message, and passes it to the component that handles it.
+ *
  * @returns the queue for rebroadcasting the message, if any
  * @throws {RollcallError} `wire/malformed`
  */

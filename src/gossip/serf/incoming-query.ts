@@ -45,6 +45,8 @@ export class IncomingQuery {
   }
 
   /**
+   * Sends the response to the member that asked.
+   *
    * @throws {RollcallError} `request/refused`, with Serf's text, if the response is too large, too
    *   late or repeated
    */

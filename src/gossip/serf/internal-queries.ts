@@ -147,7 +147,11 @@ function requireKeys(keyring: Keyring | undefined, errorText: string): Keyring {
   throw refused(errorText);
 }
 
-/** @throws {RollcallError} `wire/malformed` */
+/**
+ * Returns the key in the payload of a key request.
+ *
+ * @throws {RollcallError} `wire/malformed`
+ */
 function keyOf(payload: Uint8Array): Uint8Array {
   const message = decodeSerfMessage(payload);
   if (message.kind === "keyRequest") return message.body.Key;
@@ -175,7 +179,11 @@ export class KeyringFile {
     this.#path = path;
   }
 
-  /** @throws {RollcallError} `disk/failed` */
+  /**
+   * Saves the keys, after all earlier writes have ended.
+   *
+   * @throws {RollcallError} `disk/failed`
+   */
   write(keyring: Keyring): Promise<void> {
     const replace = (): Promise<void> => {
       const texts = keyring.keys.map(({ bytes }) => keyText(bytes));

@@ -16,7 +16,7 @@ export interface KeyOutcome {
   readonly errorCount: number;
   /** The message that each member sent with its response, by member name. */
   readonly messages: ReadonlyMap<string, string>;
-  /** Number of members with each key, in base64; only for `list`. */
+  /** The number of members that have each key, by the key in base64. Only `list` fills it. */
   readonly keys: ReadonlyMap<string, number>;
   /** Number of members with each key as the primary. */
   readonly primaryKeys: ReadonlyMap<string, number>;
@@ -34,7 +34,11 @@ export class KeyManager {
     this.#logger = logger;
   }
 
-  /** @param key 16, 24 or 32 bytes */
+  /**
+   * Adds a key to the keyring of each member.
+   *
+   * @param key 16, 24 or 32 bytes
+   */
   install(key: Uint8Array, options?: KeyRequestOptions): Promise<KeyOutcome> {
     return this.#query(INTERNAL_QUERIES.installKey, key, options);
   }

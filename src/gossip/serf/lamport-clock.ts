@@ -14,16 +14,23 @@
  */
 import { RollcallError } from "../../errors/index.ts";
 
-/** Higher than any pool reaches in normal use. */
+/** A Lamport time that no pool reaches in normal use. */
 const NORMAL_TIME_MAX = 2 ** 51;
-/** Maximum step by one message: a flood of millions per second needs weeks to double the time. */
+/**
+ * The largest step by which one message can advance a clock beyond `NORMAL_TIME_MAX`. A flood of
+ * millions of messages per second then needs weeks to double the time.
+ */
 const STEP_MAX = 2 ** 10;
 /** The last time. A clock that reaches it stops. */
 const TIME_MAX = Number.MAX_SAFE_INTEGER - 1;
 /** Maximum time in a snapshot file. */
 const STORED_TIME_MAX = 2 ** 52 - 1;
 
-/** @throws {RollcallError} `wire/malformed` for an implausible time in a snapshot */
+/**
+ * Checks a Lamport time from the snapshot file.
+ *
+ * @throws {RollcallError} `wire/malformed` for an implausible time in a snapshot
+ */
 export function checkStoredTime(time: number): void {
   if (time > STORED_TIME_MAX) throw implausible(time);
 }

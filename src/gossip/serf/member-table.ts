@@ -22,7 +22,9 @@ interface JoinDecision {
   readonly change?: MemberChange;
 }
 interface LeaveDecision {
-  /** `refute`: the intent is about this node, which is not leaving. */
+  /**
+   * What to do with the intent. `refute` means that it is about this node, which is not leaving.
+   */
   readonly outcome: "rebroadcast" | "drop" | "refute";
   readonly change?: MemberChange;
   /** When to erase the member; "soon" if it is still leaving. */
@@ -43,12 +45,12 @@ interface Entry {
   formerAddresses: readonly string[];
 }
 
-/** Former addresses that are kept for each member. */
+/** The largest number of former addresses that are kept for each member. */
 const FORMER_ADDRESSES_MAX = 3;
 /**
- * A leave takes seconds. A member that is present for longer has not sent the intent, and does not
- * know of it: a forced leave can have the same Lamport time as the member's own join intent. In
- * Serf it stays leaving.
+ * The time after which a member that is still present no longer counts as leaving. A leave takes
+ * seconds. Such a member has not sent the intent, and does not know of it: a forced leave can have
+ * the same Lamport time as the member's own join intent. In Serf, it stays leaving.
  */
 const LEAVING_MAX_MS = 60_000;
 
@@ -105,7 +107,7 @@ export class SerfMemberTable {
     return times;
   }
 
-  /** memberlist reports that a node joined or returned. */
+  /** Handles memberlist's report that a node has joined or returned. */
   nodeJoined(node: GossipMember): MemberChange {
     const intent = this.#entries.has(node.name) ? undefined : this.#intents.get(node.name);
     const entry = this.#entries.get(node.name);
@@ -120,7 +122,10 @@ export class SerfMemberTable {
     return { kind: "join", member };
   }
 
-  /** memberlist reports that a node left. Whether it failed depends on its intents. */
+  /**
+   * Handles memberlist's report that a node is gone. It has left if it announced that with an
+   * intent, and has failed otherwise.
+   */
   nodeLeft(name: string, now: Instant): MemberChange | undefined {
     const entry = this.#entries.get(name);
     if (entry === undefined) return undefined;
@@ -160,6 +165,8 @@ export class SerfMemberTable {
   }
 
   /**
+   * Applies a member's announcement that it is leaving.
+   *
    * @param intention "leaving" if this node is leaving
    * @param ties whether an intent counts if its time equals that of the last one that counted
    */
@@ -258,7 +265,7 @@ function textOf(member: SerfMember): string {
 }
 
 const INTENT_TTL_MS = 5 * 60_000;
-/** Maximum number of names. The oldest is removed first. */
+/** The largest number of unknown members whose intents are kept. The oldest is removed first. */
 const NAMES_MAX = 4096;
 
 export interface Intent {
@@ -278,7 +285,11 @@ export class RecentIntents {
     return this.#byName.get(name);
   }
 
-  /** @returns whether the intent is newer than the recorded one */
+  /**
+   * Stores an intent, unless a newer one is known for that name.
+   *
+   * @returns whether the intent is newer than the recorded one
+   */
   record(name: string, { kind, LTime }: Intent, now: Instant): boolean {
     const known = this.#byName.get(name);
     if (name.length > NAME_MAX_CHARS || (known !== undefined && LTime <= known.LTime)) return false;

@@ -10,10 +10,10 @@ import {
 } from "./wire/index.ts";
 import type { NodeState } from "../wire/index.ts";
 
-/** Immutable: each change creates a new object. */
+/** A member with its tags and its status. It is immutable: each change creates a new object. */
 export interface SerfMember {
   readonly name: string;
-  /** 4 or 16 bytes, as received. */
+  /** The member's IP address in 4 or 16 bytes, as it was received. */
   readonly addr: Uint8Array;
   readonly port: number;
   readonly tags: Tags;
@@ -39,7 +39,7 @@ export interface Candidate {
 export const ADDRESS_BYTES = [4, 16];
 const NO_TAGS: Tags = Object.freeze({});
 
-/** Invalid tags are treated as none. */
+/** Converts a member of memberlist into one of Serf. Invalid tags are treated as none. */
 export function memberOf(node: GossipMember, status: MemberStatus): SerfMember {
   const { name, addr, port, vsn } = node;
   const [protocolMin = 0, protocolMax = 0, protocolCur = 0] = vsn;

@@ -16,10 +16,10 @@ import type { MemberChange, MemberEventKind } from "./events.ts";
 
 /** Timeout for sending a broadcast. */
 export const BROADCAST_TIMEOUT_MS = 5000;
-/** A failed member that returns within this time is counted as flapping. */
+/** The time within which a failed member must return to be counted as flapping. */
 const FLAP_MS = 60_000;
 
-/** Names in logs and metrics. */
+/** The name of each kind of event in logs and in metrics. */
 const EVENT_NAMES: Readonly<
   Record<MemberEventKind, { readonly log: string; readonly metric: string }>
 > = {
@@ -82,6 +82,8 @@ export class SerfMembership implements Disposable {
   }
 
   /**
+   * Applies a member's announcement that it has joined.
+   *
    * @returns whether to rebroadcast the intent
    * @throws {RollcallError} `wire/malformed`
    */
@@ -163,7 +165,11 @@ export class SerfMembership implements Disposable {
     });
   }
 
-  /** @throws {RollcallError} `request/refused` if the broadcast times out */
+  /**
+   * Announces a leave on behalf of another member, usually a failed one.
+   *
+   * @throws {RollcallError} `request/refused` if the broadcast times out
+   */
   async forceLeave(name: string, options: { readonly prune: boolean }): Promise<void> {
     const outcome = await this.broadcastLeave(name, options);
     if (outcome !== "timeout") return;

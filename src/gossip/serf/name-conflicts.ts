@@ -32,7 +32,11 @@ export class NameConflicts {
     this.lost = new Promise((resolve) => (this.#lose = resolve));
   }
 
-  /** @param existing this node, if the conflict is about its name */
+  /**
+   * Handles two addresses that claim one name. If it is this node's name, the pool may vote.
+   *
+   * @param existing this node, if the conflict is about its name
+   */
   handleConflict(existing: Claim, other: Claim): void {
     const { name, resolution, logger } = this.#options;
     const both = `${ipText(existing.addr)}:${existing.port} and ${ipText(other.addr)}:${other.port}`;

@@ -47,7 +47,8 @@ export interface SerfOptions extends GossipSettings, Partial<SerfSettings> {
   readonly onConflict?: ((other: Candidate) => void) | undefined;
   readonly coalesce?: CoalesceTiming | undefined;
   /**
-   * Subscribed before the node starts. `Serf.subscribe` is too late for the node's own join event.
+   * A listener that is subscribed before the node starts. `Serf.subscribe` would be too late for
+   * the node's own join event.
    */
   readonly listener?: SerfListener | undefined;
 }

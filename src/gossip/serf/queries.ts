@@ -21,8 +21,8 @@ import { RecentMessages } from "./recent-messages.ts";
 import { RunningQuery } from "./running-query.ts";
 
 /**
- * Serf's default limit. Also limits the work for the filters of received queries, which are
- * compiled.
+ * The size of the largest query, which is Serf's default. It also limits the work of compiling the
+ * filters of received queries.
  */
 const QUERY_BYTES_MAX = 1024;
 /** Number of recent query IDs stored for deduplication. */
@@ -40,7 +40,7 @@ const RELAY_FACTOR_MAX = 255;
 export interface QueryParams extends FilterOptions {
   /** The time for which responses are collected. The default grows with the number of members. */
   readonly timeoutMs?: number | undefined;
-  /** Members acknowledge the query at once. */
+  /** Whether members acknowledge the query as soon as they receive it. */
   readonly requestAck?: boolean | undefined;
   /** The number of other members through which each response is also relayed, from 0 to 255. */
   readonly relayFactor?: number | undefined;
@@ -135,6 +135,8 @@ export class Queries implements Disposable {
   }
 
   /**
+   * Handles a query from the pool, unless it was seen before.
+   *
    * @returns whether to rebroadcast the query
    * @throws {RollcallError} `wire/malformed`
    */
@@ -223,7 +225,10 @@ function encodeFilters({ filterNodes = [], filterTags = {} }: FilterOptions): Ui
     : [encodeFilter({ kind: "nodes", names: filterNodes }), ...tags];
 }
 
-/** Compiling an expression can take a tenth of a second. */
+/**
+ * The largest number of filters in a query. Compiling the expression of one can take a tenth of a
+ * second.
+ */
 const FILTERS_MAX = 8;
 
 /**

@@ -16,8 +16,8 @@ export const RING_SLOTS = 512;
 export const MESSAGES_PER_TIME_MAX = 256;
 
 /**
- * `full`: the slot has `MESSAGES_PER_TIME_MAX` messages, so a new one cannot be told from a
- * repeated one.
+ * The result of adding a message. `full` means that the slot of its time has
+ * `MESSAGES_PER_TIME_MAX` messages, so a new one cannot be distinguished from a repeated one.
  */
 type AddResult = "new" | "seen" | "old" | "full";
 

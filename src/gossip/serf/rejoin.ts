@@ -46,7 +46,7 @@ export async function rejoin(
   if (!signal.aborted) logger.warn("serf: Failed to re-join any previously known node");
 }
 
-/** Failed members that a node tries to reconnect to at the same time. */
+/** The largest number of failed members to which a node tries to reconnect at the same time. */
 const RECONNECTS_MAX = 8;
 
 /**

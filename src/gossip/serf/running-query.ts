@@ -42,7 +42,11 @@ export class RunningQuery implements AsyncIterable<QueryReply>, Disposable {
     this.#onEnd = onEnd;
   }
 
-  /** @returns false if the response is ignored: a repeated one, or more than there are members */
+  /**
+   * Passes a member's ack or response to the reader.
+   *
+   * @returns false if the response is ignored: a repeated one, or more than there are members
+   */
   receive({ Flags, From, Payload }: QueryResponse): boolean {
     const isAck = (Flags & RESPONSE_FLAGS.ack) !== 0;
     const seen = isAck ? this.#acks : this.#responses;

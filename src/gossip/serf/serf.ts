@@ -35,7 +35,10 @@ import { reconnect, rejoin } from "./rejoin.ts";
 import type { RunningQuery } from "./running-query.ts";
 import { openSnapshot, type Recovered, type Snapshot } from "./snapshot.ts";
 
-/** memberlist's minimum, maximum and current protocol version, then Serf's minimum and maximum. */
+/**
+ * The first five bytes of `vsn`: memberlist's minimum, maximum and current protocol version, then
+ * Serf's minimum and maximum.
+ */
 const VSN_PREFIX = [1, 5, 2, 2, 5];
 const REAP_INTERVAL_MS = 15_000;
 const RECONNECT_INTERVAL_MS = 30_000;
@@ -150,7 +153,7 @@ export class Serf implements AsyncDisposable {
     this.#startTimers();
   }
 
-  /** "stopped" also after a lost vote about this node's name. */
+  /** The state of this node. It is also "stopped" after the node has lost a vote about its name. */
   get state(): SerfState {
     return this.#state;
   }
@@ -199,6 +202,8 @@ export class Serf implements AsyncDisposable {
   }
 
   /**
+   * Joins a pool through some of its members.
+   *
    * @param addresses `host`, `host:port` or `name/host:port`
    * @param options.oldEvents whether to deliver user events from before the join; default: deliver
    * @param options.except resolved addresses to skip, as `survey` returns them
@@ -266,7 +271,11 @@ export class Serf implements AsyncDisposable {
     await this.#components.membership.forceLeave(name, options);
   }
 
-  /** @throws {RollcallError} `request/refused` for too many tags, or if the broadcast times out */
+  /**
+   * Replaces the tags of this node, and waits until the change has been broadcast.
+   *
+   * @throws {RollcallError} `request/refused` for too many tags, or if the broadcast times out
+   */
   async setTags(tags: Tags): Promise<void> {
     encodeTags(tags);
     this.#self.tags = { ...tags };
@@ -274,6 +283,8 @@ export class Serf implements AsyncDisposable {
   }
 
   /**
+   * Broadcasts a user event to all members.
+   *
    * @param options.coalesce whether only the latest of several events with this name is needed
    * @throws {RollcallError} `request/refused`, with Serf's text, for an event that is too large
    */
@@ -285,12 +296,20 @@ export class Serf implements AsyncDisposable {
     this.#components.userEvents.fire(name, payload, options);
   }
 
-  /** @throws {RollcallError} `request/refused`, with Serf's text, for a query that is too large */
+  /**
+   * Broadcasts a query, and returns the stream of its responses.
+   *
+   * @throws {RollcallError} `request/refused`, with Serf's text, for a query that is too large
+   */
   query(name: string, payload: Uint8Array, params: QueryParams = {}): RunningQuery {
     return this.#components.queries.start(name, payload, params);
   }
 
-  /** @throws {RollcallError} `request/refused` if coordinates are disabled */
+  /**
+   * Returns the network coordinate of this node.
+   *
+   * @throws {RollcallError} `request/refused` if coordinates are disabled
+   */
   coordinate(): WireCoordinate {
     const { coordinates } = this.#components;
     if (coordinates === undefined) throw refused("Coordinates are disabled");

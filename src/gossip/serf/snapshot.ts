@@ -77,7 +77,11 @@ export interface Replayed {
   readonly validBytes: number;
 }
 
-/** @param warn called for an invalid line, which is skipped */
+/**
+ * Reads the lines of a snapshot file, and returns the state that they describe.
+ *
+ * @param warn called for an invalid line, which is skipped
+ */
 export function replaySnapshot(
   bytes: Uint8Array,
   afterLeave: "clear" | "rejoin",
@@ -121,7 +125,7 @@ export interface SnapshotOptions {
   readonly path: string;
   /** Whether to rejoin if the file ends with a leave. */
   readonly afterLeave: "clear" | "rejoin";
-  /** Last seen time of the member clock. */
+  /** Returns the latest Lamport time that the clock for member intents has seen. */
   readonly lastSeenTime: () => number;
 }
 

@@ -7,7 +7,10 @@ import type { LamportClock } from "./lamport-clock.ts";
 import { MESSAGES_PER_TIME_MAX, RecentMessages, RING_SLOTS } from "./recent-messages.ts";
 import type { SerfUserEvent } from "./events.ts";
 
-/** Limit for name and payload, and for the encoded message. Consul always uses this one. */
+/**
+ * The size limit for the name and payload of an event, and for its encoded message. Consul always
+ * uses this value.
+ */
 export const USER_EVENT_BYTES_MAX = 512;
 /**
  * Memory limit for deduplication: a few hundred large events, or the whole ring if they are small.
@@ -51,7 +54,11 @@ export class UserEvents {
     this.#recent.ignoreBefore(time);
   }
 
-  /** @throws {RollcallError} `request/refused`, with Serf's text, for an event that is too large */
+  /**
+   * Broadcasts a user event.
+   *
+   * @throws {RollcallError} `request/refused`, with Serf's text, for an event that is too large
+   */
   fire(name: string, payload: Uint8Array, { coalesce }: { readonly coalesce: boolean }): void {
     const { lamportClock, broadcasts } = this.#options;
     this.#requireSize(Buffer.byteLength(name) + payload.length, "before");
@@ -69,6 +76,8 @@ export class UserEvents {
   }
 
   /**
+   * Handles a user event from the pool, and delivers it if it is new.
+   *
    * @returns whether the event is new, and to be rebroadcast
    * @throws {RollcallError} `wire/malformed`
    */

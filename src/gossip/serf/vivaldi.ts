@@ -16,7 +16,7 @@ import type { WireCoordinate } from "./wire/index.ts";
 const DIMENSIONS = 8;
 const HEIGHT_MIN = 1e-5;
 const ERROR_MAX = 1.5;
-/** Smaller distances and round-trip times are treated as zero. */
+/** The value below which distances and round-trip times are treated as zero. */
 const ZERO = 1e-6;
 
 const NANOSECONDS = 1e9;
@@ -162,8 +162,8 @@ export class Vivaldi {
   }
 
   /**
-   * Vivaldi's spring step: smaller the lower our own error is, and the higher that of the other
-   * member.
+   * Moves our coordinate so that its distance from another one approaches the measured round-trip
+   * time. The step is smaller the lower our own error is, and the higher that of the other member.
    */
   #updateVivaldi(other: WireCoordinate, medianS: number): void {
     const rttS = Math.max(medianS, ZERO);

@@ -15,14 +15,14 @@ import { createCipheriv, createDecipheriv, createSecretKey, type KeyObject } fro
 import { malformed } from "../../msgpack/index.ts";
 
 export interface GossipKey {
-  /** 16, 24 or 32 bytes for AES-128, -192 or -256. */
+  /** The key, with 16, 24 or 32 bytes for AES-128, AES-192 or AES-256. */
   readonly bytes: Uint8Array;
   readonly secret: KeyObject;
   readonly algorithm: "aes-128-gcm" | "aes-192-gcm" | "aes-256-gcm";
 }
 export interface Encryption {
   readonly key: GossipKey;
-  /** 12 random bytes, never used before. */
+  /** The nonce: 12 random bytes that were never used before. */
   readonly nonce: Uint8Array;
   /** The version of the encryption format. The default is 1. */
   readonly version?: CipherVersion;
@@ -48,7 +48,11 @@ export function encryptedLength(plainLength: number, version: CipherVersion = 1)
   return HEADER_BYTES + plainLength + paddingLength(plainLength, version) + TAG_BYTES;
 }
 
-/** @throws {RollcallError} `wire/malformed`, with memberlist's text, for an invalid key size */
+/**
+ * Prepares a key for AES-GCM.
+ *
+ * @throws {RollcallError} `wire/malformed`, with memberlist's text, for an invalid key size
+ */
 export function gossipKey(bytes: Uint8Array): GossipKey {
   const algorithms = { 16: "aes-128-gcm", 24: "aes-192-gcm", 32: "aes-256-gcm" } as const;
   const { length } = bytes;
@@ -58,7 +62,11 @@ export function gossipKey(bytes: Uint8Array): GossipKey {
   return { bytes, secret: createSecretKey(bytes), algorithm: algorithms[length] };
 }
 
-/** @param additionalData authenticated, but not part of the result */
+/**
+ * Encrypts a message, and returns it with its version, nonce and authentication tag.
+ *
+ * @param additionalData authenticated, but not part of the result
+ */
 export function encrypt(
   plain: Uint8Array,
   encryption: Encryption,

@@ -17,7 +17,11 @@ const LABEL_BYTE = 244;
 const LABEL_BYTES_MAX = 255;
 const NO_LABEL = new Uint8Array(0);
 
-/** @param label if empty, `message` is returned unchanged */
+/**
+ * Puts a label in front of a message.
+ *
+ * @param label if empty, `message` is returned unchanged
+ */
 export function withLabel(label: Uint8Array, message: Uint8Array): Uint8Array {
   if (label.length === 0) return message;
   if (label.length > LABEL_BYTES_MAX) throw new RangeError("a label has at most 255 bytes");
@@ -25,6 +29,8 @@ export function withLabel(label: Uint8Array, message: Uint8Array): Uint8Array {
 }
 
 /**
+ * Reads the label at the start of a message.
+ *
  * @returns the label, empty if there is none, and the offset behind it
  * @throws {RollcallError} `wire/malformed`; `TruncatedError` while the label is incomplete
  */

@@ -24,7 +24,10 @@ import {
   type ValueOf,
 } from "../../msgpack/index.ts";
 
-/** Index = type byte: append only. */
+/**
+ * The types of messages, indexed by their type byte. ONLY APPEND: the order is part of the wire
+ * format.
+ */
 const GOSSIP_TYPES = [
   "ping",
   "indirectPing",
@@ -49,9 +52,12 @@ const SOURCE = {
   SourceNode: omitEmpty(text),
 } as const;
 
-/** `Addr` and `Target` have 4 or 16 bytes. Pass them on unchanged: members compare the bytes. */
+/**
+ * The schema of each message's body. `Addr` and `Target` have 4 or 16 bytes, which must be passed
+ * on unchanged, because members compare the bytes.
+ */
 export const GOSSIP_BODIES = {
-  /** `Node` is the receiver's name. */
+  /** Asks a member for an ack. `Node` is the name of the receiver. */
   ping: struct({ SeqNo: uint32, Node: text, ...SOURCE }),
   indirectPing: struct({
     SeqNo: uint32,
@@ -62,11 +68,14 @@ export const GOSSIP_BODIES = {
     Nack: bool,
     ...SOURCE,
   }),
-  /** `Payload`: Serf's coordinate, only in the ack to a ping over UDP. */
+  /** Answers a ping. `Payload` has Serf's coordinate, but only in the ack to a ping over UDP. */
   ack: struct({ SeqNo: uint32, Payload: nullable(bytes) }),
   nack: struct({ SeqNo: uint32 }),
   suspect: struct({ Incarnation: uint32, Node: text, From: text }),
-  /** `Vsn`: minimum, maximum and current protocol version; then the same for the delegate, Serf. */
+  /**
+   * Announces a live member. `Vsn` has its minimum, maximum and current protocol version, and then
+   * the same for the delegate, Serf.
+   */
   alive: struct({
     Incarnation: uint32,
     Node: text,
@@ -75,7 +84,7 @@ export const GOSSIP_BODIES = {
     Meta: bytes,
     Vsn: bytes,
   }),
-  /** `From` equals `Node` if the member left. */
+  /** Announces that a member is dead. If `From` equals `Node`, the member has left on purpose. */
   dead: struct({ Incarnation: uint32, Node: text, From: text }),
   err: struct({ Error: text }),
 } as const;
@@ -93,7 +102,10 @@ export type GossipMessage =
 /** A message about one member (SWIM §4.2). */
 export type MemberMessage = Extract<GossipMessage, { kind: "alive" | "suspect" | "dead" }>;
 
-/** State of a node in a push/pull. Index = wire value: append only. */
+/**
+ * The states of a node in a push/pull, indexed by their wire value. ONLY APPEND: the order is part
+ * of the wire format.
+ */
 export const NODE_STATES = ["alive", "suspect", "dead", "left"] as const;
 export type NodeState = (typeof NODE_STATES)[number];
 
@@ -124,7 +136,11 @@ const CODECS = Object.fromEntries(
   Object.entries(GOSSIP_BODIES).map(([kind, schema]) => [kind, codecOf(schema)]),
 ) as unknown as { readonly [K in keyof Bodies]: Codec<Bodies[K]> };
 
-/** @returns undefined for an unknown type byte */
+/**
+ * Returns the type of message that a type byte stands for.
+ *
+ * @returns undefined for an unknown type byte
+ */
 export function gossipTypeOf(typeByte: number | undefined): GossipType | undefined {
   return typeByte === undefined ? undefined : GOSSIP_TYPES[typeByte];
 }
@@ -137,7 +153,11 @@ function hasGossipBody(type: GossipType | undefined): type is keyof Bodies {
   return type !== undefined && type in CODECS;
 }
 
-/** @param from positioned after the type byte */
+/**
+ * Decodes the body of a message whose type is known.
+ *
+ * @param from positioned after the type byte
+ */
 export function readGossipBody<K extends keyof Bodies>(
   kind: K,
   from: MsgpackReader,
@@ -154,7 +174,11 @@ export function decodeGossipMessage(message: Uint8Array): GossipMessage {
   return readGossipBody(type, new MsgpackReader(message, 1));
 }
 
-/** @param into a writer to reuse */
+/**
+ * Encodes a message as its type byte and its body.
+ *
+ * @param into a writer to reuse
+ */
 export function encodeGossipMessage(
   message: GossipMessage,
   into = new MsgpackWriter(),

@@ -22,7 +22,10 @@ import {
 import { compress, decompress } from "./lzw.ts";
 import { malformed, MsgpackReader, MsgpackWriter } from "../../msgpack/index.ts";
 
-/** Old versions of memberlist calculate twice this number in a byte, which would overflow. */
+/**
+ * The largest number of parts in a compound message. Old versions of memberlist calculate twice
+ * that number in a byte, which would overflow with more.
+ */
 export const COMPOUND_PARTS_MAX = 127;
 /** Overhead of a compound message: type and count, and a length for each part. */
 export const COMPOUND_HEADER_BYTES = 2;
@@ -61,7 +64,11 @@ export interface WrapOptions {
   readonly label?: Uint8Array;
 }
 
-/** @throws {RollcallError} `wire/malformed` to drop the whole packet */
+/**
+ * Removes the label and the encryption of a packet, and decodes its messages.
+ *
+ * @throws {RollcallError} `wire/malformed` to drop the whole packet
+ */
 export function unwrapPacket(datagram: Uint8Array, options: UnwrapOptions): UnwrappedPacket {
   const { keys, verifyIncoming, label = NO_LABEL } = options;
   const packet = removeLabel(datagram, label);
@@ -80,7 +87,11 @@ export function wrapPacket(message: Uint8Array, options: WrapOptions): Uint8Arra
   return withLabel(label, packet);
 }
 
-/** @param parts 2 to 127 encoded messages, none of them empty */
+/**
+ * Combines several messages into one compound message.
+ *
+ * @param parts 2 to 127 encoded messages, none of them empty
+ */
 export function compound(parts: readonly Uint8Array[]): Uint8Array {
   if (parts.length > COMPOUND_PARTS_MAX) throw new RangeError("too many parts for one packet");
   let lengthAt = COMPOUND_HEADER_BYTES;
@@ -107,7 +118,11 @@ export function compressMessage(message: Uint8Array): Uint8Array {
   return into.finish();
 }
 
-/** @param from positioned after the type byte */
+/**
+ * Decodes a compressed message, and returns its decompressed content.
+ *
+ * @param from positioned after the type byte
+ */
 export function readCompressed(from: MsgpackReader, maxBytes: number): Uint8Array {
   const { Algo, Buf } = COMPRESSED.read(from);
   if (Algo !== ALGO_LZW) throw malformed(`unknown compression: ${Algo}`);

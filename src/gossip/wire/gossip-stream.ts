@@ -39,7 +39,10 @@ import {
   type WrapOptions,
 } from "./gossip-packet.ts";
 
-/** memberlist's limit for encrypted streams, applied to all. */
+/**
+ * The size of the largest stream. memberlist has this limit only for encrypted streams, and we
+ * apply it to all.
+ */
 const STREAM_BYTES_MAX = 20 * 1024 * 1024;
 const DECOMPRESSED_BYTES_MAX = 2 * STREAM_BYTES_MAX;
 const ENCRYPTED_HEADER_BYTES = 5;
@@ -107,6 +110,8 @@ export class StreamDecoder {
   }
 
   /**
+   * Adds received bytes, and returns the message once it is complete.
+   *
    * @param chunk copied
    * @returns undefined while the message is incomplete
    * @throws {RollcallError} `wire/malformed`, with the text that memberlist sends back as `err`
@@ -158,7 +163,11 @@ export class StreamDecoder {
     return this.#body.read(bytes);
   }
 
-  /** @returns the offset behind the label */
+  /**
+   * Checks that the stream starts with the expected label.
+   *
+   * @returns the offset behind the label
+   */
   #skipLabel(bytes: Buffer): number {
     const { label: expected = NO_LABEL } = this.#options;
     if (expected.length === 0) return 0;
@@ -199,7 +208,11 @@ export class StreamDecoder {
   }
 }
 
-/** @param start offset of the type byte */
+/**
+ * Returns the decompressed content of a compressed message.
+ *
+ * @param start offset of the type byte
+ */
 function decompressMessage(bytes: Uint8Array, start: number): Uint8Array {
   return readCompressed(new MsgpackReader(bytes, start + 1), DECOMPRESSED_BYTES_MAX);
 }
@@ -232,7 +245,7 @@ export type StreamMessage =
   | Extract<GossipMessage, { kind: "ping" | "ack" | "err" | "user" }>
   | Readonly<{ kind: "pushPull"; body: PushPull }>;
 
-/** An encoded node can have one byte, but uses up to this much memory. */
+/** The memory that one decoded node can use. Its encoding can be as short as one byte. */
 const NODE_BYTES = 512;
 /**
  * The members of a pool. Limits the memory that forged messages can use, and is far above the size
@@ -269,7 +282,11 @@ class StreamBody {
   #header: PushPullHeader | undefined;
   readonly #nodes: PushPullNode[] = [];
 
-  /** @param start offset of the type byte */
+  /**
+   * Starts to decode a message that arrives in parts.
+   *
+   * @param start offset of the type byte
+   */
   constructor(start: number) {
     this.#at = start;
   }
@@ -279,6 +296,8 @@ class StreamBody {
   }
 
   /**
+   * Continues to decode the message, and returns it once it is complete.
+   *
    * @param bytes all bytes received so far
    * @throws {TruncatedError} if the message is incomplete: call again with more bytes
    */

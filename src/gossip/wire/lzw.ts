@@ -78,6 +78,8 @@ export function compress(plain: Uint8Array): Uint8Array {
 }
 
 /**
+ * Decompresses LZW data.
+ *
  * @param maxBytes maximum size of the result
  * @throws {RollcallError} `wire/malformed` for invalid, truncated or too large data
  */

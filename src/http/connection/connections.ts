@@ -21,21 +21,21 @@ import {
 /** Time to send the head of a request, from its first byte. */
 const HEAD_TIMEOUT_MS = 60_000;
 /**
- * Time to send a body, from the end of the head. Each `BODY_MIN_BYTES_PER_S` that were received add
- * a second.
+ * The time that a client has to send a body, from the end of the head. Each `BODY_MIN_BYTES_PER_S`
+ * bytes that it has sent add a second.
  */
 const BODY_TIMEOUT_MS = 20_000;
 const BODY_MIN_BYTES_PER_S = 10_000;
 const SWEEP_EVERY_MS = 10_000;
 /**
- * Replace the times above for a client that has reached its maximum number of connections, so that
- * incomplete requests do not prevent new ones.
+ * The time limit for a head or a body once a client has reached its maximum number of connections,
+ * so that its incomplete requests do not prevent new ones.
  */
 const FULL_CLIENT_TIMEOUT_MS = 2000;
 const FULL_CLIENT_SWEEP_EVERY_MS = 1000;
 /** Time that unfinished responses get at shutdown. */
 const DRAIN_MS = 1000;
-/** Unread bytes of a connection that need no account. */
+/** The number of bytes that a client may leave unread before they need a memory account. */
 const UNCOUNTED_MAX_BYTES = 64 * 1024;
 
 const BODY_TIMEOUT_RESPONSE = [
@@ -47,13 +47,13 @@ const BODY_TIMEOUT_RESPONSE = [
 ].join("\r\n");
 
 /**
- * A refused connection stays open for this time. If it were closed at once, its unread request
+ * The time for which a refused connection stays open. If it were closed at once, its unread request
  * would cause a reset, and the client could lose the response.
  */
 const REFUSED_OPEN_MS = 500;
 /**
- * Further refused connections are closed without a response, so that they cannot use up the open
- * files.
+ * The largest number of refused connections that stay open. Further ones are closed without a
+ * response, so that they cannot use up the open files.
  */
 const REFUSED_OPEN_MAX = 64;
 
@@ -133,6 +133,8 @@ export class Connections implements AsyncDisposable {
   }
 
   /**
+   * Starts to track a new connection.
+   *
    * @returns false if the stream is refused, because the client has too many connections, there is
    *   no memory, or the server is closing
    */
@@ -249,6 +251,8 @@ export class Connections implements AsyncDisposable {
   }
 
   /**
+   * Records that the head of a request has arrived.
+   *
    * @param body not set if it is complete
    * @returns the connection's number of requests in flight, including this one
    */

@@ -22,7 +22,7 @@ export interface Exchange {
   /** The target of the request line as sent, one character per byte. */
   readonly url: string;
   readonly httpVersionMinor: number;
-  /** Names are in lower case. */
+  /** The headers of the request, by their names in lower case. */
   readonly headers: IncomingHttpHeaders;
   /** Number of Host headers. `headers` contains only the first. */
   readonly hostCount: number;

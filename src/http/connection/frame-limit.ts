@@ -5,16 +5,22 @@
 import type { Duplex } from "node:stream";
 import { readThrough } from "../../platform/index.ts";
 
-/** RFC 9113 §3.4, §4.1 and §6. */
+/**
+ * The size of the client's connection preface. This and the following constants are from RFC 9113
+ * §3.4, §4.1 and §6.
+ */
 const PREFACE_BYTES = 24;
 const HEADER_BYTES = 9;
 const DATA = 0;
 const HEADERS = 1;
 
 const SMALL_DATA_BYTES = 32;
-/** Small DATA frames that a client may send without others between them. */
+/** The number of small DATA frames that a client may send without other frames between them. */
 const CREDITS_MAX = 256;
-/** A request can have a small body, and end it with an empty frame. */
+/**
+ * The number of small DATA frames that each request earns: it can have a small body, and end it
+ * with an empty frame.
+ */
 const CREDITS_PER_REQUEST = 2;
 
 /**
@@ -23,11 +29,15 @@ const CREDITS_PER_REQUEST = 2;
 class SmallFrameCounter {
   readonly #header = Buffer.alloc(HEADER_BYTES);
   #headerBytes = 0;
-  /** Bytes before the next header. */
+  /** The number of bytes to skip before the header of the next frame. */
   #skippedBytes = PREFACE_BYTES;
   #credits = CREDITS_MAX;
 
-  /** @returns false if the client has sent too many */
+  /**
+   * Counts the small frames in received bytes.
+   *
+   * @returns false if the client has sent too many
+   */
   add(bytes: Uint8Array): boolean {
     let at = this.#skippedBytes;
     while (at < bytes.length) {

@@ -16,11 +16,14 @@ interface Http2ExchangeOptions {
   readonly peer: IpAddress;
   readonly connections: Connections;
   readonly onBlocking: () => void;
-  /** Shared by all streams of the connection. */
+  /** Limits the size of writes. All streams of the connection share it. */
   readonly slicer: WriteSlicer;
 }
 
-/** A stream with a blocking query, and a short response that its client has not read. */
+/**
+ * The estimated memory of a stream with a blocking query, and with a short response that its client
+ * has not read.
+ */
 export const STREAM_BYTES = 16_384;
 const NO_BYTES = new Uint8Array();
 
@@ -90,7 +93,10 @@ export class Http2Exchange implements Exchange {
     if (this.method !== "HEAD") stream.once("aborted", listener);
     else stream.once("close", () => stream.headersSent || listener());
   }
-  /** Clients always close their side after the request, and reset the stream to cancel it. */
+  /**
+   * Does nothing, because HTTP/2 clients always close their side after the request, and reset the
+   * stream to cancel it.
+   */
   abortWhenClientEnds(): void {}
   markAsBlocking(): void {
     this.#options.onBlocking();

@@ -30,7 +30,10 @@ import {
 import { refused } from "../../../errors/index.ts";
 import { META_BYTES_MAX } from "../../wire/index.ts";
 
-/** Index = type byte: append only. */
+/**
+ * The types of Serf messages, indexed by their type byte. ONLY APPEND: the order is part of the
+ * wire format.
+ */
 const SERF_TYPES = [
   "leave",
   "join",
@@ -44,7 +47,10 @@ const SERF_TYPES = [
   "relay",
 ] as const;
 
-/** Status of a `Member`. Index = wire value: append only. */
+/**
+ * The statuses of a `Member`, indexed by their wire value. ONLY APPEND: the order is part of the
+ * wire format.
+ */
 export const MEMBER_STATUSES = ["none", "alive", "leaving", "left", "failed"] as const;
 export type MemberStatus = (typeof MEMBER_STATUSES)[number];
 
@@ -53,7 +59,10 @@ export const QUERY_FLAGS = { ack: 1, noBroadcast: 2 } as const;
 /** Bits of a response's `Flags`. */
 export const RESPONSE_FLAGS = { ack: 1 } as const;
 
-/** Events are equal if name and payload are. A nil payload is read as empty. */
+/**
+ * A user event in a push/pull. Two events are equal if their names and payloads are. A nil payload
+ * is read as empty.
+ */
 const EVENT = struct({ Name: text, Payload: bytes });
 const MEMBER = struct({
   Name: text,
@@ -73,7 +82,10 @@ const MEMBER = struct({
 export const SERF_BODIES = {
   leave: struct({ LTime: uint64, Node: text, Prune: bool }),
   join: struct({ LTime: uint64, Node: text }),
-  /** `Events`: a slot for each time modulo 512, most of them nil. */
+  /**
+   * Serf's state in a push/pull. `Events` has a slot for each Lamport time modulo 512, and most
+   * slots are nil.
+   */
   pushPull: struct({
     LTime: uint64,
     StatusLTimes: map(uint64),
@@ -82,7 +94,7 @@ export const SERF_BODIES = {
     Events: list(nullable(struct({ LTime: uint64, Events: list(EVENT) }))),
     QueryLTime: uint64,
   }),
-  /** `CC`: can be coalesced with others of its name. */
+  /** A user event. `CC` says that it may be coalesced with other events of its name. */
   userEvent: struct({ LTime: uint64, Name: text, Payload: bytes, CC: bool }),
   query: struct({
     LTime: uint64,
@@ -145,7 +157,11 @@ const CODECS = Object.fromEntries(
   Object.entries(SERF_BODIES).map(([kind, schema]) => [kind, codecOf(schema)]),
 ) as unknown as { readonly [K in keyof Bodies]: Codec<Bodies[K]> };
 
-/** @throws {RollcallError} `wire/malformed`, also for an unknown type */
+/**
+ * Decodes a Serf message: a type byte and a msgpack body.
+ *
+ * @throws {RollcallError} `wire/malformed`, also for an unknown type
+ */
 export function decodeSerfMessage(message: Uint8Array): SerfMessage {
   const lead = message[0];
   const type = lead === undefined ? undefined : SERF_TYPES[lead];
@@ -195,7 +211,11 @@ export function encodeTags(tags: Tags): Uint8Array {
   return into.finish();
 }
 
-/** @throws {RollcallError} `wire/malformed` */
+/**
+ * Decodes the tags in the metadata of a member.
+ *
+ * @throws {RollcallError} `wire/malformed`
+ */
 export function decodeTags(meta: Uint8Array): Tags {
   if (meta[0] === TAGS_MARKER) return TAGS.read(new MsgpackReader(meta, 1));
   return { role: decodeGoText(meta, 0, meta.length) };
@@ -217,6 +237,8 @@ const NODES = codecOf(list(text));
 const TAG = codecOf(struct({ Tag: text, Expr: text }));
 
 /**
+ * Decodes a filter of a query, which selects members by their names or by a tag.
+ *
  * @throws {RollcallError} `wire/malformed`, also for an unknown kind: then the query is not
  *   answered
  */
@@ -243,7 +265,7 @@ export function encodeFilter(filter: QueryFilter): Uint8Array {
 /** Version byte of a coordinate in the payload of an ack (serf: ping_delegate.go). */
 const COORDINATE_VERSION = 1;
 const COORDINATE = struct({
-  /** Seconds, one for each dimension. */
+  /** The position in seconds, with one number for each dimension. */
   Vec: list(float64),
   Error: float64,
   Adjustment: float64,
@@ -252,7 +274,11 @@ const COORDINATE = struct({
 const CODEC = codecOf(COORDINATE);
 export type WireCoordinate = ValueOf<typeof COORDINATE>;
 
-/** @throws {RollcallError} `wire/malformed`, also for another version */
+/**
+ * Decodes the network coordinate in the payload of an ack.
+ *
+ * @throws {RollcallError} `wire/malformed`, also for another version
+ */
 export function decodeCoordinate(payload: Uint8Array): WireCoordinate {
   if (payload[0] !== COORDINATE_VERSION) {
     throw malformed(`unknown coordinate version: ${payload[0] ?? "none"}`);

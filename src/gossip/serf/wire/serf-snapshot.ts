@@ -36,6 +36,8 @@ export function encodeSnapshotLine(line: Exclude<SnapshotLine, { kind: "skipped"
 }
 
 /**
+ * Parses one line of the snapshot file.
+ *
  * @param line ends with a line feed, which is missing if a crash cut off the line
  * @throws {RollcallError} `wire/malformed` for an invalid line, to be skipped with a warning
  */

@@ -15,7 +15,7 @@ import {
   ZERO_KV_ENTRY,
   type UserEvent,
 } from "../model/index.ts";
-import type { Clock, Logger, Platform } from "../platform/index.ts";
+import { SerialQueue, type Clock, type Logger, type Platform } from "../platform/index.ts";
 import { DEFAULT_QUERY, type Delegate } from "../rpc/index.ts";
 
 /** Size of the parts in which the output is written, as in Consul. */
@@ -211,7 +211,7 @@ class OutputWriter {
   #pending: Uint8Array = NOTHING;
   #chunkCount = 0;
   #timer: Disposable;
-  #lastStep = Promise.resolve();
+  readonly #steps = new SerialQueue();
 
   constructor(options: OutputWriterOptions) {
     this.#options = options;
@@ -245,8 +245,7 @@ class OutputWriter {
   }
 
   #enqueue(step: () => Promise<void>): Promise<void> {
-    this.#lastStep = this.#lastStep.then(() => (this.#state === "open" ? step() : undefined));
-    return this.#lastStep;
+    return this.#steps.run(() => (this.#state === "open" ? step() : undefined));
   }
 
   async #writeChunk(): Promise<void> {

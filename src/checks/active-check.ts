@@ -5,7 +5,7 @@
 import { messageOf } from "../errors/index.ts";
 import { formatDuration, MILLISECOND } from "../go/index.ts";
 import type { CheckDefinition } from "../model/index.ts";
-import { afterRunningFor, type TlsOptions } from "../platform/index.ts";
+import { afterRunningFor, deadlineExceeded, type TlsOptions } from "../platform/index.ts";
 import type { CheckContext, CheckResult, RunningCheck } from "./check-context.ts";
 import { capturedHead } from "./output.ts";
 import { countResult, initialStreak, thresholdsOf } from "./thresholds.ts";
@@ -76,7 +76,7 @@ export function startActiveCheck(context: CheckContext, probe: Probe): RunningCh
   async function runProbe(controller: AbortController): Promise<void> {
     let isOverdue = false;
     timer = afterRunningFor(clock, probe.timeoutMs, () => {
-      controller.abort(new Error("context deadline exceeded"));
+      controller.abort(deadlineExceeded());
       timer = afterRunningFor(clock, ABORT_GRACE_MS, () => {
         isOverdue = true;
         handleResult({ status: "critical", output: probe.timeoutOutput });

@@ -15,7 +15,7 @@ import {
   struct,
   text,
 } from "../model/index.ts";
-import { pause, type Clock } from "../platform/index.ts";
+import { deadlineSignal, pause, type Clock } from "../platform/index.ts";
 import {
   createApiClient,
   readAgentSelf,
@@ -286,13 +286,11 @@ async function readUntil<T>(
   signal: AbortSignal,
   read: (until: AbortSignal) => Promise<T>,
 ): Promise<T | undefined> {
-  const timeout = new AbortController();
-  using _timer = clock.after(limitMs, () => timeout.abort());
-  const until = AbortSignal.any([signal, timeout.signal]);
+  using deadline = deadlineSignal(clock, limitMs, { signal, countsPauses: true });
   try {
-    return await prefixErrors("Failed to read results", read(until));
+    return await prefixErrors("Failed to read results", read(deadline.signal));
   } catch (error) {
-    if (until.aborted) return undefined;
+    if (deadline.signal.aborted) return undefined;
     throw error;
   }
 }

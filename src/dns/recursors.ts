@@ -11,8 +11,10 @@
  */
 import { RollcallError } from "../errors/index.ts";
 import {
-  afterRunningFor,
+  deadlineSignal,
+  ioTimeout,
   type Clock,
+  type DeadlineSignal,
   type IpAddress,
   type Logger,
   type Network,
@@ -58,8 +60,8 @@ export class Recursors implements Disposable {
   readonly #options: RecursorsOptions;
   readonly #randomInt: RandomInt;
   readonly #report: ReportFailure;
-  /** The controllers that abort the exchanges in progress. */
-  readonly #exchanges = new Set<AbortController>();
+  /** The deadlines of the current exchanges, which the disposal aborts. */
+  readonly #exchanges = new Set<DeadlineSignal>();
   #isClosed = false;
   /** Current address lookups by name, shared by concurrent callers. */
   readonly #addressLookups = new Map<string, Promise<readonly ResourceRecord[]>>();
@@ -117,7 +119,7 @@ export class Recursors implements Disposable {
   /** Ends all current queries without an answer. */
   [Symbol.dispose](): void {
     this.#isClosed = true;
-    for (const exchange of this.#exchanges) exchange.abort(new RollcallError("request/aborted"));
+    for (const deadline of this.#exchanges) deadline.abort(new RollcallError("request/aborted"));
   }
 
   async #lookUpAddresses(
@@ -175,20 +177,16 @@ export class Recursors implements Disposable {
     { timeoutMs }: Recursion,
     query: RecursiveQuery,
   ): Promise<RecursorResponse | undefined> {
-    const exchange = new AbortController();
-    const timer = afterRunningFor(this.#options.clock, timeoutMs, () => {
-      exchange.abort(new RollcallError("net/dial", "i/o timeout"));
-    });
-    this.#exchanges.add(exchange);
+    using deadline = deadlineSignal(this.#options.clock, timeoutMs, { timeoutError: ioTimeout });
+    this.#exchanges.add(deadline);
     try {
-      return await this.#sendWithRetry(recursor, query, exchange.signal);
+      return await this.#sendWithRetry(recursor, query, deadline.signal);
     } catch (error) {
       const { host, port } = recursor;
       if (!this.#isClosed) this.#report("recurse failed", error, { recursor: `${host}:${port}` });
       return undefined;
     } finally {
-      this.#exchanges.delete(exchange);
-      timer[Symbol.dispose]();
+      this.#exchanges.delete(deadline);
     }
   }
 

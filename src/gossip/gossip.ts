@@ -11,6 +11,7 @@
  */
 import { invalidConfig, refused, RollcallError } from "../errors/index.ts";
 import {
+  deadlineSignal,
   noMeter,
   type Clock,
   type IpAddress,
@@ -21,7 +22,7 @@ import { META_BYTES_MAX, type GossipMessage, type Ping, type StreamMessage } fro
 import { Awareness } from "./awareness.ts";
 import { advertisedAddress, bindUdpAndTcp, type Binding } from "./binding.ts";
 import { Broadcasts } from "./broadcasts.ts";
-import { deadlineSignal, Streams, type StreamResponse } from "./streams.ts";
+import { Streams, type StreamResponse } from "./streams.ts";
 import { survey } from "./survey.ts";
 import type { Gossip, GossipOptions, MemberList, SurveyLimits } from "./gossip-options.ts";
 import { parseZonedIp } from "../go/index.ts";
@@ -441,7 +442,7 @@ class GossipNode implements Gossip {
   ): Promise<void> {
     const { timeoutMs, signal, what } = options;
     signal?.throwIfAborted();
-    using deadline = deadlineSignal(this.#clock, timeoutMs, signal);
+    using deadline = deadlineSignal(this.#clock, timeoutMs, { signal });
     const stopping = this.#stopping.signal;
     const stop = (): void => deadline.abort(stopping.reason);
     stopping.addEventListener("abort", stop);

@@ -2,9 +2,11 @@
 import type { Duplex } from "node:stream";
 import { RollcallError } from "../errors/index.ts";
 import {
-  afterRunningFor,
+  deadlineSignal,
   hostPort,
+  ioTimeout,
   type Clock,
+  type DeadlineSignal,
   type IpAddress,
   type Logger,
   type Meter,
@@ -297,12 +299,16 @@ export class Streams {
     }
   }
 
-  #deadline(afterMs: number, other?: AbortSignal): DeadlineSignal {
-    const deadline = deadlineSignal(this.#options.clock, afterMs, other);
+  #deadline(timeoutMs: number, signal?: AbortSignal): DeadlineSignal {
+    const deadline = deadlineSignal(this.#options.clock, timeoutMs, {
+      signal,
+      timeoutError: ioTimeout,
+    });
     const deadlines = this.#deadlines;
     deadlines.add(deadline);
     return {
-      ...deadline,
+      signal: deadline.signal,
+      abort: (reason) => deadline.abort(reason),
       [Symbol.dispose]: () => {
         deadlines.delete(deadline);
         deadline[Symbol.dispose]();
@@ -394,31 +400,4 @@ function readChunk(stream: Duplex, signal: AbortSignal): Promise<Uint8Array> {
     if (stream.destroyed || stream.readableEnded) onEnd();
     else stream.resume();
   });
-}
-
-interface DeadlineSignal extends Disposable {
-  readonly signal: AbortSignal;
-  abort(reason: unknown): void;
-}
-
-/**
- * Returns a signal that aborts after a time, with `other`, or by `abort`. Dispose it when the work
- * is done.
- */
-export function deadlineSignal(clock: Clock, afterMs: number, other?: AbortSignal): DeadlineSignal {
-  const controller = new AbortController();
-  const timer = afterRunningFor(clock, afterMs, () => {
-    controller.abort(new RollcallError("net/dial", "i/o timeout"));
-  });
-  const onOtherAborted = (): void => controller.abort(other?.reason);
-  if (other?.aborted) onOtherAborted();
-  other?.addEventListener("abort", onOtherAborted);
-  return {
-    signal: controller.signal,
-    abort: (reason) => controller.abort(reason),
-    [Symbol.dispose]: () => {
-      timer[Symbol.dispose]();
-      other?.removeEventListener("abort", onOtherAborted);
-    },
-  };
 }

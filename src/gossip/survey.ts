@@ -1,5 +1,5 @@
 /** Asks several addresses for the members of their pools, without joining those pools. */
-import { afterRunningFor, hostPort, type Clock, type Network } from "../platform/index.ts";
+import { deadlineSignal, hostPort, type Clock, type Network } from "../platform/index.ts";
 import type { MemberList, SurveyLimits } from "./gossip-options.ts";
 import { addressesOf } from "./join.ts";
 import type { PushPulls } from "./push-pull.ts";
@@ -40,12 +40,11 @@ async function collectInTime<Item, Result>(
   const outcomes = await Promise.allSettled(
     items.map(async (item) => {
       stopped.throwIfAborted();
-      const timeout = new AbortController();
-      using _timer = afterRunningFor(clock, timeoutMs, () => timeout.abort());
-      const signal = AbortSignal.any([stopped, timeout.signal]);
+      using deadline = deadlineSignal(clock, timeoutMs, { signal: stopped });
+      const { signal } = deadline;
       // A lookup of a host name cannot be canceled.
       const aborted = new Promise<never>((_, reject) => signal.addEventListener("abort", reject));
-      return await Promise.race([ask(item, signal), aborted]).finally(() => timeout.abort());
+      return await Promise.race([ask(item, signal), aborted]).finally(() => deadline.abort());
     }),
   );
   return outcomes.flatMap((outcome) => (outcome.status === "fulfilled" ? [outcome.value] : []));

@@ -4,7 +4,12 @@
  */
 import type { IncomingHttpHeaders } from "node:http";
 import { messageOf } from "../errors/index.ts";
-import { afterRunningFor, type Platform, type TlsOptions } from "../platform/index.ts";
+import {
+  deadlineExceeded,
+  deadlineSignal,
+  type Platform,
+  type TlsOptions,
+} from "../platform/index.ts";
 import { parseUrl, showUrl } from "./http-url.ts";
 import { clientError, sendRequest, type HeaderLists } from "./send-request.ts";
 import { sendWithRedirects } from "./send-with-redirects.ts";
@@ -56,10 +61,10 @@ export async function fetchBytes(
   if (parsed.kind === "invalid") throw new Error(parsed.problem);
   const { url } = parsed;
   const fail = (problem: string): Error => new Error(clientError(method, showUrl(url), problem));
-  const deadline = new AbortController();
-  using _timer = afterRunningFor(platform.clock, timeoutMs, () =>
-    deadline.abort(new Error("context deadline exceeded")),
-  );
+  using deadline = deadlineSignal(platform.clock, timeoutMs, {
+    signal,
+    timeoutError: deadlineExceeded,
+  });
   const send = request.allowsRedirects ? sendWithRedirects : sendRequest;
   const response = await send(
     platform,
@@ -72,7 +77,7 @@ export async function fetchBytes(
       ignoresProxy,
     },
     {
-      signal: signal === undefined ? deadline.signal : AbortSignal.any([signal, deadline.signal]),
+      signal: deadline.signal,
       tls,
       bodyMaxBytes,
       rejectsLongBody: true,

@@ -20,6 +20,7 @@ import {
   clientMessageOf,
   hostPort,
   RepeatLimit,
+  SerialQueue,
   type Instant,
   type Job,
   type Labels,
@@ -69,8 +70,8 @@ export class Dispatcher {
   readonly #ignoredBodies: RepeatLimit;
   readonly #limitLog: LimitLog;
   readonly #watches: SharedWatches;
-  readonly #largeEncodings = { priority: "bulk" as const, last: Promise.resolve(), count: 0 };
-  readonly #watchEncodings = { priority: "watch" as const, last: Promise.resolve(), count: 0 };
+  readonly #largeEncodings = { priority: "bulk" as const, queue: new SerialQueue() };
+  readonly #watchEncodings = { priority: "watch" as const, queue: new SerialQueue() };
   readonly #writes: AbandonedWrites;
 
   constructor(context: HttpContext) {

@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { testConfig } from "../config/testkit.ts";
 import { testMemory, testMemoryWith } from "../limits/testkit.ts";
+import { SerialQueue } from "../platform/index.ts";
 import { nodePlatform } from "../platform/node/index.ts";
 import { SimScheduler, simPlatform } from "../platform/sim/index.ts";
 import { HttpRequest } from "./request.ts";
@@ -12,7 +13,7 @@ test("encodes one large response at a time, and none for disconnected clients", 
   const platform = simPlatform({ seed: 1 });
   const request = {
     context: { platform, memory: testMemory() },
-    largeEncodings: { priority: "bulk", last: Promise.resolve(), count: 0 },
+    largeEncodings: { priority: "bulk", queue: new SerialQueue() },
   };
   const log: string[] = [];
   const [, b, c] = ["a", "b", "c", "d"].map((name) => {

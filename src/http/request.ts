@@ -12,6 +12,7 @@ import {
   LIMITS,
 } from "../limits/index.ts";
 import { jsonDecoder, type DecodeOptions, type Static, type TSchema } from "../model/index.ts";
+import type { SerialQueue } from "../platform/index.ts";
 import type { UsingCall } from "../top/index.ts";
 import type { ApiChangeName } from "./legacy-api.ts";
 import { DEFAULT_BODY_LIMIT, type BodyLimit, type Exchange } from "./connection/exchange.ts";
@@ -36,11 +37,10 @@ export class HttpRequest {
   readonly pathParameter: string;
   readonly query: Query;
   readonly watches: SharedWatches;
-  /** The end of the queue of `encodeLarge`, which all requests of its priority share. */
+  /** The queue of `encodeLarge`, which all requests of its priority share. */
   readonly largeEncodings: {
     readonly priority: "watch" | "bulk";
-    last: Promise<unknown>;
-    count: number;
+    readonly queue: SerialQueue;
   };
   /** IP address of the client; empty on a Unix socket. */
   readonly peerHost: string;
@@ -148,18 +148,15 @@ export class HttpRequest {
     signal = this.disconnectSignal,
   ): Promise<T> {
     const { scheduler } = this.context.platform;
-    const queue = this.largeEncodings;
+    const { priority, queue } = this.largeEncodings;
     using account = this.context.memory.open("replies", this.peerHost);
-    const fits = queue.count === 0 || account.hold(value);
-    if (!fits && queue.count >= FEW_RESULTS) throw account.exceeded();
-    const pause: Pause = () => scheduler.yield(queue.priority, "large responses", signal);
-    const encoded = queue.last
-      .then(() => scheduler.wait(queue.priority, "large responses", signal))
-      .then(() => encoding(pause));
-    const done = (): void => void (queue.count -= 1);
-    queue.count += 1;
-    queue.last = encoded.then(done, done);
-    return await encoded;
+    const fits = queue.size === 0 || account.hold(value);
+    if (!fits && queue.size >= FEW_RESULTS) throw account.exceeded();
+    const pause: Pause = () => scheduler.yield(priority, "large responses", signal);
+    return await queue.run(async () => {
+      await scheduler.wait(priority, "large responses", signal);
+      return await encoding(pause);
+    });
   }
   /**
    * Returns the whole body; no promise if it has been received already.

@@ -11,6 +11,7 @@ import { promisify } from "node:util";
 import { gzip, gzipSync } from "node:zlib";
 import { LIMITS, replyTooLarge } from "../limits/index.ts";
 import { partialJsonEncoder, prettyJson, type Static, type TSchema } from "../model/index.ts";
+import { SerialQueue } from "../platform/index.ts";
 import { withoutNewFields } from "./legacy-api.ts";
 
 /** Bit 0: indented. Bit 1: gzip. Bit 2: without the fields that Consul 1.8 does not have. */
@@ -170,10 +171,10 @@ const COMPRESSIONS_MAX = 32;
 /** The waiting and running compressions of the whole process, which has one pool of threads. */
 let compressionCount = 0;
 /**
- * The last compression of each queue. More threads would take the processors from the event loop,
- * and delay disk calls.
+ * Each queue uses one thread, and they take turns. More threads would take the processors from the
+ * event loop, and delay disk calls.
  */
-const compressionQueues: Promise<unknown>[] = Array.from({ length: 4 }, () => Promise.resolve());
+const compressionQueues = Array.from({ length: 4 }, () => new SerialQueue());
 
 function compress(bytes: Uint8Array): Encoded | Promise<Encoded> {
   if (bytes.length < GZIP_ASYNC_MIN_BYTES) return encodedBytes(gzipSync(bytes));
@@ -185,17 +186,14 @@ function compress(bytes: Uint8Array): Encoded | Promise<Encoded> {
 async function compressInThread(bytes: Uint8Array): Promise<Encoded> {
   compressionCount += 1;
   try {
+    const queue = compressionQueues.shift() as SerialQueue;
+    compressionQueues.push(queue);
     // A constant of this module would load zlib at each start.
-    const start = (): Promise<Buffer> => promisify(gzip)(bytes);
-    const compressed = (compressionQueues.shift() as Promise<unknown>).then(start);
-    compressionQueues.push(compressed.then(ignore, ignore));
-    return encodedBytes(await compressed);
+    return encodedBytes(await queue.run(() => promisify(gzip)(bytes)));
   } finally {
     compressionCount -= 1;
   }
 }
-
-function ignore(): void {}
 
 function encodedBytes(data: Uint8Array): Encoded {
   return { data, sizeBytes: data.length };

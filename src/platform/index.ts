@@ -31,6 +31,12 @@ export type {
 } from "./log/logger.ts";
 export { secondsTimestamp } from "./log/log-timestamp.ts";
 export { Deadline } from "./deadline.ts";
+export {
+  deadlineExceeded,
+  deadlineSignal,
+  ioTimeout,
+  type DeadlineSignal,
+} from "./deadline-signal.ts";
 export { verifiedText, withChecksum } from "./checksummed-json.ts";
 export { DISK_DEADLINE_MS, withDiskDeadlines, withoutDiskDeadlines } from "./disk-deadlines.ts";
 export { isUnreadable, readReplaceable } from "./unreadable-files.ts";
@@ -50,6 +56,7 @@ export { readFairly } from "./fair-reading.ts";
 export { pauseReading, readInSlices, readThrough, resumeReading } from "./pause-reading.ts";
 export { hashableKeyOf } from "./hashable-key.ts";
 export { KeyedQueue } from "./keyed-queue.ts";
+export { SerialQueue, SerialQueues } from "./serial-queue.ts";
 export {
   afterRunningFor,
   alignedDelayMs,

@@ -4,7 +4,7 @@
  * token from an unknown one.
  */
 import { getOrCreate } from "../collections/index.ts";
-import type { Clock } from "../platform/index.ts";
+import { deadlineSignal, SerialQueue, type Clock } from "../platform/index.ts";
 import {
   changesPermissions,
   DEFAULT_QUERY,
@@ -41,7 +41,7 @@ export interface TokenCatchUpOptions {
 
 export class TokenCatchUp {
   readonly #options: TokenCatchUpOptions;
-  #running = Promise.resolve(true);
+  readonly #waits = new SerialQueue();
   #queued: Promise<boolean> | undefined;
   /** The waits for the replication of a token that are in progress, by the token's secret. */
   readonly #replicating = new Map<string, Promise<void>>();
@@ -70,13 +70,12 @@ export class TokenCatchUp {
   async waitForLeader(): Promise<boolean> {
     if (this.#options.isReady()) return true;
     // A running call may have been answered before the caller's write.
-    return (this.#queued ??= this.#running =
-      this.#running.then(async () => {
-        this.#queued = undefined;
-        const { leadersIndex, consensus } = this.#options;
-        const index = await leadersIndex(WAIT_MS / 3).catch(() => 0);
-        return this.#waitUntil(() => consensus.appliedIndex >= index);
-      }));
+    return (this.#queued ??= this.#waits.run(async () => {
+      this.#queued = undefined;
+      const { leadersIndex, consensus } = this.#options;
+      const index = await leadersIndex(WAIT_MS / 3).catch(() => 0);
+      return this.#waitUntil(() => consensus.appliedIndex >= index);
+    }));
   }
 
   async #waitFor(secret: string): Promise<void> {
@@ -93,9 +92,9 @@ export class TokenCatchUp {
     if (primary === undefined) return;
     const query = { ...DEFAULT_QUERY, Datacenter: primary.datacenter, Token: secret };
     const args = { ...query, TokenID: secret, TokenIDType: "secret" } as const;
-    const deadline = new AbortController();
-    using _timer = clock.after(WAIT_MS / 3, () => deadline.abort());
-    const isGlobal = await primary.delegate.call("ACL.TokenRead", args, deadline).then(
+    using deadline = deadlineSignal(clock, WAIT_MS / 3, { countsPauses: true });
+    const { signal } = deadline;
+    const isGlobal = await primary.delegate.call("ACL.TokenRead", args, { signal }).then(
       ({ value }) => value.Token?.Local === false,
       // A deleted token must stay unknown while the primary datacenter is unreachable.
       () => false,

@@ -11,7 +11,7 @@ import { messageOf, RollcallError } from "../errors/index.ts";
 import type { MemoryBudget } from "../limits/index.ts";
 import { serverNameOf } from "../model/index.ts";
 import {
-  afterRunningFor,
+  deadlineSignal,
   hostPort,
   type AcceptedTls,
   type Disk,
@@ -379,18 +379,16 @@ export class TlsConfigurator {
     accept: (signal: AbortSignal) => Promise<AcceptedTls>,
   ): Promise<AcceptedTls | undefined> {
     const { clock, scheduler } = this.#options.platform;
-    const deadline = new AbortController();
-    const abort = (reason: string): void => {
-      deadline.abort(new RollcallError("net/dial", reason));
-      stream.destroy();
-    };
-    const timer = afterRunningFor(clock, timeoutMs, () => abort("tls: handshake timeout"));
+    const deadline = deadlineSignal(clock, timeoutMs, {
+      timeoutError: () => new RollcallError("net/dial", "tls: handshake timeout"),
+    });
+    deadline.signal.addEventListener("abort", () => stream.destroy());
     const handshake = startHandshake({ scheduler, memory: this.#options.memory }, peer.host, () =>
-      abort("tls: too many handshakes in progress"),
+      deadline.abort(new RollcallError("net/dial", "tls: too many handshakes in progress")),
     );
     const settled = (): void => {
       stream.off("close", settled);
-      timer[Symbol.dispose]();
+      deadline[Symbol.dispose]();
       handshake[Symbol.dispose]();
     };
     stream.on("close", settled);

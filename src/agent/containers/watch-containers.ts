@@ -17,7 +17,7 @@ import { messageOf } from "../../errors/index.ts";
 import { daemonAddress, DEFAULT_DOCKER_HOST } from "../../checks/index.ts";
 import { roundTrip } from "../../http-client/index.ts";
 import { sameRecord, type ServiceDefinition } from "../../model/index.ts";
-import { afterRunningFor, pause, type Logger, type Platform } from "../../platform/index.ts";
+import { deadlineSignal, pause, type Logger, type Platform } from "../../platform/index.ts";
 import type { LocalServices } from "../local/local-services.ts";
 import type { LocalState } from "../local/local-state.ts";
 import { prepareService } from "../local/prepare-service.ts";
@@ -245,13 +245,11 @@ class ContainerWatch {
   }
 
   async #read<T>(target: string, timeoutMs: number, signal: AbortSignal): Promise<T> {
-    const deadline = new AbortController();
-    using _timer = afterRunningFor(this.#options.platform.clock, timeoutMs, () =>
-      deadline.abort(new Error("the engine did not respond in time")),
-    );
-    const text = await this.#request(target, {
-      signal: AbortSignal.any([signal, deadline.signal]),
+    using deadline = deadlineSignal(this.#options.platform.clock, timeoutMs, {
+      signal,
+      timeoutError: () => new Error("the engine did not respond in time"),
     });
+    const text = await this.#request(target, { signal: deadline.signal });
     return JSON.parse(text) as T;
   }
 

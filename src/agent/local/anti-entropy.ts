@@ -14,7 +14,7 @@
  */
 import { messageOf, refused } from "../../errors/index.ts";
 import { sameRecord, type HealthCheck, type NodeService } from "../../model/index.ts";
-import { runInBatches } from "../../platform/index.ts";
+import { runInBatches, SerialQueue } from "../../platform/index.ts";
 import { DEFAULT_QUERY, isOutage, type Delegate } from "../../rpc/index.ts";
 import type { DescribeToken } from "../describe-token.ts";
 import type { NodeInfo } from "../node-info.ts";
@@ -59,7 +59,7 @@ export interface AntiEntropyOptions extends RegistrationContext {
 export class AntiEntropy implements Disposable {
   readonly #options: AntiEntropyOptions;
   readonly #schedule: SyncSchedule;
-  #running: Promise<boolean> = Promise.resolve(true);
+  readonly #syncs = new SerialQueue();
   #queued: Promise<boolean> | undefined;
   readonly #outputTimers = new Map<string, Disposable>();
   #isNodeInSync = false;
@@ -124,8 +124,7 @@ export class AntiEntropy implements Disposable {
    */
   async syncChanges(): Promise<void> {
     if (this.#isPaused) return;
-    // Assigned synchronously, so that no later sync runs at the same time.
-    this.#queued ??= this.#running = this.#running.then(async () => {
+    this.#queued ??= this.#syncs.run(async () => {
       this.#queued = undefined;
       const succeeded = await this.#runSync(async () => {
         if (!this.#hasCompared || this.#options.nameConflict.isContested) {
@@ -191,7 +190,7 @@ export class AntiEntropy implements Disposable {
    */
   async end(): Promise<void> {
     this[Symbol.dispose]();
-    await this.#running;
+    await this.#syncs.idle;
   }
 
   [Symbol.dispose](): void {
@@ -202,14 +201,13 @@ export class AntiEntropy implements Disposable {
   }
 
   #enqueueFullSync(): Promise<boolean> {
-    this.#running = this.#running.then(() =>
+    return this.#syncs.run(() =>
       this.#runSync(async () => {
         const isCompared = await this.#tryToCompare();
         await this.#pushChanges();
         if (isCompared) this.#syncError = undefined;
       }),
     );
-    return this.#running;
   }
 
   /** Returns whether all records were written, except those that ACLs refused. */

@@ -1,11 +1,12 @@
 /** JSON files with known content, so that an unchanged file is not written again. */
 import { createHash } from "node:crypto";
-import { withChecksum, type Disk } from "../../platform/index.ts";
+import { SerialQueues, withChecksum, type Disk } from "../../platform/index.ts";
 
 export class TrackedFiles {
   readonly #disk: Disk;
   readonly #digests = new Map<string, string>();
-  readonly #lastChanges = new Map<string, Promise<void>>();
+  /** The changes of each path. Two services change one file when a check moves between them. */
+  readonly #changes = new SerialQueues();
 
   constructor(disk: Disk) {
     this.#disk = disk;
@@ -22,7 +23,7 @@ export class TrackedFiles {
    * @throws {RollcallError} `disk/failed`
    */
   write(path: string, text: string): Promise<void> {
-    return this.#enqueueChange(path, async () => {
+    return this.#changes.run(path, async () => {
       const bytes = withChecksum(text);
       const digest = digestOf(bytes);
       if (this.#digests.get(path) === digest) return;
@@ -39,26 +40,12 @@ export class TrackedFiles {
    * @throws {RollcallError} `disk/failed`
    */
   remove(path: string): Promise<void> {
-    return this.#enqueueChange(path, async () => {
+    return this.#changes.run(path, async () => {
       if (!this.#digests.has(path)) return;
       this.#digests.set(path, "");
       await this.#disk.remove(path);
       this.#digests.delete(path);
     });
-  }
-
-  /**
-   * Runs a change of a file after the earlier changes of that file. Two services change the same
-   * file when a check moves from one to the other.
-   */
-  async #enqueueChange(path: string, change: () => Promise<void>): Promise<void> {
-    const changed = this.#lastChanges.get(path)?.then(change, change) ?? change();
-    this.#lastChanges.set(path, changed);
-    try {
-      await changed;
-    } finally {
-      if (this.#lastChanges.get(path) === changed) this.#lastChanges.delete(path);
-    }
   }
 }
 

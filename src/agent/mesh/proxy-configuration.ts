@@ -37,6 +37,7 @@ import {
 import { messageOf } from "../../errors/index.ts";
 import { LimitError, LIMITS, memoryUpTo, type Account } from "../../limits/index.ts";
 import { oncePer, unsupportedFieldOf, type NodeService } from "../../model/index.ts";
+import type { SerialQueue } from "../../platform/index.ts";
 import type { LocalState, ServiceEntry } from "../local/local-state.ts";
 import { tokenOf } from "../local/registration-context.ts";
 import { PreviousUpstreams } from "./previous-upstreams.ts";
@@ -100,10 +101,10 @@ export interface ProxyConfigurationOptions extends MeshOptions {
   readonly id: string;
   readonly sources: SharedSources;
   /**
-   * The last rebuild of any proxy, and the endpoints that it has encoded. One runs at a time, since
-   * it can need the whole pool.
+   * The rebuilds of all proxies, and the endpoints that the last one has encoded. One runs at a
+   * time, since it can need the whole pool.
    */
-  readonly recent: { rebuild: Promise<void>; endpoints?: ResourceSet["endpoints"] };
+  readonly recent: { readonly rebuilds: SerialQueue; endpoints?: ResourceSet["endpoints"] };
   /** Called when the last Envoy has disconnected. */
   readonly onUnused: () => void;
 }
@@ -210,7 +211,7 @@ export class ProxyConfiguration implements Disposable {
   readonly #rebuildSoon = (): void => {
     const { clock, recent } = this.#options;
     this.#delay ??= clock.after(REBUILD_DELAY_MS, () => {
-      recent.rebuild = recent.rebuild.then(() => this.#rebuild());
+      void recent.rebuilds.run(() => this.#rebuild());
     });
   };
 

@@ -3,7 +3,7 @@ import type { PermissionSource } from "../../acl/index.ts";
 import type { ProxySource, ProxySubscriber } from "../../connect/xds/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import type { NodeService } from "../../model/index.ts";
-import { every } from "../../platform/index.ts";
+import { every, SerialQueue } from "../../platform/index.ts";
 import {
   faultOf,
   ProxyConfiguration,
@@ -39,7 +39,7 @@ export interface ProxyConfigurationsOptions extends MeshOptions {
 export class ProxyConfigurations implements ProxySource, Disposable {
   readonly #options: ProxyConfigurationsOptions;
   readonly #sources: SharedSources;
-  readonly #recent: ProxyConfigurationOptions["recent"] = { rebuild: Promise.resolve() };
+  readonly #recent: ProxyConfigurationOptions["recent"] = { rebuilds: new SerialQueue() };
   readonly #proxies = new Map<string, ProxyConfiguration>();
   /** Ends the checks of a configuration that no Envoy uses, by proxy ID. */
   readonly #unused = new Map<string, () => void>();

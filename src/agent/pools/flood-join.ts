@@ -3,7 +3,7 @@
  * to another datacenter (Consul: agent/router/serf_flooder.go).
  */
 import { messageOf } from "../../errors/index.ts";
-import { afterRunningFor, type Clock, type Logger } from "../../platform/index.ts";
+import { deadlineSignal, type Clock, type Logger } from "../../platform/index.ts";
 import { knownServer, type KnownServer } from "../../rpc/index.ts";
 import type { Pools } from "./pools.ts";
 
@@ -70,11 +70,9 @@ export class FloodJoin implements Disposable {
   async #join({ name, address, tags }: KnownServer): Promise<void> {
     const { pools, logger, datacenter, clock } = this.#options;
     const host = address.slice(0, address.lastIndexOf(":"));
-    const timeout = new AbortController();
-    using _timer = afterRunningFor(clock, JOIN_TIMEOUT_MS, () => timeout.abort());
-    const signal = AbortSignal.any([this.#abort.signal, timeout.signal]);
+    using deadline = deadlineSignal(clock, JOIN_TIMEOUT_MS, { signal: this.#abort.signal });
     try {
-      await pools.join([`${host}:${tags.WanJoinPort}`], "wan", signal);
+      await pools.join([`${host}:${tags.WanJoinPort}`], "wan", deadline.signal);
       logger.debug("Successfully performed flood-join for server at address", {
         server: `${name}.${datacenter}`,
       });

@@ -14,8 +14,9 @@ import {
   type CheckServiceNode,
 } from "../../model/index.ts";
 import {
-  afterRunningFor,
+  deadlineSignal,
   hostPort,
+  ioTimeout,
   type IpAddress,
   type Logger,
   type Random,
@@ -77,13 +78,14 @@ export class GatewayDialer {
     const failures: string[] = [];
     const isPrimary = datacenter === config.primaryDatacenter;
     for (const gateway of await this.#gatewaysTo(isPrimary, signal)) {
-      const timeout = new AbortController();
-      using _timer = afterRunningFor(clock, ATTEMPT_MS, () =>
-        timeout.abort(new RollcallError("net/dial", "i/o timeout")),
-      );
+      using deadline = deadlineSignal(clock, ATTEMPT_MS, { signal, timeoutError: ioTimeout });
       try {
-        const either = AbortSignal.any([signal, timeout.signal]);
-        const stream = await tls.connectThroughGateway(gateway, serverName, protocol, either);
+        const stream = await tls.connectThroughGateway(
+          gateway,
+          serverName,
+          protocol,
+          deadline.signal,
+        );
         this.#failedAt.delete(keyOf(isPrimary, gateway));
         return stream;
       } catch (error) {

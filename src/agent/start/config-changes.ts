@@ -1,6 +1,6 @@
 /** Applies changes to a running agent: reloads, new tokens, and changes of files and containers. */
 import type { LocalAgent } from "../../http/index.ts";
-import { KeyedQueue } from "../../platform/index.ts";
+import { KeyedQueue, SerialQueue } from "../../platform/index.ts";
 import { watchConfig } from "../config-watcher.ts";
 import type { Registrations } from "../local/registrations.ts";
 import { reloadConfig } from "../reload-config.ts";
@@ -25,18 +25,13 @@ export function createConfigChanges(
 ): ConfigChanges {
   const { scope, platform, logger, config, replaceConfig } = base;
   const reloads = scope.use(new KeyedQueue());
-  let lastChange = Promise.resolve();
-  const inOrder = (change: () => Promise<void>): Promise<void> => {
-    const next = lastChange.then(change);
-    lastChange = next.catch(() => {});
-    return next;
-  };
+  const changes = new SerialQueue();
 
   return {
     reload: () =>
-      reloads.run("reload", () => inOrder(() => reloadConfig(base, cluster, local, watches))),
+      reloads.run("reload", () => changes.run(() => reloadConfig(base, cluster, local, watches))),
     setToken: (slot, token) =>
-      inOrder(async () => {
+      changes.run(async () => {
         replaceConfig(await withNewToken({ disk: platform.disk, logger }, config(), slot, token));
         // The new token may allow writes that were refused before.
         local.antiEntropy.serversChanged();

@@ -11,6 +11,7 @@ import { messageOf, RollcallError } from "../../errors/index.ts";
 import { formatDuration, MILLISECOND } from "../../go/index.ts";
 import {
   every,
+  SerialQueue,
   verifiedText,
   withChecksum,
   type Logger,
@@ -91,12 +92,13 @@ export function recordLastSeen(
         logger.error("failed to write server metadata", { error: messageOf(error) });
       });
   };
-  let writing = write();
-  const timer = every(clock, INTERVAL_MS, () => void (writing = writing.then(write)));
+  const writes = new SerialQueue();
+  void writes.run(write);
+  const timer = every(clock, INTERVAL_MS, () => void writes.run(write));
   return {
     [Symbol.asyncDispose]: () => {
       timer[Symbol.dispose]();
-      return writing;
+      return writes.idle;
     },
   };
 }

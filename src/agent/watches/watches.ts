@@ -8,7 +8,8 @@ import { messageOf, RollcallError } from "../../errors/index.ts";
 import { encodeKeyText } from "../../go/index.ts";
 import { clientError, roundTrip, sendWithRedirects, showUrl } from "../../http-client/index.ts";
 import {
-  afterRunningFor,
+  deadlineExceeded,
+  deadlineSignal,
   type Logger,
   type Platform,
   type ProcessResult,
@@ -170,10 +171,10 @@ export class Watches implements Disposable {
     const { platform, logger } = this.#options;
     const { url, method, headers, timeoutMs, skipVerify } = hook;
     const watch = withoutSecretParts(showUrl(url));
-    const timeout = new AbortController();
-    using _limit = afterRunningFor(platform.clock, timeoutMs, () =>
-      timeout.abort(new Error("context deadline exceeded")),
-    );
+    using deadline = deadlineSignal(platform.clock, timeoutMs, {
+      signal: stop,
+      timeoutError: deadlineExceeded,
+    });
     const own = { "content-type": ["application/json"], "x-consul-index": [String(index)] };
     try {
       const { statusCode, statusText, body } = await sendWithRedirects(
@@ -186,7 +187,7 @@ export class Watches implements Disposable {
           body: `${json}\n`,
         },
         {
-          signal: AbortSignal.any([stop, timeout.signal]),
+          signal: deadline.signal,
           tls: { skipVerify },
           bodyMaxBytes: OUTPUT_MAX_BYTES,
           followsRedirects: false,

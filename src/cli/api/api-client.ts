@@ -8,7 +8,7 @@ import type { Duplex } from "node:stream";
 import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 import { escapePath, escapeQuery, type Query } from "../../go/index.ts";
 import { jsonDecoder, struct, text } from "../../model/index.ts";
-import type { Platform } from "../../platform/index.ts";
+import { deadlineSignal, type Platform } from "../../platform/index.ts";
 import { readApiConfig, type ApiConfig } from "./api-config.ts";
 import { findApiProxy, type ApiProxy } from "./api-proxy.ts";
 import { prefixErrors, type CommandContext } from "../command.ts";
@@ -370,10 +370,12 @@ async function dial(
   proxy: ApiProxy | undefined,
   ofRequest: AbortSignal | undefined,
 ): Promise<Duplex> {
-  const abort = new AbortController();
-  using _timer = clock.after(DIAL_TIMEOUT_MS, () => abort.abort(failed("i/o timeout")));
-  const signal =
-    ofRequest === undefined ? abort.signal : AbortSignal.any([abort.signal, ofRequest]);
+  using deadline = deadlineSignal(clock, DIAL_TIMEOUT_MS, {
+    signal: ofRequest,
+    timeoutError: () => failed("i/o timeout"),
+    countsPauses: true,
+  });
+  const { signal } = deadline;
   if (proxy !== undefined) return await proxy.connect(signal);
   return await network.connect(remote, { signal, ...(tls === undefined ? {} : { tls }) });
 }

@@ -1,7 +1,7 @@
 /** `rollcall demo`: runs a cluster with a small shop, and causes failures at the press of a key. */
 import { readDemoState, startDemo, type Demo, type Incident } from "../../demo/index.ts";
 import { messageOf } from "../../errors/index.ts";
-import { DisposableScope, pause } from "../../platform/index.ts";
+import { DisposableScope, pause, SerialQueue } from "../../platform/index.ts";
 import {
   abortOnSignal,
   checkArgumentCount,
@@ -178,7 +178,7 @@ async function serve(session: Session, quit: () => void): Promise<void> {
   const { clock } = context.platform;
   screen.printCommands(running);
 
-  let steps = Promise.resolve();
+  const steps = new SerialQueue();
   const waiting = new Set<Incident>();
   const play = async (incident: Incident): Promise<void> => {
     waiting.delete(incident);
@@ -194,7 +194,7 @@ async function serve(session: Session, quit: () => void): Promise<void> {
     // A key that is held down must not queue hundreds of steps.
     if (incident === undefined || waiting.has(incident)) return;
     waiting.add(incident);
-    steps = steps.then(() => play(incident));
+    void steps.run(() => play(incident));
   });
   if (keys === undefined) {
     screen.print("", "The demo is running. In a terminal, it has keys that cause failures.");
@@ -206,6 +206,6 @@ async function serve(session: Session, quit: () => void): Promise<void> {
     screen.showPanel(running, await readDemoState(running.cluster).catch(() => undefined));
     await pause(clock, PANEL_INTERVAL_MS, signal);
   }
-  await steps;
+  await steps.idle;
   screen.hidePanel();
 }

@@ -2,7 +2,7 @@
 import { refused, RollcallError } from "../../errors/index.ts";
 import type { Query } from "../../go/index.ts";
 import type { Status } from "../../health-rules/index.ts";
-import { pause } from "../../platform/index.ts";
+import { deadlineSignal, pause } from "../../platform/index.ts";
 import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import {
@@ -85,14 +85,17 @@ async function readInTime(
   blocking: Query,
   interrupted?: AbortSignal,
 ): Promise<HealthResult> {
-  const timeout = new AbortController();
-  using _timer = platform.clock.after(TIMEOUT_MS, () => timeout.abort());
-  const signal = AbortSignal.any([timeout.signal, ...(interrupted ? [interrupted] : [])]);
+  using deadline = deadlineSignal(platform.clock, TIMEOUT_MS, {
+    signal: interrupted,
+    countsPauses: true,
+  });
+  const { signal } = deadline;
   const datacenter = flags.text("datacenter");
   try {
     return await readHealth({ api, service, datacenter, blocking, signal });
   } catch (error) {
-    throw timeout.signal.aborted ? refused(`No response within ${TIMEOUT_MS / 1000} s`) : error;
+    const isLate = signal.aborted && !interrupted?.aborted;
+    throw isLate ? refused(`No response within ${TIMEOUT_MS / 1000} s`) : error;
   }
 }
 

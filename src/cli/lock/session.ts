@@ -4,7 +4,7 @@
  */
 import { RollcallError } from "../../errors/index.ts";
 import { jsonDecoder, struct, text } from "../../model/index.ts";
-import { pause, type Clock } from "../../platform/index.ts";
+import { deadlineSignal, pause, type Clock } from "../../platform/index.ts";
 import type { ApiClient } from "../api/api-client.ts";
 
 const TTL_MS = 15_000;
@@ -58,10 +58,9 @@ export async function openSession(
     async [Symbol.asyncDispose]() {
       disposed.abort();
       await renewing;
-      const timeout = new AbortController();
-      using _timer = clock.after(DESTROY_TIMEOUT_MS, () => timeout.abort());
+      using deadline = deadlineSignal(clock, DESTROY_TIMEOUT_MS, { countsPauses: true });
       // If this fails, the session ends with its TTL.
-      await put("destroy", timeout.signal);
+      await put("destroy", deadline.signal);
     },
   };
 }

@@ -55,13 +55,21 @@ export async function readSnapshot(
   const records = snapshotRecords(visit);
   // Damage can look like an invalid record. So the error of a record skips all later ones, and
   // counts only if the checksums match.
-  let extracted = Promise.resolve();
-  const write = (slice: Uint8Array): Promise<void> => {
-    // The archive's buffer can change after the write.
-    extracted = extracted.then(() => records.push(Uint8Array.from(slice)));
-    return extracted.catch(() => undefined);
+  let failure: Error | undefined;
+  const write = async (slice: Uint8Array): Promise<void> => {
+    try {
+      // The archive's buffer can change after the write.
+      if (failure === undefined) records.push(Uint8Array.from(slice));
+    } catch (error) {
+      failure = error as Error;
+    }
   };
+  const finish = async (): Promise<void> => {
+    if (failure !== undefined) throw failure;
+    records.end();
+  };
+
   const meta = await prefixErrors(READ_ERROR, readArchive(archive, { write }));
-  await prefixErrors("Error extracting snapshot data", extracted.then(records.end));
+  await prefixErrors("Error extracting snapshot data", finish());
   return meta;
 }

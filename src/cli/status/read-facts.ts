@@ -11,6 +11,7 @@ import type {
 } from "@rollcall/client";
 import { messageOf } from "../../errors/index.ts";
 import type { ServerReports } from "../../model/index.ts";
+import { deadlineSignal } from "../../platform/index.ts";
 import { ApiClient, type ApiResponse } from "../api/api-client.ts";
 import { readApiConfig } from "../api/api-config.ts";
 import type { CommandContext } from "../command.ts";
@@ -38,9 +39,8 @@ const UNHEALTHY = 429;
 export async function readFacts(context: CommandContext, timeoutMs: number): Promise<Facts> {
   const config = await readApiConfig(context);
   using api = new ApiClient(config, context.platform, context.setAdvice);
-  const deadline = new AbortController();
+  using deadline = deadlineSignal(context.platform.clock, timeoutMs, { countsPauses: true });
   const { signal } = deadline;
-  using _timer = context.platform.clock.after(timeoutMs, () => deadline.abort());
   const late = new Promise<Fact<never>>((resolve) => {
     const error = `No response within ${timeoutMs / 1000} s`;
     signal.addEventListener("abort", () => resolve({ error }));

@@ -1,5 +1,6 @@
 /** `rollcall troubleshoot ports`: tells which TCP ports of a server accept connections. */
 import { RollcallError } from "../../errors/index.ts";
+import { deadlineSignal } from "../../platform/index.ts";
 import { Failure, type Command, type CommandContext } from "../command.ts";
 import { flag } from "../flags.ts";
 
@@ -57,15 +58,14 @@ async function acceptsConnections(
   host: string,
   port: number,
 ): Promise<boolean> {
-  const timeout = new AbortController();
-  using _timer = platform.clock.after(TIMEOUT_MS, () => timeout.abort());
+  using deadline = deadlineSignal(platform.clock, TIMEOUT_MS, { countsPauses: true });
   try {
-    const stream = await platform.network.connect({ host, port }, { signal: timeout.signal });
+    const stream = await platform.network.connect({ host, port }, { signal: deadline.signal });
     stream.on("error", () => {}); // Irrelevant once connected.
     stream.destroy();
     return true;
   } catch (error) {
-    if (timeout.signal.aborted || error instanceof RollcallError) return false;
+    if (deadline.signal.aborted || error instanceof RollcallError) return false;
     throw error;
   }
 }

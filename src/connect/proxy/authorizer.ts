@@ -4,7 +4,7 @@
  */
 import { bool, jsonDecoder, struct, text } from "../../model/index.ts";
 import { messageOf } from "../../errors/index.ts";
-import { afterRunningFor, every, type Clock, type Logger } from "../../platform/index.ts";
+import { deadlineSignal, every, type Clock, type Logger } from "../../platform/index.ts";
 import type { AgentApi } from "./agent-api.ts";
 
 export interface Decision {
@@ -93,13 +93,12 @@ export class Authorizer implements Disposable {
   /** @throws {RollcallError} if the agent does not respond */
   async #authorize(uri: string): Promise<Decision> {
     const { api, clock, service } = this.#options;
-    const deadline = new AbortController();
-    using _timer = afterRunningFor(clock, REQUEST_TIMEOUT_MS, () =>
-      deadline.abort(new Error("the agent did not respond in time")),
-    );
+    using deadline = deadlineSignal(clock, REQUEST_TIMEOUT_MS, {
+      signal: this.#stopped.signal,
+      timeoutError: () => new Error("the agent did not respond in time"),
+    });
     const body = JSON.stringify({ Target: service, ClientCertURI: uri, ClientCertSerial: "" });
-    const signal = AbortSignal.any([deadline.signal, this.#stopped.signal]);
-    const answer = await api.post("/v1/agent/connect/authorize", body, signal);
+    const answer = await api.post("/v1/agent/connect/authorize", body, deadline.signal);
     const { Authorized: isAllowed, Reason: reason } = decodeAnswer(answer);
     return { isAllowed, reason };
   }

@@ -6,10 +6,10 @@ import type { Duplex } from "node:stream";
 import { messageOf } from "../../errors/index.ts";
 import { BUDGET_SHARE, LimitLog, MemoryBudget } from "../../limits/index.ts";
 import {
-  afterRunningFor,
-  RepeatLimit,
+  deadlineSignal,
   hostPort,
   noMeter,
+  RepeatLimit,
   type IpAddress,
   type Logger,
   type Platform,
@@ -71,10 +71,9 @@ async function secureCaller(
   { platform: { network, clock }, settings, identity }: InboundOptions,
 ): Promise<Caller> {
   using _handshake = handshake;
-  const deadline = new AbortController();
-  using _timer = afterRunningFor(clock, settings.handshakeTimeoutMs, () =>
-    deadline.abort(new Error("the TLS handshake took too long")),
-  );
+  using deadline = deadlineSignal(clock, settings.handshakeTimeoutMs, {
+    timeoutError: () => new Error("the TLS handshake took too long"),
+  });
   await handshake.turn();
   const accepted = await network.secureAccepted(stream, {
     signal: deadline.signal,
@@ -105,9 +104,9 @@ async function connectLocally(
   local: IpAddress,
   timeoutMs: number,
 ): Promise<Duplex> {
-  const deadline = new AbortController();
-  using _timer = afterRunningFor(clock, timeoutMs, () =>
-    deadline.abort(new Error(`the service did not accept the connection within ${timeoutMs} ms`)),
-  );
+  using deadline = deadlineSignal(clock, timeoutMs, {
+    timeoutError: () =>
+      new Error(`the service did not accept the connection within ${timeoutMs} ms`),
+  });
   return network.connect(local, { signal: deadline.signal });
 }

@@ -10,7 +10,8 @@ import { getOrCreate } from "../../collections/index.ts";
 import { messageOf } from "../../errors/index.ts";
 import { int, jsonDecoder, list, struct, text } from "../../model/index.ts";
 import {
-  afterRunningFor,
+  deadlineExceeded,
+  deadlineSignal,
   hostPort,
   pause,
   type Instant,
@@ -146,14 +147,13 @@ class Upstream {
   async serve(client: Duplex): Promise<void> {
     const { platform, settings, traffic } = this.#options;
     const { clock } = platform;
-    const deadline = new AbortController();
-    using timer = afterRunningFor(clock, settings.connectTimeoutMs, () =>
-      deadline.abort(new Error("context deadline exceeded")),
-    );
+    using deadline = deadlineSignal(clock, settings.connectTimeoutMs, {
+      timeoutError: deadlineExceeded,
+    });
     client.once("close", () => deadline.abort(new Error("the program closed the connection")));
     await Promise.race([this.#known, rejection(deadline.signal)]);
     const { service, load } = await this.#connect(deadline.signal);
-    timer[Symbol.dispose]();
+    deadline[Symbol.dispose]();
     load.connectionCount += 1;
     try {
       await relay(client, service, traffic, clock);

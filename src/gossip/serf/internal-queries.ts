@@ -3,7 +3,7 @@
  * conflicts, pings and keyring changes.
  */
 import { messageOf, refused, RollcallError } from "../../errors/index.ts";
-import { withChecksum, type Disk, type Logger } from "../../platform/index.ts";
+import { SerialQueue, withChecksum, type Disk, type Logger } from "../../platform/index.ts";
 import type { Keyring } from "../index.ts";
 import { decodeSerfMessage, encodeSerfMessage, type KeyResponse } from "./wire/index.ts";
 import type { IncomingQuery } from "./incoming-query.ts";
@@ -172,7 +172,7 @@ export function keyText(key: Uint8Array): string {
 export class KeyringFile {
   readonly #disk: Disk;
   readonly #path: string;
-  #last: Promise<void> = Promise.resolve();
+  readonly #writes = new SerialQueue();
 
   constructor(disk: Disk, path: string) {
     this.#disk = disk;
@@ -185,12 +185,10 @@ export class KeyringFile {
    * @throws {RollcallError} `disk/failed`
    */
   write(keyring: Keyring): Promise<void> {
-    const replace = (): Promise<void> => {
+    return this.#writes.run(() => {
       const texts = keyring.keys.map(({ bytes }) => keyText(bytes));
       const content = withChecksum(JSON.stringify(texts, undefined, INDENT));
       return this.#disk.replace(this.#path, content, { mode: PRIVATE_FILE });
-    };
-    this.#last = this.#last.then(replace, replace);
-    return this.#last;
+    });
   }
 }

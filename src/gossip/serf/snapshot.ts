@@ -10,6 +10,7 @@ import { dirname } from "node:path";
 import { messageOf } from "../../errors/index.ts";
 import {
   everyAligned,
+  SerialQueue,
   type Clock,
   type Disk,
   type DiskFile,
@@ -170,8 +171,7 @@ export class Snapshot implements AsyncDisposable {
    * The timer that writes the pending lines. It is set from a change until the end of that write.
    */
   #flushTimer: Disposable | undefined;
-  /** The last queued write. Never rejects. */
-  #work: Promise<void> = Promise.resolve();
+  readonly #writes = new SerialQueue();
 
   constructor(options: SnapshotOptions, file: DiskFile, { state, validBytes }: Replayed) {
     this.#options = options;
@@ -214,7 +214,7 @@ export class Snapshot implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    if (this.#isClosed) return this.#work;
+    if (this.#isClosed) return this.#writes.idle;
     this.#recordTime();
     this.#isClosed = true;
     this.#checks[Symbol.dispose]();
@@ -262,8 +262,7 @@ export class Snapshot implements AsyncDisposable {
   }
 
   #flush(mode: "buffer" | "sync"): Promise<void> {
-    this.#work = this.#work.then(() => this.#write(mode));
-    return this.#work;
+    return this.#writes.run(() => this.#write(mode));
   }
 
   async #write(mode: "buffer" | "sync"): Promise<void> {

@@ -15,6 +15,7 @@ import { once } from "node:events";
 import { closeSync, constants, existsSync, openSync } from "node:fs";
 import type { Socket } from "node:net";
 import type { Readable, Writable } from "node:stream";
+import { SerialQueue } from "../serial-queue.ts";
 
 export interface PipedOptions extends Pick<SpawnOptions, "detached" | "env" | "windowsHide"> {
   readonly input: "pipe" | "ignore" | "inherit";
@@ -79,21 +80,19 @@ const SHELL_SCRIPT = `exec 9<&0; ${SHELL_FDS.reduce(
  */
 const spareFds: number[] = [];
 /** Callers take turns, so that only one shell runs at a time. */
-let lastTurn: Promise<unknown> = Promise.resolve();
+const turns = new SerialQueue();
 
 type Pipe = Readonly<{ childFd: number; stream: Socket }>;
 
 /** Returns undefined if no pipe can be created now. */
 async function openPipe(direction: "input" | "output"): Promise<Pipe | undefined> {
   if (process.platform !== "linux") return undefined;
-  const turn = lastTurn.then(async () => {
+  const opening = turns.run(async () => {
     if (spareFds.length === 0) await createPipes();
     const readFd = spareFds.pop();
     return readFd === undefined ? undefined : connectPipe(readFd, direction === "input");
   });
-  const pipe = turn.catch(() => undefined);
-  lastTurn = pipe;
-  return pipe;
+  return opening.catch(() => undefined);
 }
 
 function connectPipe(readFd: number, isInput: boolean): Pipe {

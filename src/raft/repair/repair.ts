@@ -12,7 +12,7 @@
  * fault.
  */
 import { messageOf } from "../../errors/index.ts";
-import { RepeatLimit } from "../../platform/index.ts";
+import { RepeatLimit, SerialQueue } from "../../platform/index.ts";
 import type { RaftOptions } from "../api.ts";
 import type { Applier } from "../applier.ts";
 import { votersOf, type Configuration } from "../core/configuration.ts";
@@ -49,8 +49,8 @@ export class Repair implements Disposable {
   readonly #parts: RepairParts;
   readonly #warnings: RepeatLimit;
   #mark: DamageMark | undefined;
-  /** The last write of the mark or the voters. They must not overtake each other. */
-  #writing: Promise<void> = Promise.resolve();
+  /** The writes of the mark and the voters, which must not overtake each other. */
+  readonly #writes = new SerialQueue();
   /** The leader that this server has followed without a break while it needs a copy. */
   #source: { readonly term: number; readonly since: number } | undefined;
   #savedConfiguration: Configuration | undefined;
@@ -86,7 +86,7 @@ export class Repair implements Disposable {
   markStateWrong(reason: string): Promise<void> {
     const mark = { ...(this.#mark ?? NO_DAMAGE), reason, isStateWrong: true };
     this.#mark = mark;
-    return this.#write(() => saveDamageMark(this.#options, mark));
+    return this.#writes.run(() => saveDamageMark(this.#options, mark));
   }
 
   /** Continues the repair. Call it after each step of the core. */
@@ -100,17 +100,17 @@ export class Repair implements Disposable {
     if (configuration !== this.#savedConfiguration && configuration.servers.length > 0) {
       this.#savedConfiguration = configuration;
       const voters = votersOf(configuration).map(({ id }) => id);
-      this.#write(() => saveKnownVoters(this.#options, voters)).catch(warn);
+      this.#writes.run(() => saveKnownVoters(this.#options, voters)).catch(warn);
     }
     if (this.#mark === undefined || !hasState) return;
     this.#mark = undefined;
     logger.info("the repair is complete");
-    this.#write(() => clearDamageMark(this.#options)).catch(warn);
+    this.#writes.run(() => clearDamageMark(this.#options)).catch(warn);
   }
 
   /** Resolves once no file is being written. */
   get idle(): Promise<void> {
-    return this.#writing;
+    return this.#writes.idle;
   }
 
   [Symbol.dispose](): void {
@@ -168,12 +168,6 @@ export class Repair implements Disposable {
     }
     await wal.resetTo(0, 0);
     await saveDamageMark(this.#options, { ...mark, isStateWrong: false });
-  }
-
-  #write(write: () => Promise<void>): Promise<void> {
-    const written = this.#writing.then(write);
-    this.#writing = written.catch(() => undefined);
-    return written;
   }
 
   #verifyLater(): Disposable {

@@ -13,7 +13,7 @@
  * Without the file, or with a damaged one, the server only refuses more votes.
  */
 import { messageOf } from "../../errors/index.ts";
-import { readReplaceable } from "../../platform/index.ts";
+import { readReplaceable, SerialQueue } from "../../platform/index.ts";
 import type { RaftOptions } from "../api.ts";
 import { votersOf, type Configuration, type ServerId } from "../core/configuration.ts";
 import type { CoreState, Partner } from "../core/core-state.ts";
@@ -49,7 +49,7 @@ export class VotingPartner {
    * write fails.
    */
   #partner: Partner | undefined;
-  #writing: Promise<void> = Promise.resolve();
+  readonly #writes = new SerialQueue();
   /** The partner in the latest configuration, which is cached because each step asks for it. */
   #latest: { readonly configuration: Configuration; readonly id: ServerId | undefined } | undefined;
 
@@ -64,7 +64,7 @@ export class VotingPartner {
 
   /** Resolves once the file is not being written. */
   get idle(): Promise<void> {
-    return this.#writing;
+    return this.#writes.idle;
   }
 
   /**
@@ -83,7 +83,7 @@ export class VotingPartner {
       const isEarlier = core.lacksLostEntries && log.configurationIndex <= this.#partner.has.index;
       if (isEarlier) return undefined;
       this.#partner = undefined;
-      return this.#write(() => disk.remove(pathOf(directory)));
+      return this.#writes.run(() => disk.remove(pathOf(directory)));
     }
     // A later configuration can be among the lost entries.
     if (id === undefined || log.configurationIndex > commitIndex || core.lacksLostEntries) {
@@ -91,9 +91,11 @@ export class VotingPartner {
     }
     const partner = { id, has: { index: commitIndex, term: log.termAt(commitIndex) ?? 0 } };
     this.#partner = partner;
-    this.#write(() => disk.replace(pathOf(directory), encodeCheckedJson(partner))).catch(
-      (error: unknown) => logger.warn("failed to write partner.json", { error: messageOf(error) }),
-    );
+    this.#writes
+      .run(() => disk.replace(pathOf(directory), encodeCheckedJson(partner)))
+      .catch((error: unknown) =>
+        logger.warn("failed to write partner.json", { error: messageOf(error) }),
+      );
     return undefined;
   }
 
@@ -103,11 +105,5 @@ export class VotingPartner {
       this.#latest = { configuration, id: partnerAmong(voters, this.#options.id) };
     }
     return this.#latest.id;
-  }
-
-  #write(write: () => Promise<void>): Promise<void> {
-    const written = this.#writing.then(write);
-    this.#writing = written.catch(() => undefined);
-    return written;
   }
 }

@@ -12,6 +12,7 @@
  * Votes and acknowledgments of a later term wait for a write of the log. So the server gives none
  * while an unwanted snapshot is on its disk.
  */
+import { SerialQueue } from "../../platform/index.ts";
 import { RaftError, type SnapshotSink, type SnapshotStore, type StoredSnapshot } from "../api.ts";
 import type { DiskWriter } from "../disk-writer.ts";
 
@@ -28,7 +29,7 @@ export interface SnapshotClaim {
 export class SnapshotGate {
   readonly #snapshots: SnapshotStore;
   readonly #writer: Pick<DiskWriter, "holdUntil">;
-  #last: Promise<void> = Promise.resolve();
+  readonly #commits = new SerialQueue();
 
   constructor(snapshots: SnapshotStore, writer: Pick<DiskWriter, "holdUntil">) {
     this.#snapshots = snapshots;
@@ -37,7 +38,7 @@ export class SnapshotGate {
 
   /** Resolves once no unwanted snapshot can be the newest one. */
   get idle(): Promise<void> {
-    return this.#last;
+    return this.#commits.idle;
   }
 
   /**
@@ -48,9 +49,8 @@ export class SnapshotGate {
     await sink.flush();
     // Snapshots pass one at a time, because the server installs the newest one, which must not be
     // the unwanted one of another term.
-    const committed = this.#last.then(() => this.#commitIfWanted(sink, claim));
-    this.#last = committed.catch(() => undefined);
-    this.#writer.holdUntil(this.#last);
+    const committed = this.#commits.run(() => this.#commitIfWanted(sink, claim));
+    this.#writer.holdUntil(this.#commits.idle);
     await committed;
   }
 

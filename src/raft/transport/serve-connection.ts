@@ -3,7 +3,7 @@
  * so that several can share one disk write.
  */
 import type { Duplex } from "node:stream";
-import { afterRunningFor, drained, type Clock } from "../../platform/index.ts";
+import { afterRunningFor, drained, SerialQueue, type Clock } from "../../platform/index.ts";
 import type { Handler } from "../api.ts";
 import type { ServerId } from "../core/configuration.ts";
 import type { Response } from "../core/messages.ts";
@@ -108,7 +108,7 @@ class ResponseWriter {
   readonly #options: ResponseWriterOptions;
   #pending = 0;
   #pendingBytes = 0;
-  #last: Promise<void> = Promise.resolve();
+  readonly #responses = new SerialQueue();
   #onCapacity: (() => void) | undefined;
 
   constructor(stream: Duplex, options: ResponseWriterOptions) {
@@ -132,7 +132,7 @@ class ResponseWriter {
     this.#pendingBytes += requestBytes;
     // Rejections are handled below, in order.
     response.catch(() => undefined);
-    this.#last = this.#last.then(async () => {
+    void this.#responses.run(async () => {
       try {
         const message = await response;
         const bytes = encodeRaftResponse(toWireResponse(message));

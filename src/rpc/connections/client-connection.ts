@@ -4,7 +4,13 @@
 import type { Duplex } from "node:stream";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { MsgpackWriter, type MsgpackReader } from "../../msgpack/index.ts";
-import { afterRunningFor, type Clock, type Logger } from "../../platform/index.ts";
+import {
+  afterRunningFor,
+  deadlineSignal,
+  ioTimeout,
+  type Clock,
+  type Logger,
+} from "../../platform/index.ts";
 import { isUnknownMethod, notSent, outcomeOf, TimedOut } from "../call-failure.ts";
 import { ClientStream, type OnPush } from "./client-stream.ts";
 import { CONNECTION_TYPE, prefaceOf } from "./connection-dispatcher.ts";
@@ -159,7 +165,10 @@ export class ClientConnection implements Disposable {
       if (options.timeoutMs === undefined) {
         return await this.#call(method, args, options.signal, isConsul, origin, options.onPush);
       }
-      using deadline = new Deadline(this.#options.clock, options, options.timeoutMs);
+      using deadline = deadlineSignal(this.#options.clock, options.timeoutMs, {
+        signal: options.signal,
+        timeoutError: () => new TimedOut(),
+      });
       return await this.#call(method, args, deadline.signal, isConsul, origin);
     } finally {
       this.#calls -= 1;
@@ -183,16 +192,11 @@ export class ClientConnection implements Disposable {
 
   async #dial(type: number): Promise<Duplex> {
     const { clock, dial } = this.#options;
-    const { signal } = this.#closing;
-    const dialing = new AbortController();
-    const abort = (): void => dialing.abort(signal.reason);
-    signal.addEventListener("abort", abort, { once: true });
-    using _timeout = afterRunningFor(clock, DIAL_TIMEOUT_MS, () =>
-      dialing.abort(new RollcallError("net/dial", "i/o timeout")),
-    );
-    return await dial(dialing.signal, type).finally(() =>
-      signal.removeEventListener("abort", abort),
-    );
+    using deadline = deadlineSignal(clock, DIAL_TIMEOUT_MS, {
+      signal: this.#closing.signal,
+      timeoutError: ioTimeout,
+    });
+    return await dial(deadline.signal, type);
   }
 
   async #open(): Promise<YamuxSession> {
@@ -341,31 +345,6 @@ export class ClientConnection implements Disposable {
  */
 function connectError(reason: unknown): unknown {
   return outcomeOf(reason) === undefined ? reason : notSent(reason);
-}
-
-/** Combines the caller's signal with a timeout. */
-class Deadline implements Disposable {
-  readonly #own = new AbortController();
-  readonly #outer: AbortSignal | undefined;
-  readonly #timer: Disposable;
-
-  constructor(clock: Clock, { signal }: CallOptions, timeoutMs: number) {
-    this.#outer = signal;
-    if (signal?.aborted === true) this.#own.abort(signal.reason);
-    signal?.addEventListener("abort", this.#abort, { once: true });
-    this.#timer = afterRunningFor(clock, timeoutMs, () => this.#own.abort(new TimedOut()));
-  }
-
-  get signal(): AbortSignal {
-    return this.#own.signal;
-  }
-
-  [Symbol.dispose](): void {
-    this.#timer[Symbol.dispose]();
-    this.#outer?.removeEventListener("abort", this.#abort);
-  }
-
-  readonly #abort = (): void => this.#own.abort(this.#outer?.reason);
 }
 
 const IDLE_STREAMS_MAX = 512;

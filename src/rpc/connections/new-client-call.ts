@@ -7,7 +7,7 @@ import type { Duplex } from "node:stream";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import type { MemoryBudget } from "../../limits/index.ts";
 import { MsgpackWriter } from "../../msgpack/index.ts";
-import { afterRunningFor, type Clock, type Scheduler } from "../../platform/index.ts";
+import { deadlineSignal, ioTimeout, type Clock, type Scheduler } from "../../platform/index.ts";
 import { ConnectionStream, type StreamEvents } from "./byte-stream.ts";
 import { ClientStream } from "./client-stream.ts";
 import { IncompleteReplies } from "./incomplete-replies.ts";
@@ -37,15 +37,12 @@ export async function callAsNewClient<M extends NewClientMethod>(
   method: M,
   args: RemoteMethods[M]["args"],
 ): Promise<RemoteMethods[M]["reply"]> {
-  const timeout = new AbortController();
-  using _timer = afterRunningFor(clock, TIMEOUT_MS, () =>
-    timeout.abort(new RollcallError("net/dial", "i/o timeout")),
-  );
-  const either = AbortSignal.any([signal, timeout.signal]);
+  using deadline = deadlineSignal(clock, TIMEOUT_MS, { signal, timeoutError: ioTimeout });
   let connection: Duplex | undefined;
   try {
-    connection = await dial(either);
-    return await callOn(connection, { clock, scheduler, memory, signal: either }, method, args);
+    connection = await dial(deadline.signal);
+    const context = { clock, scheduler, memory, signal: deadline.signal };
+    return await callOn(connection, context, method, args);
   } catch (error) {
     signal.throwIfAborted();
     if (!(error instanceof RollcallError)) throw error;

@@ -4,7 +4,7 @@
  */
 import type { Duplex } from "node:stream";
 import { RollcallError } from "../../errors/index.ts";
-import { afterRunningFor, type Clock, type IpAddress, type Network } from "../../platform/index.ts";
+import { deadlineSignal, type Clock, type IpAddress, type Network } from "../../platform/index.ts";
 import { ipAddress } from "../known-server.ts";
 
 export interface SecuredConnection {
@@ -107,9 +107,8 @@ export async function dialServer(
   datacenter: string,
   target?: Target,
 ): Promise<Duplex> {
-  const timeout = new AbortController();
-  using _timer = afterRunningFor(clock, DIAL_TIMEOUT_MS, () =>
-    timeout.abort(new RollcallError("net/dial", `dial tcp ${address}: i/o timeout`)),
-  );
-  return dial(address, datacenter, timeout.signal, target);
+  using deadline = deadlineSignal(clock, DIAL_TIMEOUT_MS, {
+    timeoutError: () => new RollcallError("net/dial", `dial tcp ${address}: i/o timeout`),
+  });
+  return dial(address, datacenter, deadline.signal, target);
 }

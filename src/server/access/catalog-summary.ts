@@ -10,7 +10,7 @@ import {
   type NodeInfo,
   type StatusTimes,
 } from "../../model/index.ts";
-import type { Scheduler } from "../../platform/index.ts";
+import { SerialQueue, type Scheduler } from "../../platform/index.ts";
 import { nodeInfo, type ReadView } from "../state/index.ts";
 
 export interface SummaryOptions {
@@ -42,7 +42,7 @@ export async function summarizeInPortions(
   }
 }
 
-const queueOf = oncePer(() => ({ last: Promise.resolve(), count: 0 }));
+const queueOf = oncePer(() => new SerialQueue());
 
 /**
  * Summarizes the catalog for one caller at a time: each set of permissions needs a summary of its
@@ -57,15 +57,11 @@ export function summarizeAfterOthers(
   options: SummaryOptions,
 ): Promise<CatalogSummary> {
   const queue = queueOf(scheduler);
-  if (queue.count >= LIMITS.waiting_requests.value) {
+  if (queue.size >= LIMITS.waiting_requests.value) {
     throw new LimitError(
       "waiting_requests",
       "Too many summaries of the catalog at the same time. Retry later.",
     );
   }
-  queue.count += 1;
-  const summary = queue.last.then(() => summarizeInPortions(view, scheduler, options));
-  const finish = (): void => void (queue.count -= 1);
-  queue.last = summary.then(finish, finish);
-  return summary;
+  return queue.run(() => summarizeInPortions(view, scheduler, options));
 }

@@ -24,7 +24,7 @@ import {
   type CaRoot,
   type Command,
 } from "../../model/index.ts";
-import type { Logger, Platform } from "../../platform/index.ts";
+import { SerialQueue, type Logger, type Platform } from "../../platform/index.ts";
 import { caCommand, indexRow, type Store } from "../state/index.ts";
 import {
   DEFAULT_CA_CONFIG,
@@ -61,7 +61,7 @@ export type NewConfiguration = Omit<CaConfiguration, "CreateIndex" | "ClusterID"
 
 export class AuthorityState {
   readonly #options: AuthorityStateOptions;
-  #lastChange: Promise<unknown> = Promise.resolve();
+  readonly #changes = new SerialQueue();
 
   constructor(options: AuthorityStateOptions) {
     this.#options = options;
@@ -119,9 +119,7 @@ export class AuthorityState {
 
   /** Runs a change after all earlier ones: each consists of several commands. */
   exclusively(change: () => Promise<void>): Promise<void> {
-    const result = this.#lastChange.then(change);
-    this.#lastChange = result.catch(() => {});
-    return result;
+    return this.#changes.run(change);
   }
 
   /** Returns the key, unless these settings need another one. */

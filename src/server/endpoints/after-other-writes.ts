@@ -1,5 +1,6 @@
 /** Queues of the leader, for writes that replace records which it has read and checked before. */
-import type { Store } from "../state/index.ts";
+import { oncePer } from "../../model/index.ts";
+import { SerialQueues } from "../../platform/index.ts";
 import type { EndpointContext } from "./handler.ts";
 
 /**
@@ -8,8 +9,7 @@ import type { EndpointContext } from "./handler.ts";
  */
 type QueueName = "mesh" | `${"acl" | "query"} ${string}`;
 
-/** The last write of each queue. */
-const lastWrites = new WeakMap<Store, Map<QueueName, Promise<void>>>();
+const queuesOf = oncePer(() => new SerialQueues<QueueName>());
 
 /** Runs `write` after all earlier ones of its queue. */
 export function afterOtherWrites<T>(
@@ -17,15 +17,11 @@ export function afterOtherWrites<T>(
   queue: QueueName,
   write: () => T | Promise<T>,
 ): Promise<T> {
-  const queues = lastWrites.get(store) ?? new Map<QueueName, Promise<void>>();
-  lastWrites.set(store, queues);
-  // A refused write does not wait for Raft, so hundreds of them would run without a pause.
-  const turn = queues.get(queue)?.then(() => scheduler.wait("normal", "queued writes"));
-  const result = (turn ?? Promise.resolve()).then(write);
-  const finish = (): void => {
-    if (queues.get(queue) === last) queues.delete(queue);
-  };
-  const last = result.then(finish, finish);
-  queues.set(queue, last);
-  return result;
+  const queues = queuesOf(store);
+  const isBehindOthers = queues.has(queue);
+  return queues.run(queue, async () => {
+    // A refused write does not wait for Raft, so hundreds of them would run without a pause.
+    if (isBehindOthers) await scheduler.wait("normal", "queued writes");
+    return await write();
+  });
 }

@@ -6,6 +6,7 @@ import type { ResolvedToken } from "../../acl/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { oncePer, type DirEntry, type HistoryPage, type KeyVersion } from "../../model/index.ts";
 import { timeAt } from "../../go/index.ts";
+import { SerialQueues } from "../../platform/index.ts";
 import type { Methods } from "../../rpc/index.ts";
 import { SUMMARIZED, type History } from "../history/index.ts";
 import { indexRow, type RecordedChange } from "../state/index.ts";
@@ -100,14 +101,14 @@ async function readVersions(
   return [...versions.values()].slice(0, maxVersions);
 }
 
-/** The last scan of each token. */
-const scansOf = oncePer(() => new Map<string, Promise<unknown>>());
+/** The scans of each token. */
+const scansOf = oncePer(() => new SerialQueues());
 
 /**
  * Runs one scan of each token at a time, which bounds the memory, and gives the tokens equal time.
  * Repeats a scan after a purge.
  */
-async function inTurn<T>(
+function inTurn<T>(
   { history, platform }: HandlerContext,
   caller: ResolvedToken | undefined,
   signal: AbortSignal | undefined,
@@ -120,12 +121,5 @@ async function inTurn<T>(
     const result = await scan(() => platform.scheduler.yield("bulk", client, signal));
     return history.clearCount === clearCount ? result : run();
   };
-  const scans = scansOf(history);
-  const running = scans.get(client)?.then(run, run) ?? run();
-  scans.set(client, running);
-  try {
-    return await running;
-  } finally {
-    if (scans.get(client) === running) scans.delete(client);
-  }
+  return scansOf(history).run(client, run);
 }

@@ -26,7 +26,7 @@ import {
   type TxnOp,
 } from "../../model/index.ts";
 import {
-  afterRunningFor,
+  deadlineSignal,
   pause,
   type Clock,
   type Instant,
@@ -342,13 +342,9 @@ async function answersTcp(
   host: string,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const timeout = new AbortController();
-  using _limit = afterRunningFor(clock, CONNECT_TIMEOUT_MS, () => timeout.abort());
+  using deadline = deadlineSignal(clock, CONNECT_TIMEOUT_MS, { signal });
   try {
-    const stream = await network.connect(
-      { host, port: ECHO_PORT },
-      { signal: AbortSignal.any([signal, timeout.signal]) },
-    );
+    const stream = await network.connect({ host, port: ECHO_PORT }, { signal: deadline.signal });
     stream.on("error", () => {}); // The connection was accepted, which is all that matters.
     stream.destroy();
     return true;

@@ -9,7 +9,7 @@
 import { messageOf } from "../../errors/index.ts";
 import { parseLastContact, MILLISECOND } from "../../go/index.ts";
 import type { AutopilotConfig, ServerState } from "../../model/index.ts";
-import { pause, RepeatLimit, type Clock, type Logger } from "../../platform/index.ts";
+import { pause, RepeatLimit, SerialQueue, type Clock, type Logger } from "../../platform/index.ts";
 import type { KnownServer, RaftStats } from "../../rpc/index.ts";
 import {
   HEARTBEAT_INTERVAL_MS,
@@ -65,7 +65,7 @@ export class Autopilot implements Disposable {
   #replicas = new Set<string>();
   readonly #warnings: RepeatLimit;
   #timer: Disposable | undefined;
-  #lastChange: Promise<unknown> = Promise.resolve();
+  readonly #voterChanges = new SerialQueue();
   #checkCount = 0;
   #isClosed = false;
 
@@ -96,9 +96,7 @@ export class Autopilot implements Disposable {
    * @throws {RollcallError} if this server loses its leadership
    */
   changeVoters(request: VoterRequest): Promise<string | undefined> {
-    const changing = this.#lastChange.then(() => this.#changeVoters(request));
-    this.#lastChange = changing.catch(() => {});
-    return changing;
+    return this.#voterChanges.run(() => this.#changeVoters(request));
   }
 
   [Symbol.dispose](): void {

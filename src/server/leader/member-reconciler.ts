@@ -18,7 +18,13 @@ import {
   type NodeService,
   type RegisterRequest,
 } from "../../model/index.ts";
-import type { Clock, Logger, Meter, Scheduler } from "../../platform/index.ts";
+import {
+  SerialQueue,
+  type Clock,
+  type Logger,
+  type Meter,
+  type Scheduler,
+} from "../../platform/index.ts";
 import { type PoolMember, knownServer, type KnownServer } from "../../rpc/index.ts";
 import { foldCase, type Store } from "../state/index.ts";
 import { serverOf, versionOf } from "../../rpc/wire/index.ts";
@@ -53,7 +59,7 @@ const WAITING_MAX = 8192;
 
 export class MemberReconciler implements Disposable {
   readonly #options: MemberReconcilerOptions;
-  #work: Promise<void> = Promise.resolve();
+  readonly #queue = new SerialQueue();
   #timer: Disposable | undefined;
   /** Nodes of the catalog that were missing in the pool at the last reconcile. */
   #missing: ReadonlySet<string> = new Set();
@@ -98,10 +104,9 @@ export class MemberReconciler implements Disposable {
   }
 
   #enqueue(work: () => Promise<void>): Promise<void> {
-    this.#work = this.#work.then(async () => {
+    return this.#queue.run(async () => {
       await this.#runLogged(work);
     });
-    return this.#work;
   }
 
   async #reconcileMembers(): Promise<void> {

@@ -5,7 +5,7 @@
  * new address keeps its vote.
  */
 import { messageOf, refused } from "../../errors/index.ts";
-import { RepeatLimit, type Clock, type Logger } from "../../platform/index.ts";
+import { RepeatLimit, SerialQueue, type Clock, type Logger } from "../../platform/index.ts";
 import type { KnownServer } from "../../rpc/index.ts";
 import type { Consensus } from "../consensus/consensus.ts";
 import type { MissingFeature } from "../feature-gates.ts";
@@ -37,7 +37,7 @@ export class RaftPeerReconciler implements Disposable {
   /** Timers of removals, by server ID. */
   readonly #removals = new Map<string, Disposable>();
   readonly #warnings: RepeatLimit;
-  #work: Promise<void> = Promise.resolve();
+  readonly #queue = new SerialQueue();
   #isClosed = false;
 
   constructor(options: RaftPeerReconcilerOptions) {
@@ -74,7 +74,7 @@ export class RaftPeerReconciler implements Disposable {
   }
 
   #enqueue(work: () => Promise<void>): Promise<void> {
-    this.#work = this.#work.then(async () => {
+    return this.#queue.run(async () => {
       if (!this.#options.consensus.isLeader) return;
       try {
         await work();
@@ -82,7 +82,6 @@ export class RaftPeerReconciler implements Disposable {
         this.#options.logger.error("failed to change raft peer", { error: messageOf(error) });
       }
     });
-    return this.#work;
   }
 
   async #add(server: KnownServer): Promise<void> {

@@ -4,27 +4,13 @@ import { RollcallError } from "../../errors/index.ts";
 import { encode, GrpcChannel, GrpcError } from "../../grpc/index.ts";
 import { LIMITS } from "../../limits/index.ts";
 import type { Peering } from "../../model/index.ts";
-import { afterRunningFor, type Clock } from "../../platform/index.ts";
+import { deadlineSignal, ioTimeout } from "../../platform/index.ts";
 import { STREAM_RESOURCES } from "./peer-stream-proto.ts";
 import type { PeerStream, Transport } from "./peer-stream.ts";
 import { ownRemote, type PeeringServer } from "./peering-server.ts";
 import { parseAddress } from "./peering-token.ts";
 
 const CONNECT_TIMEOUT_MS = 3000;
-
-/** Gives `work` a signal that also aborts after the timeout. */
-export async function withTimeout<T>(
-  clock: Clock,
-  timeoutMs: number,
-  signal: AbortSignal,
-  work: (signal: AbortSignal) => Promise<T>,
-): Promise<T> {
-  const timeout = new AbortController();
-  using _timer = afterRunningFor(clock, timeoutMs, () =>
-    timeout.abort(new RollcallError("net/dial", "i/o timeout")),
-  );
-  return await work(AbortSignal.any([signal, timeout.signal]));
-}
 
 /**
  * Accepts only a certificate of the peer's mesh with the identity of its servers.
@@ -44,9 +30,8 @@ export async function connectToPeer(
     /^server\.([^.]+)\.peering\.(.+)$/.exec(serverName) ?? [];
   const uri = spiffeUri({ kind: "server", trustDomain, datacenter });
   const tls = { serverName, uri, context: { ca: PeerCAPems.join("\n") }, alpn: ["h2"] };
-  const socket = await withTimeout(clock, CONNECT_TIMEOUT_MS, signal, (connecting) =>
-    network.connect(parseAddress(address), { signal: connecting, tls }),
-  );
+  using deadline = deadlineSignal(clock, CONNECT_TIMEOUT_MS, { signal, timeoutError: ioTimeout });
+  const socket = await network.connect(parseAddress(address), { signal: deadline.signal, tls });
   const unsent = memory.open("replies", `peer ${Name}`, () => void socket.destroy());
   socket.once("close", () => unsent[Symbol.dispose]());
   return new GrpcChannel(socket, {

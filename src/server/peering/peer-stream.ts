@@ -7,7 +7,7 @@ import { messageOf, refused } from "../../errors/index.ts";
 import { decode, encode, GrpcError, type Encodable } from "../../grpc/index.ts";
 import { LIMITS, type Account } from "../../limits/index.ts";
 import { dialsPeer, isActivePeering, type Peering } from "../../model/index.ts";
-import { every, runInBatches, type LogFields } from "../../platform/index.ts";
+import { every, runInBatches, SerialQueue, type LogFields } from "../../platform/index.ts";
 import { Exporter, type Update } from "./exporter.ts";
 import { importCommands } from "./import-commands.ts";
 import {
@@ -82,8 +82,8 @@ export class PeerStream {
   #exportTimer: Disposable | undefined;
   /** The latest response for each resource, in the order of arrival. */
   readonly #received = new Map<string, Response>();
-  /** The imports in progress; at first those of the former stream. */
-  #importing: Promise<unknown>;
+  /** The writes of imported records. They start after the former stream has ended. */
+  readonly #imports = new SerialQueue();
   #isImportScheduled = false;
   #silentHeartbeats = 0;
   #heartbeatsUntilResync = Infinity;
@@ -102,7 +102,8 @@ export class PeerStream {
     this.#peering = peering;
     this.#status = status;
     this.#transport = transport;
-    this.#importing = former?.ended ?? Promise.resolve();
+    const formerEnded = former?.ended;
+    void this.#imports.run(() => formerEnded);
     this.ended = new Promise((resolve) => (this.#resolve = resolve));
     const names = { peer: peering.Name, datacenter: config.datacenter };
     this.#exporter = new Exporter(store, names, () => this.#scheduleExport(EXPORT_DELAY_MS));
@@ -158,7 +159,7 @@ export class PeerStream {
     this.#memory[Symbol.dispose]();
     for (const timer of this.#timers) timer[Symbol.dispose]();
     this.#transport.close(error);
-    void this.#importing.then(() => this.#resolve(error));
+    void this.#imports.idle.then(() => this.#resolve(error));
   }
 
   /**
@@ -176,8 +177,8 @@ export class PeerStream {
     const { apply, logger } = this.#server;
     logger.info("The peer has deleted the peering", this.#fields());
     const body = { Key: this.#peering.ID };
-    this.#importing = this.#importing
-      .then(() => apply({ type: "PeeringTerminate", body }))
+    this.#imports
+      .run(() => apply({ type: "PeeringTerminate", body }))
       .catch((error: unknown) => logger.error("Cannot terminate the peering", this.#fields(error)));
     this.#finish();
     if (!dialsPeer(this.#peering)) this.closed(undefined);
@@ -253,7 +254,7 @@ export class PeerStream {
     }
     if (this.#isImportScheduled) return;
     this.#isImportScheduled = true;
-    this.#importing = this.#importing.then(() => this.#importAll());
+    void this.#imports.run(() => this.#importAll());
   }
 
   async #importAll(): Promise<void> {

@@ -23,10 +23,10 @@ import {
   validateMetadata,
   type Timestamp,
 } from "../../model/index.ts";
-import { pause } from "../../platform/index.ts";
+import { deadlineSignal, ioTimeout, pause } from "../../platform/index.ts";
 import { PEERING, type Methods } from "../../rpc/index.ts";
 import type { PeeringWrites } from "../endpoints/index.ts";
-import { connectToPeer, withTimeout } from "./dial-peer.ts";
+import { connectToPeer } from "./dial-peer.ts";
 import {
   gatewaysToDial,
   ownAddresses,
@@ -267,9 +267,8 @@ async function requestSecret(
       for (const address of addresses) {
         try {
           using channel = await connectToPeer(server, peering, address, never);
-          const reply = await withTimeout(clock, EXCHANGE_TIMEOUT_MS, never, (signal) =>
-            channel.unary({ path }, message, signal),
-          );
+          using deadline = deadlineSignal(clock, EXCHANGE_TIMEOUT_MS, { timeoutError: ioTimeout });
+          const reply = await channel.unary({ path }, message, deadline.signal);
           return response.decode(reply.response).StreamSecret;
         } catch (error) {
           if (error instanceof GrpcError && error.status === "permissionDenied") {

@@ -15,6 +15,8 @@ import {
   backoffMs,
   every,
   pause,
+  SerialQueue,
+  SerialQueues,
   verifiedText,
   waitAtMost,
   withChecksum,
@@ -58,16 +60,6 @@ interface ServerUsageOptions {
   readonly hasOtherDatacenters: () => boolean;
 }
 
-/** Returns a function that runs jobs one after another. */
-function sequence(): <T>(job: () => Promise<T>) => Promise<T> {
-  let last: Promise<unknown> = Promise.resolve();
-  return (job) => {
-    const result = last.then(job);
-    last = result.catch(() => {});
-    return result;
-  };
-}
-
 export class ServerUsage implements AsyncDisposable {
   readonly recorder: UsageRecorder;
   readonly #options: ServerUsageOptions;
@@ -79,15 +71,12 @@ export class ServerUsage implements AsyncDisposable {
    * Runs the long loops over the table one at a time, because one loop must not move the rows that
    * another reads.
    */
-  readonly #withTable = sequence();
+  readonly #tableLoops = new SerialQueue();
   /** Builds reports one at a time, because each has a copy of the rows of all servers. */
-  readonly #withReport = sequence();
-  /**
-   * The last report that each caller has requested, by the accessor ID of its token, until that
-   * report is finished.
-   */
-  readonly #lastReports = new Map<string, Promise<UsageReport>>();
-  readonly #withDisk = sequence();
+  readonly #reports = new SerialQueue();
+  /** The reports that each caller has requested, by the accessor ID of its token. */
+  readonly #reportsOfCallers = new SerialQueues();
+  readonly #writes = new SerialQueue();
   /** The IDs of the other servers that have not left the pool. */
   readonly #present = new Set<string>();
   /** The IDs of the servers that know of this run. */
@@ -177,7 +166,7 @@ export class ServerUsage implements AsyncDisposable {
   async takeOver({ Name, Table }: UsageExchange): Promise<void> {
     if (!this.#runs.isOpen(Name)) throw refused("Only a server can hand over its record of usage");
     if (!this.#isEnabled) throw refused("This server has usage.enabled = false");
-    await this.#withTable(() => this.#read(Table, this.#table, this.#runs));
+    await this.#tableLoops.run(() => this.#read(Table, this.#table, this.#runs));
   }
 
   /**
@@ -186,12 +175,7 @@ export class ServerUsage implements AsyncDisposable {
    */
   report(query: UsageRequest, signal?: AbortSignal, caller?: ResolvedToken): Promise<UsageReport> {
     const accessor = caller?.accessor ?? "";
-    const enqueue = (): Promise<UsageReport> => this.#enqueueReport(query, signal, caller);
-    const report = this.#lastReports.get(accessor)?.then(enqueue, enqueue) ?? enqueue();
-    this.#lastReports.set(accessor, report);
-    return report.finally(() => {
-      if (this.#lastReports.get(accessor) === report) this.#lastReports.delete(accessor);
-    });
+    return this.#reportsOfCallers.run(accessor, () => this.#enqueueReport(query, signal, caller));
   }
 
   #enqueueReport(
@@ -199,7 +183,7 @@ export class ServerUsage implements AsyncDisposable {
     signal?: AbortSignal,
     caller?: ResolvedToken,
   ): Promise<UsageReport> {
-    return this.#withReport(async () => {
+    return this.#reports.run(async () => {
       signal?.throwIfAborted();
       const { config, nodeId, raftIds, store, hasState, hasOtherDatacenters } = this.#options;
       const [table, runs, answering] = [new UsageTable(), new ServerRuns(), new Set<string>()];
@@ -265,7 +249,7 @@ export class ServerUsage implements AsyncDisposable {
     if (!wasRunning || !this.#isEnabled || this.#path === undefined) return;
     const stop = async (): Promise<void> => {
       // A save that is in progress lacks the last rows, so it must not see this state.
-      await this.#withTable(async () =>
+      await this.#tableLoops.run(async () =>
         this.#runs.add({ ...this.#run, seenMs: this.#nowMs, state: "saved" }),
       );
       const lines = await this.#encode(ALL_ROWS);
@@ -302,7 +286,7 @@ export class ServerUsage implements AsyncDisposable {
   /** Returns the lines of the rows that a question needs, and the summary. */
   async #encode(question: Question): Promise<string[]> {
     if (question.Question === "") return [this.#summary()];
-    return this.#withTable(() => this.#pace(this.#linesOf(question)));
+    return this.#tableLoops.run(() => this.#pace(this.#linesOf(question)));
   }
 
   *#linesOf(question: Question): Generator<void, string[]> {
@@ -392,7 +376,7 @@ export class ServerUsage implements AsyncDisposable {
     this.#informed.add(server.id);
     try {
       const text = await this.#call(server, copies ? ALL_ROWS : NO_ROWS);
-      if (copies) await this.#withTable(() => this.#read(text, this.#table, this.#runs));
+      if (copies) await this.#tableLoops.run(() => this.#read(text, this.#table, this.#runs));
       else this.#runs.merge(decodeTable(text).summary, "without rows");
       this.#copied?.add(server.id);
     } catch (error) {
@@ -432,7 +416,7 @@ export class ServerUsage implements AsyncDisposable {
     const { store, hasState } = this.#options;
     const isDeleted = (accessor: string): boolean =>
       hasState() && store.view().acl.token(accessor) === undefined;
-    return this.#withTable(() => this.#pace(this.#table.expire(this.#nowMs, isDeleted)));
+    return this.#tableLoops.run(() => this.#pace(this.#table.expire(this.#nowMs, isDeleted)));
   }
 
   async #load(): Promise<void> {
@@ -451,12 +435,12 @@ export class ServerUsage implements AsyncDisposable {
     if (!this.#isEnabled) return false;
     if (this.#path !== undefined) return this.#write(await this.#encode(ALL_ROWS));
     // A waiting call needs a bit for each of its days.
-    await this.#withTable(() => this.#pace(this.recorder.recordWaiting()));
+    await this.#tableLoops.run(() => this.#pace(this.recorder.recordWaiting()));
     return true;
   }
 
   #write(lines: readonly string[]): Promise<boolean> {
-    return this.#withDisk(async () => {
+    return this.#writes.run(async () => {
       try {
         const bytes = withChecksum(lines.join("\n"));
         await this.#options.platform.disk.replace(this.#path ?? "", bytes, { mode: 0o600 });

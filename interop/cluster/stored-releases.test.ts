@@ -100,7 +100,7 @@ const sidecarsFlag = (...names: readonly string[]): string =>
 const readClusterIdFile = (dataDirectory: string): string =>
   readFileSync(join(dataDirectory, "raft", "cluster-id"), "utf8");
 
-test.each(versions.filter((version) => isAtLeast(version, "1.2.0")))(
+test.each(versions.filter(isSupported))(
   "a server keeps the cluster ID, the ports of sidecars and the deletion of the initial token of %s",
   async (version) => {
     const dataDirectory = await unpack(version);

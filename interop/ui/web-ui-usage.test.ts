@@ -244,7 +244,7 @@ describe("usage in the web UI", () => {
     await using opened = await cluster.visit("services");
     const { page, faults } = opened;
     // An agent gives this response if its server lacks the method.
-    const body = "The server runs Consul or an earlier Rollcall, and records no usage. Upgrade it";
+    const body = "The server runs Consul, and records no usage. Upgrade it";
     await page.route(/v1\/usage\//, (route) => route.fulfill({ status: 500, body }));
     for (const path of [
       "services?unused=1s",

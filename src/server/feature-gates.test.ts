@@ -50,8 +50,7 @@ test("any Consul server keeps the gate of key TTLs closed", () => {
 test.each([
   ["Consul 1.8", server("a", "1.8.7"), false],
   ["Consul 1.16", server("a", "1.16.4"), true],
-  ["Rollcall 1.1.0", server("a", "1.16.4", { pv: 1 }), false],
-  ["a later Rollcall with the API of 1.8", server("a", "1.8.7", { pv: 1, qt: 1 }), true],
+  ["Rollcall with the API of 1.8", server("a", "1.8.7", { pv: 1 }), true],
 ])("the gate of expressions in query templates beside %s", (_, other, isOpen) => {
   expect(gatesOf([other]).gates.isOpen("expressions in query templates")).toBe(isOpen);
 });

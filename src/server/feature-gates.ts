@@ -129,11 +129,11 @@ const GATES = {
   /** Keys that expire. Consul drops the TTL of a key, and stops at the command `ExpireKeys`. */
   "key TTL": { isMetBy: isRollcall, usedBy: keysWithTtl },
   /**
-   * Conditions and arithmetic in the templates of prepared queries. Consul 1.8 and Rollcall 1.1.0
-   * drop a template with a condition, and calculate without operator precedence.
+   * Conditions and arithmetic in the templates of prepared queries. Consul 1.8 drops a template
+   * with a condition, and calculates without operator precedence.
    */
   "expressions in query templates": {
-    isMetBy: (tags) => (isRollcall(tags) ? tags.Features["qt"] === 1 : since("1.16.0")(tags)),
+    isMetBy: (tags) => isRollcall(tags) || since("1.16.0")(tags),
     usedBy: queriesWithExpressions,
   },
   /**
@@ -186,7 +186,7 @@ export class FeatureGates implements Gates {
     const known = servers().filter(({ id }) => counts(id));
     // A development agent does not advertise the features of Rollcall.
     const tagsOf = ({ id, tags }: KnownServer): ServerTags =>
-      id === ownId ? { ...tags, Features: { ...tags.Features, pv: 1, qt: 1 } } : tags;
+      id === ownId ? { ...tags, Features: { ...tags.Features, pv: 1 } } : tags;
     return (
       known.find((server) => !gate.isMetBy(tagsOf(server)))?.name ??
       [ownId, ...peerIds().filter(counts)].find((id) => !known.some((server) => server.id === id))

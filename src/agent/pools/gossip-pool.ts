@@ -261,7 +261,7 @@ export function poolTags(config: RuntimeConfig, nodeId: string, pool: PoolName, 
     // Consul before 1.8 calls only servers with this tag with TLS.
     UseTLS: config.tls.rpc.caFile !== "" || config.tls.rpc.caPath !== "",
     // As in Consul, fs: federation states, si: service-intentions. en: monitors external nodes. pv:
-    // Raft pre-vote. qt: the query templates of Consul 1.16.
+    // Raft pre-vote. qt: the query templates of Consul 1.16; only Rollcall 1.2.0 reads this tag.
     Features: {
       fs: 1,
       ...(config.http.apiCompatibility === "current" && { si: 1 }),

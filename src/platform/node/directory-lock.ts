@@ -26,10 +26,7 @@ const BOOT_ID = "/proc/sys/kernel/random/boot_id";
 
 /** The timing of the test for a live process that cannot be reached through its socket. */
 const TIMING = {
-  /**
-   * Interval at which a holder looks at its file, which takes three calls on other threads. Version
-   * 1.1 waits 5 s for the answer.
-   */
+  /** Interval at which a holder looks at its file, which takes three calls on other threads. */
   answerIntervalMs: 2000,
   /** A holder that does not answer for so long has ended. */
   answerTimeoutMs: 6000,

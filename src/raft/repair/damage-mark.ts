@@ -21,12 +21,7 @@ export interface Location {
   readonly directory: string;
 }
 
-const NAME = "damage.json";
-/**
- * The previous release writes a second copy, which can be the only one. It must not outlast the
- * repair.
- */
-const PREVIOUS_COPY = "lost.json";
+const pathOf = (directory: string): string => `${directory}/damage.json`;
 
 export const NO_DAMAGE: DamageMark = {
   reason: "entries of its log were lost",
@@ -40,9 +35,7 @@ export async function readDamageMark(
   { disk, directory }: Location,
   term: Term,
 ): Promise<DamageMark | undefined> {
-  const bytes =
-    (await readReplaceable(disk, `${directory}/${NAME}`)) ??
-    (await readReplaceable(disk, `${directory}/${PREVIOUS_COPY}`));
+  const bytes = await readReplaceable(disk, pathOf(directory));
   if (bytes === undefined) return undefined;
   const stored = decodeCheckedJson(bytes) as Position | undefined;
   if (stored !== undefined) {
@@ -58,11 +51,11 @@ export async function saveDamageMark(
   { lost: { index, term }, ...rest }: DamageMark,
 ): Promise<void> {
   const bytes = encodeCheckedJson({ index, term, ...rest });
-  await disk.replace(`${directory}/${NAME}`, bytes);
+  await disk.replace(pathOf(directory), bytes);
 }
 
 export async function clearDamageMark({ disk, directory }: Location): Promise<void> {
-  for (const name of [PREVIOUS_COPY, NAME]) await disk.remove(`${directory}/${name}`);
+  await disk.remove(pathOf(directory));
 }
 
 /** Returns the directory of the files that a repair has set aside. */

@@ -201,20 +201,17 @@ describe("recovering a cluster", () => {
     expect(await readState(storage)).toMatchObject({ snapshot: { configuration: LATER } });
   });
 
-  test.each(["damage.json", "lost.json"])(
-    "deletes the record of lost entries in %s",
-    async (name) => {
-      const storage = await openStorage();
-      await writeLog(storage);
-      await platform.disk.replace(
-        `${DIRECTORY}/${name}`,
-        encodeCheckedJson({ index: 12, term: 3 }),
-      );
-      expect(await readState(storage)).toMatchObject({ lost: { index: 12, term: 3 } });
-      await recover(storage);
-      expect(await readState(storage)).toEqual(RECOVERED);
-    },
-  );
+  test("deletes the record of lost entries", async () => {
+    const storage = await openStorage();
+    await writeLog(storage);
+    await platform.disk.replace(
+      `${DIRECTORY}/damage.json`,
+      encodeCheckedJson({ index: 12, term: 3 }),
+    );
+    expect(await readState(storage)).toMatchObject({ lost: { index: 12, term: 3 } });
+    await recover(storage);
+    expect(await readState(storage)).toEqual(RECOVERED);
+  });
 
   test("is refused on a new server and with an invalid configuration", async () => {
     const storage = await openStorage();

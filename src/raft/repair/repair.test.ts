@@ -524,7 +524,7 @@ describe.for([
     await cluster.run(3000);
     await cluster.write(20);
     for (const server of [f, g]) await cluster.until(server.stop());
-    // Version 1.1.0 left such a snapshot behind.
+    // A crash before the removal of an unwanted snapshot leaves such a snapshot behind.
     const snapshots = await openSnapshotStore({
       ...f.platform,
       logger: noLogger,

@@ -18,7 +18,6 @@ import type { RaftOptions } from "../api.ts";
 import { votersOf, type Configuration, type ServerId } from "../core/configuration.ts";
 import type { CoreState, Partner } from "../core/core-state.ts";
 import type { Location } from "./damage-mark.ts";
-import { readKnownVoters } from "./known-voters.ts";
 import { decodeCheckedJson, encodeCheckedJson } from "../wal/index.ts";
 
 type Options = Location & Pick<RaftOptions<unknown>, "id" | "logger">;
@@ -31,13 +30,11 @@ function partnerAmong(voters: readonly ServerId[], id: ServerId): ServerId | und
 }
 
 export async function openVotingPartner(options: Options): Promise<VotingPartner> {
-  const { disk, directory, id } = options;
+  const { disk, directory } = options;
   const bytes = await readReplaceable(disk, pathOf(directory));
   if (bytes === undefined) return new VotingPartner(options, undefined);
   const stored = decodeCheckedJson(bytes) as Partner | undefined;
-  // Version 1.1.0 does not delete the file when the voters change, but it updates `voters.json`.
-  const known = partnerAmong((await readKnownVoters(options)) ?? [], id);
-  if (stored !== undefined && stored.id === known) return new VotingPartner(options, stored);
+  if (stored !== undefined) return new VotingPartner(options, stored);
   await disk.remove(pathOf(directory));
   return new VotingPartner(options, undefined);
 }

@@ -416,9 +416,7 @@ export const ACL = {
     reply: DONE,
     fallback: () =>
       Promise.reject(
-        refused(
-          "a server that runs Consul or Rollcall 1.1.0 cannot restore ACL objects. Upgrade the servers first",
-        ),
+        refused("a server that runs Consul cannot restore ACL objects. Upgrade the servers first"),
       ),
   }),
 

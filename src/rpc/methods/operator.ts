@@ -353,7 +353,7 @@ export const OPERATOR = {
     isIdempotent: true,
     args: requestArgs(ReportsRequest),
     reply: unconvertedReply(msgpackCodec(ServerReports)),
-    fallback: () => Promise.reject(refused("The server runs Consul or Rollcall 1.1.0")),
+    fallback: () => Promise.reject(refused("The server runs Consul")),
   }),
   "Operator.RaftGetConfiguration": method<QueryOptions, RaftMembers>({
     ...READ,

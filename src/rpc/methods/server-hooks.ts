@@ -17,7 +17,7 @@ export interface RaftStats {
   /** `behind`, `stalled` or `damaged`. Empty for a current server, and for Consul. */
   readonly Condition: string;
   readonly Reason: string;
-  /** The wall clock of the server, in milliseconds since 1970. 0 for Consul and Rollcall 1.1. */
+  /** The wall clock of the server, in milliseconds since 1970. 0 for Consul. */
   readonly WallMs: number;
 }
 

@@ -4,9 +4,7 @@ import { msgpackCodec, text, UsageExchange, UsageReport, UsageRequest } from "..
 import { method, NO_REPLY, requestArgs, unconvertedReply } from "./method.ts";
 
 const fallback = (): Promise<never> =>
-  Promise.reject(
-    refused("The server runs Consul or an earlier Rollcall, and records no usage. Upgrade it"),
-  );
+  Promise.reject(refused("The server runs Consul, and records no usage. Upgrade it"));
 
 const BETWEEN_SERVERS = {
   routing: "any-server",

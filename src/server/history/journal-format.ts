@@ -52,8 +52,7 @@ export interface JournalEntry {
 const FORMAT = 1;
 /**
  * The format version of a block in which an entry stores prefixes with counts, such as "500 keys
- * under `app/`", instead of single changes. Rollcall 1.1.0 would misread the count. The version
- * seeds the checksum, so after a downgrade that release treats the block as damaged instead.
+ * under `app/`", instead of single changes. Stored journals have blocks of both versions.
  */
 const FORMAT_WITH_COUNTS = 2;
 /**
@@ -113,7 +112,6 @@ export function encodeBlock(entries: readonly QueuedEntry[], targetBytes: number
     if (author !== undefined && !authors.has(author)) {
       authors.set(author, authors.size);
       const { accessorId, description, address, node } = author;
-      // With a field of its own for the mark, version 1.1.0 could not read the block.
       const marked = markAddress(address, author.isCallerUnknown);
       for (const text of [accessorId, description, marked, node]) writer.text(text);
     }

@@ -3,8 +3,8 @@
  * wall clock decides when tokens expire, and from when the certificates that a leader issues are
  * valid.
  *
- * Each server compares for itself, so the comparison needs no leader. Servers of Consul and of
- * Rollcall 1.1 do not tell their time.
+ * Each server compares for itself, so the comparison needs no leader. Servers of Consul do not tell
+ * their time.
  */
 import { everyAligned, type Clock, type Logger } from "../../platform/index.ts";
 import { isConsul, type KnownServer } from "../../rpc/index.ts";

@@ -104,7 +104,7 @@ test("successive stamps that differ in one part keep their own", () => {
   expect(commands.map((command) => stampOf(command))).toEqual(stamps);
 });
 
-test("a stamp with an unknown caller has a form that Rollcall 1.1 reads", () => {
+test("a stamp with an unknown caller ends with a period", () => {
   const bytes = Buffer.from(encodeStamp({ ...STAMP, isCallerUnknown: true }));
   expect(bytes).toEqual(Buffer.concat([BYTES, Buffer.from(".")]));
 });

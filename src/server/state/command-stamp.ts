@@ -34,10 +34,7 @@ export interface CommandStamp {
 
 const MARK = 0xc1;
 const VERSION = 1;
-/**
- * Follows the address if `isCallerUnknown` is set. With a field or a version of its own, Rollcall
- * 1.1 would ignore the whole stamp.
- */
+/** The character that follows the address if `isCallerUnknown` is set. */
 const UNKNOWN_CALLER = ".";
 const TIME_AT = 2;
 const ACCESSOR_AT = 8;
@@ -113,10 +110,7 @@ export function decodeStamp(command: Uint8Array, start: number): CommandStamp | 
     : { wallMs, accessorId, source: address, isCallerUnknown: true };
 }
 
-/**
- * The history stores an address with the same mark. So the mark also survives in a history that
- * Rollcall 1.1 has written.
- */
+/** Appends the mark of an unknown caller. Stamps and the history store addresses in this form. */
 export const markAddress = (address: string, isCallerUnknown = false): string =>
   isCallerUnknown ? address + UNKNOWN_CALLER : address;
 

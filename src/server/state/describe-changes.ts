@@ -42,8 +42,7 @@ export interface RecordedChange {
   /** The value of a config entry or an ACL object is its record in msgpack. */
   readonly previous: Pick<DirEntry, "ModifyIndex" | "LockIndex" | "Flags" | "Value"> | undefined;
   /**
-   * Further facts about the change. For a policy, role or binding rule, `ServiceID` has its ID,
-   * because version 1.1.0 could not read a journal with another field.
+   * Further facts about the change. For a policy, role or binding rule, `ServiceID` has its ID.
    */
   readonly details: Details;
   /**

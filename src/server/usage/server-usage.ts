@@ -211,9 +211,7 @@ export class ServerUsage implements AsyncDisposable {
         } catch (error) {
           const fields = { server: name, error: messageOf(error) };
           this.#options.logger.debug("A server has not sent its record of usage", fields);
-          problem = isUnknownMethod(error)
-            ? "runs Consul or an earlier Rollcall"
-            : "does not answer";
+          problem = isUnknownMethod(error) ? "runs Consul" : "does not answer";
         }
         servers.set(id, { name, problem });
       };

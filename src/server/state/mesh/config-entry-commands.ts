@@ -21,10 +21,7 @@ const intentionRequest = commandBuilder(
   struct("IntentionRequest", { Datacenter: text(), Op: text(), Mutation: IntentionMutation }),
 );
 
-/**
- * Builds the command that changes one intention. It always has `Datacenter`, as in Consul, because
- * the previous release applies a command without that field by an older rule.
- */
+/** Returns the command that changes one intention. It has a `Datacenter`, as in Consul. */
 export const intentionCommand = (
   Op: "create" | "update" | "upsert" | "delete",
   Mutation: IntentionMutation,
@@ -57,8 +54,6 @@ export function configEntryCommand(
   const Entry =
     op === "delete" ? { Kind, Name } : { ...recordOfEntry(entry), ...protocolField(entry) };
   const Datacenter = isValidated ? "" : "local";
-  // The body has no `Token`, because the previous release applies a command with that field by an
-  // older rule.
   return { type: "ConfigEntry", body: { Datacenter, Entry, Op: op } };
 }
 

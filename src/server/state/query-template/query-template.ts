@@ -68,7 +68,7 @@ const PLAIN_PART = /\$\$|\$\{ *(?:(?:name|agent)\.[a-z]+|match\( *(?:0|[1-9][0-9
 
 /**
  * Returns whether the query is a template that does more than insert parts of the name. Consul 1.8
- * and Rollcall 1.1.0 refuse many such templates, and calculate others differently.
+ * refuses many such templates, and calculates others differently.
  */
 export function hasExpressions(query: PreparedQuery): boolean {
   if (!isTemplate(query)) return false;

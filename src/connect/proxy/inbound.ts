@@ -108,5 +108,5 @@ async function connectLocally(
     timeoutError: () =>
       new Error(`the service did not accept the connection within ${timeoutMs} ms`),
   });
-  return network.connect(local, { signal: deadline.signal });
+  return await network.connect(local, { signal: deadline.signal });
 }

@@ -110,5 +110,5 @@ export async function dialServer(
   using deadline = deadlineSignal(clock, DIAL_TIMEOUT_MS, {
     timeoutError: () => new RollcallError("net/dial", `dial tcp ${address}: i/o timeout`),
   });
-  return dial(address, datacenter, deadline.signal, target);
+  return await dial(address, datacenter, deadline.signal, target);
 }

@@ -60,6 +60,7 @@ export interface Client extends AsyncDisposable {
    */
   withOutageDeadline(delegate: Delegate): Delegate;
   readonly knownServerCount: number;
+  /** Adds, updates or removes a server after a change of a LAN member. */
   memberChanged(member: PoolMember): void;
   /**
    * Tells the list of servers that the agent is joining a pool, until the result is disposed. See

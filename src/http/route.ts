@@ -11,6 +11,8 @@ import type { HttpRequest } from "./request.ts";
 import type { HttpResponse } from "./response.ts";
 
 /**
+ * How the token of a request is checked:
+ *
  * - `none`: even an unknown token is accepted.
  * - `by-server`: an RPC call of the handler sends the token to a server, which checks it.
  * - `by-handler`: the handler checks or filters, with `callerOf`.

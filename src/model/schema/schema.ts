@@ -55,7 +55,7 @@ export interface FieldSchema extends TSchema {
   "x-repeated"?: boolean;
   /** Marks a struct whose unknown fields are reported. See `reportingUnknownFields`. */
   "x-unknown"?: boolean;
-  /** Marks a record that servers store. See `stored`. */
+  /** Marks a record of the state store, which keeps unknown fields. See `stored`. */
   "x-stored"?: boolean;
   /** The value of the struct if a message has nil. */
   "x-nil"?: object;

@@ -39,16 +39,21 @@ import type { Rules } from "./rules.ts";
 
 /** The timeouts of the core, all in milliseconds. */
 export interface RaftTimings {
-  /** A follower without contact to a leader campaigns after this time plus up to 50 %. */
+  /**
+   * The time without contact to a leader after which a follower campaigns. A random part of up to
+   * 50 % is added.
+   */
   readonly heartbeatTimeoutMs: number;
   /**
-   * A candidate without a result campaigns again after this time plus up to 50 %. Also limits a
-   * leadership transfer.
+   * The time after which a candidate without a result campaigns again. A random part of up to 50 %
+   * is added. It also limits a leadership transfer.
    */
   readonly electionTimeoutMs: number;
   /**
-   * A leader without contact to a majority for this time steps down, unless its followers are known
-   * to be slow. Not above the heartbeat timeout.
+   * The time without contact to a majority after which a leader steps down, unless its followers
+   * are known to be slow. It is also the length of the leader's lease.
+   *
+   * Invariant: `leaseTimeoutMs <= heartbeatTimeoutMs`.
    */
   readonly leaseTimeoutMs: number;
   /**

@@ -29,6 +29,8 @@ export interface IndexRange {
 }
 
 /**
+ * The health of the log: `ok`, or one of these faults.
+ *
  * - `full`, `failed`: the disk accepts no writes, or a call does not return. Promises stay pending
  *   while the log retries.
  * - `corrupt`: the lowest range of entries that are unreadable. `truncateFrom`, `dropThrough` or

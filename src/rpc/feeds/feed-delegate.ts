@@ -102,6 +102,8 @@ interface Service {
 const NO_STATE: FeedState = { list: { items: [], selections: new Map() }, index: 0 };
 
 /**
+ * The ways in which a subscription ends:
+ *
  * - `interrupted`: another subscription can continue.
  * - `ended`: the server has ended it, for example after a restore. Its queries return at once, as
  *   blocking queries would.

@@ -57,6 +57,9 @@ export interface AccessContext extends Records {
 export type ReplyFilter<R> = (reply: R, cache: FilteredValues) => R | Promise<R>;
 
 /**
+ * How the calls of a method are authorized: by a function that checks the arguments, or by one of
+ * these words.
+ *
  * - `public`: needs no token; even an unknown one is accepted.
  * - `by-handler`: the handler checks and filters, with the token from `AclContext.tokens`.
  */

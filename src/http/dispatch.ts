@@ -58,7 +58,10 @@ interface LoggedRequest {
   readonly target: Target;
 }
 
-/** Searching a megabyte of parameters for tokens would take seconds. */
+/**
+ * The length to which a query string is cut for the log. Searching a megabyte of parameters for
+ * tokens would take seconds.
+ */
 const LOGGED_QUERY_CHARS = 2048;
 const SAFE_METHODS = new Set(["GET", "HEAD", "OPTIONS"]);
 

@@ -15,7 +15,7 @@ interface ApiChange {
   /** The version of Consul that introduced it. */
   readonly since: string;
   readonly meaning: string;
-  /** New fields of responses, by the name of their struct. */
+  /** The fields of responses that Consul 1.8 does not have, by the name of their struct. */
   readonly fields?: Readonly<Record<string, readonly string[]>>;
   /** Fields that Consul 1.8 omits while they are zero, or does not have. */
   readonly zeroFields?: Readonly<Record<string, readonly string[]>>;
@@ -26,7 +26,7 @@ interface ApiChange {
 }
 
 interface ErrorChange {
-  /** Part of the text that a handler throws. */
+  /** Matches the text of the error that a handler throws. */
   readonly text: RegExp;
   /** Replaces that part; default: the text stays the same. */
   readonly legacyText?: string;

@@ -103,13 +103,21 @@ export interface LocalAgent {
   refusedServices(): readonly { readonly service: NodeService; readonly error: string }[];
   /** Returns a copy of all checks of this agent, by ID. */
   checks(): ReadonlyMap<string, HealthCheck>;
-  /** @param id "": returns the checks of the node */
+  /**
+   * Returns the checks of a service.
+   *
+   * @param id "": returns the checks of the node
+   */
   checksOfService(id: string): readonly HealthCheck[];
   /** Returns the services whose IDs differ from this one at most in case. */
   servicesWithSameId(id: string): readonly LocalService[];
   /** Returns the checks whose IDs differ from this one at most in case. */
   checksWithSameId(id: string): readonly HealthCheck[];
-  /** @throws {RollcallError} with Consul's text and status for an invalid definition */
+  /**
+   * Registers a service with its checks on this agent.
+   *
+   * @throws {RollcallError} with Consul's text and status for an invalid definition
+   */
   registerService(
     definition: ServiceDefinition,
     options: Requested & {
@@ -123,7 +131,11 @@ export interface LocalAgent {
     options: Requested & { readonly source: "local" | "remote" },
   ): Promise<void>;
   deregisterCheck(checkId: string, callerToken: string): Promise<void>;
-  /** @throws {RollcallError} `CheckID "x" does not have associated TTL` */
+  /**
+   * Sets the status of a TTL check, and restarts its TTL.
+   *
+   * @throws {RollcallError} `CheckID "x" does not have associated TTL`
+   */
   updateTtl(
     checkId: string,
     status: "passing" | "warning" | "critical",
@@ -131,7 +143,11 @@ export interface LocalAgent {
     callerToken: string,
   ): Promise<void>;
   setNodeMaintenance(options: MaintenanceOptions): Promise<void>;
-  /** @throws {RollcallError} 404 `No service registered with ID "x"` */
+  /**
+   * Starts or ends the maintenance mode of a service.
+   *
+   * @throws {RollcallError} 404 `No service registered with ID "x"`
+   */
   setServiceMaintenance(serviceId: string, options: MaintenanceOptions): Promise<void>;
   /**
    * Resolves when the definition's hash differs from `hash`, or after `waitMs`. When `signal`
@@ -144,7 +160,11 @@ export interface LocalAgent {
     signal: AbortSignal,
   ): Promise<void>;
 
-  /** @throws {RollcallError} for an invalid filter, or an event too large for a packet */
+  /**
+   * Sends a user event to the members of a datacenter.
+   *
+   * @throws {RollcallError} for an invalid filter, or an event too large for a packet
+   */
   fireEvent(
     event: UserEventRequest,
     target: { readonly datacenter: string; readonly token: string },
@@ -176,9 +196,17 @@ export interface LocalAgent {
   metrics(): MetricsInterval;
   /** Returns the metrics since the agent started. */
   totalMetrics(): MetricsInterval;
-  /** @throws {RollcallError} if no member could be joined; the signal's reason */
+  /**
+   * Joins a gossip pool through the member at an address.
+   *
+   * @throws {RollcallError} if no member could be joined; the signal's reason
+   */
   join(address: string, pool: "lan" | "wan", signal: AbortSignal): Promise<void>;
-  /** @throws {RollcallError} `agent: No node found with name 'x'` */
+  /**
+   * Forces a failed member into the `left` state.
+   *
+   * @throws {RollcallError} `agent: No node found with name 'x'`
+   */
   /** @param options.pools `wan`: only in the WAN pool */
   forceLeave(
     node: string,
@@ -191,7 +219,11 @@ export interface LocalAgent {
   keyring(request: KeyringRequest): Promise<readonly KeyringResponse[]>;
   /** Returns the body of `/v1/agent/self` as plain JSON values. */
   self(): Record<string, unknown>;
-  /** @throws if the new configuration is invalid; the old one stays in use */
+  /**
+   * Reads the configuration again, and applies the settings that can change while the agent runs.
+   *
+   * @throws if the new configuration is invalid; the old one stays in use
+   */
   reload(): Promise<void>;
   /** Replaces one of the agent's own tokens. `""` removes it. */
   setToken(slot: keyof TokenSlots, token: string): Promise<void>;
@@ -240,7 +272,7 @@ export interface HttpContext {
    * disabled.
    */
   readonly permissions: PermissionSource | undefined;
-  /** undefined if requests are not audited. */
+  /** The audit log. Undefined if requests are not audited. */
   readonly audit: AuditLog | undefined;
   readonly reportFailOpen: ReportFailOpen;
   /**

@@ -33,7 +33,11 @@ export function callerOf(
   return permissions.resolve(token ?? tokenOf(request));
 }
 
-/** @throws {RollcallError} `request/forbidden` */
+/**
+ * Checks that the request's token has the permission that its route declares.
+ *
+ * @throws {RollcallError} `request/forbidden`
+ */
 export async function requirePermission(
   request: HttpRequest,
   permission: Exclude<Permission, string>,

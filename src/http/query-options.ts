@@ -132,7 +132,11 @@ export const DATACENTERS_PARAMETERS: Parameters = {
   ...CONSISTENCY_PARAMETERS,
 };
 
-/** @throws {RollcallError} `request/bad` with Consul's text */
+/**
+ * Parses the options that all reads have, such as `?dc`, `?index` and `?stale`.
+ *
+ * @throws {RollcallError} `request/bad` with Consul's text
+ */
 export function queryOptions(request: HttpRequest): QueryOptions {
   const options = parseQueryOptions(request);
   return request.isVisit ? { ...options, IsVisit: true } : options;
@@ -182,7 +186,11 @@ function discoveryMaxStaleMs({ config, path }: HttpRequest): number | undefined 
   return maxMs > 0 && isDiscovery ? maxMs : undefined;
 }
 
-/** @throws {RollcallError} `request/bad` */
+/**
+ * Parses the parameters that choose the consistency mode of a read.
+ *
+ * @throws {RollcallError} `request/bad`
+ */
 export function consistencyOf(
   request: HttpRequest,
 ): Pick<QueryOptions, "Consistency" | "MaxStaleMs"> {
@@ -216,7 +224,11 @@ export function consistencyOf(
   return { Consistency, MaxStaleMs: maxStaleMs };
 }
 
-/** @throws {RollcallError} `request/bad` */
+/**
+ * Parses the parameters `?index` and `?wait` of a blocking query.
+ *
+ * @throws {RollcallError} `request/bad`
+ */
 export function blockingOf({
   query,
 }: HttpRequest): Pick<QueryOptions, "MinQueryIndex" | "MaxQueryTimeMs"> {
@@ -285,7 +297,11 @@ export function nearOf({ query, config }: HttpRequest): Pick<QueryOptions, "Near
 }
 const NO_NEAR: Pick<QueryOptions, "Near"> = {};
 
-/** @throws {RollcallError} `request/bad` with the text `missing` if the path has no parameter */
+/**
+ * Returns the parameter at the end of the path, which must not be empty.
+ *
+ * @throws {RollcallError} `request/bad` with the text `missing` if the path has no parameter
+ */
 export function requireParameter({ pathParameter }: HttpRequest, missing: string): string {
   if (pathParameter === "") throw badRequest(missing);
   return pathParameter;

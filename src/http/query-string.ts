@@ -4,10 +4,10 @@
  */
 import { escapeQuery, percentDecodeKey } from "../go/index.ts";
 
-/** Queries with more pairs are rejected. Real clients send less than a hundredth of this. */
+/** The largest number of pairs in a query string. Real clients send less than a hundredth of it. */
 const PAIRS_MAX = 10_000;
 
-/** Parameters that are neither logged nor in errors. */
+/** Matches the names of parameters whose values must appear neither in the log nor in errors. */
 export const SECRET_PARAMETER = /token|secret/i;
 
 export class Query {
@@ -42,7 +42,7 @@ export class Query {
 
 export const EMPTY_QUERY = new Query([]);
 
-/** Longer URLs are rare: see `partOf`. */
+/** The length above which a URL counts as long, and its parts are copied. See `partOf`. */
 const LONG_CHARS = 8192;
 
 /**
@@ -59,7 +59,11 @@ export const describeInvalidQuery = (raw: string): string =>
     ? `The URL has more than ${PAIRS_MAX} parameters`
     : "";
 
-/** @returns undefined for an unescaped `;`, a `%` without two hex digits, or too many pairs */
+/**
+ * Parses a query string into its names and values.
+ *
+ * @returns undefined for an unescaped `;`, a `%` without two hex digits, or too many pairs
+ */
 export function parseQuery(raw: string): Query | undefined {
   if (raw === "") return EMPTY_QUERY;
   if (raw.includes(";")) return undefined;

@@ -25,6 +25,9 @@ const SELECTORS: readonly Selector[] = [
 ];
 
 /**
+ * Refuses a request for a namespace, partition, peer or sameness group that its operation cannot
+ * serve.
+ *
  * @throws {RollcallError} `request/bad` if the request selects a scope, and the operation has no
  *   parameter for it
  */

@@ -21,7 +21,9 @@ import type { Query } from "./query-string.ts";
 import type { Pause } from "./response.ts";
 import type { SharedWatches } from "./routes/watch-stream.ts";
 
-/** Smaller parts of a request need no account, and are never refused. */
+/**
+ * The size from which a part of a request needs a memory account. Smaller parts are never refused.
+ */
 const COUNTED_MIN_BYTES = 8192;
 /**
  * The number of results that may wait for their encoding even if they exceed the memory limit. On a
@@ -112,7 +114,10 @@ export class HttpRequest {
     const value = this.#exchange.headers[name];
     return typeof value === "string" ? value : "";
   }
-  /** undefined if the body is chunked or missing. */
+  /**
+   * The length of the body that the client has declared. Undefined if the body is chunked or
+   * missing.
+   */
   get contentLength(): number | undefined {
     const text = this.#exchange.headers["content-length"];
     return text === undefined ? undefined : Number(text);

@@ -39,7 +39,11 @@ export function instanceWithNonNullLists(instance: CheckServiceNode): CheckServi
     Checks: (Checks ?? EMPTY).map(checkWithNonNullTags),
   };
 }
-/** @param node can have null lists if it comes from a Consul server */
+/**
+ * Returns a node whose lists of services and checks are empty instead of null.
+ *
+ * @param node can have null lists if it comes from a Consul server
+ */
 export function nodeInfoWithNonNullLists(node: NodeInfo): NodeInfo {
   const { Services, Checks } = node;
   if (Services !== null && Checks !== null) return node;

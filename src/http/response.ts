@@ -14,7 +14,10 @@ import { partialJsonEncoder, prettyJson, type Static, type TSchema } from "../mo
 import { SerialQueue } from "../platform/index.ts";
 import { withoutNewFields } from "./legacy-api.ts";
 
-/** Bit 0: indented. Bit 1: gzip. Bit 2: without the fields that Consul 1.8 does not have. */
+/**
+ * The form in which a body is encoded, as bits. Bit 0: indented. Bit 1: gzip. Bit 2: without the
+ * fields that Consul 1.8 does not have.
+ */
 export type Variant = 0 | 1 | 2 | 3 | 4 | 5 | 6 | 7;
 export const PRETTY = 1;
 export const GZIP = 2;
@@ -43,7 +46,11 @@ export interface Body {
   readonly contentType: string;
   /** The value of a JSON body. */
   readonly value?: unknown;
-  /** @param cache keeps the long encodings of `cachedJsonBody` */
+  /**
+   * Returns the body in one of its forms.
+   *
+   * @param cache keeps the long encodings of `cachedJsonBody`
+   */
   encode(variant: Variant, cache?: EncodingCache): Encoding;
 }
 
@@ -55,8 +62,8 @@ export interface StreamPiece {
 }
 
 /**
- * A client with a larger backlog misses parts of a streamed response, instead of filling the
- * memory.
+ * The largest number of bytes that a client may leave unread. Beyond it, the client misses parts of
+ * a streamed response, instead of filling the memory.
  */
 export const BACKLOG_MAX_BYTES = 256 * 1024;
 
@@ -74,7 +81,10 @@ export type StreamSource = (sink: StreamSink) => Disposable;
 
 export interface HttpResponse {
   readonly status: number;
-  /** Name, value, name, value …; names in Go's canonical spelling. */
+  /**
+   * The headers as a flat list: name, value, name, value, and so on. The names are in Go's
+   * canonical spelling.
+   */
   readonly headers: readonly string[];
   readonly body: Body | undefined;
   /** Text that is streamed in place of a body, until the client disconnects. */
@@ -117,9 +127,15 @@ function uncompressed(bytes: Buffer): Encoded {
   return { data: isShort ? bytes.toString("latin1") : bytes, sizeBytes: bytes.length };
 }
 
-/** Longer JSON texts take more than about 10 ms, and are encoded in portions. */
+/**
+ * The size of the longest JSON text that is encoded at once. Longer ones take more than about 10
+ * ms, and are encoded in portions.
+ */
 const AT_ONCE_MAX_BYTES = 1024 * 1024;
-/** JSON is longer than the msgpack of the same reply. */
+/**
+ * The factor by which the JSON of a reply may exceed the size limit of its msgpack form, which is
+ * shorter.
+ */
 const JSON_GROWTH = 2;
 const NEW_LINE = Buffer.from("\n");
 
@@ -137,7 +153,11 @@ function encodeVariant(json: Json, variant: Variant): Encoding {
     finishLarge(await join([...(await encodePortions(text, pause)), ...end], pause));
 }
 
-/** @throws {LimitError} for the limit `reply_size` */
+/**
+ * Collects the portions of a large body, and lets other work run between them.
+ *
+ * @throws {LimitError} for the limit `reply_size`
+ */
 async function encodePortions(
   portions: Iterable<Buffer>,
   pause: Pause,
@@ -317,7 +337,7 @@ class CachedBody implements Body {
   readonly contentType = JSON_TYPE;
   readonly value: object;
   readonly #json: Json;
-  /** Short encodings, and those that are not complete. */
+  /** The cached encodings by variant: the short ones, and those that are still being computed. */
   readonly #variants: Array<Encoding | undefined> = [];
 
   constructor(json: Json, value: object) {

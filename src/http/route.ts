@@ -26,14 +26,17 @@ export type Permission =
 
 interface RequiredPermission {
   readonly resource: AclResource;
-  /** "" for resources without names. */
+  /** The name of the resource, or "" for resources without names. */
   readonly name: string;
   readonly access: AclAccess;
 }
 
 export interface Parameter {
   readonly description: string;
-  /** A "flag" is set if the parameter is present, even with an empty value. */
+  /**
+   * The type of the parameter's value. A "flag" is set if the parameter is present, even with an
+   * empty value.
+   */
   readonly type: "flag" | "boolean" | "text" | "integer" | "duration";
   readonly repeatable?: boolean;
 }
@@ -83,7 +86,7 @@ export interface Operation {
   /** The headers of blocking queries in the response; default: none. */
   readonly responseHeaders?: "index" | "index and consistency";
   readonly responses: Readonly<Record<number, ResponseDoc>>;
-  /** Name in the metrics `client.api.*` and `client.rpc.error.*`. */
+  /** The name of the operation in the metrics `client.api.*` and `client.rpc.error.*`. */
   readonly counter?: string;
   readonly handle: (request: HttpRequest) => HttpResponse | Promise<HttpResponse>;
 }
@@ -123,8 +126,8 @@ interface RouteTraits<Body = Names> {
    */
   readonly priority?: "liveness" | undefined;
   /**
-   * An agent with a full heap accepts the request, because it frees memory or helps operators. Each
-   * DELETE is vital without this.
+   * Whether an agent with a full heap still accepts the request, because it frees memory or helps
+   * operators. Each DELETE is accepted even without this.
    */
   readonly isVital?: true | ((method: string, rawQuery: string) => boolean) | undefined;
   /**
@@ -136,7 +139,8 @@ interface RouteTraits<Body = Names> {
 
 export interface Route extends RouteTraits {
   /**
-   * `/v1/status/leader`, or with a parameter at the end (`/v1/kv/:key`) that can contain slashes.
+   * The path of the route, such as `/v1/status/leader`. It can end with a parameter
+   * (`/v1/kv/:key`), whose value may contain slashes.
    */
   readonly path: string;
   readonly tag: string;
@@ -224,7 +228,11 @@ export class Router {
     return this.#withoutSlash.has(path) && !this.#exact.has(path);
   }
 
-  /** @param path decoded */
+  /**
+   * Returns the route for a path: the exact one, or else the one with the longest prefix.
+   *
+   * @param path decoded
+   */
   find(path: string): Route | undefined {
     const exact = this.#exact.get(path);
     if (exact !== undefined) return exact;

@@ -36,8 +36,8 @@ export interface HttpServer extends AsyncDisposable {
 const OWN_PEER: IpAddress = { host: "", port: 0 };
 
 /**
- * Disposing the server stops listening, gives unfinished responses one second, and closes the
- * connections.
+ * Starts the HTTP API on all configured addresses. Disposing the server stops listening, gives
+ * unfinished responses one second, and closes the connections.
  *
  * @throws {RollcallError} `net/bind` if one of the addresses is unavailable; the other listeners
  *   are closed again

@@ -28,7 +28,7 @@ export interface Target {
 export type ParsedTarget =
   | Target
   | Readonly<{ kind: "redirect"; location: string }>
-  /** `*`, which is valid for OPTIONS only. */
+  /** The target `*`, which is valid only for OPTIONS. */
   | Readonly<{ kind: "asterisk" }>
   /** A target that contains an unprintable character. */
   | Readonly<{ kind: "unprintable" }>
@@ -125,7 +125,10 @@ export function respondWithoutRoute(
   void writeResponse(exchange, response, NO_OPTIONS);
 }
 
-/** Clients tell a missing endpoint from a missing record by this text. */
+/**
+ * Returns the response for a path without an endpoint. Clients distinguish it from a missing record
+ * by its text.
+ */
 export function missingPath(path: string, generation: ApiGeneration): HttpResponse {
   if (generation === "1.8") return respondEmpty(404);
   const reason = path.includes("/v1/")
@@ -150,14 +153,18 @@ export function malformedRequestResponse(code = ""): string {
   return `HTTP/1.1 ${status}\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n${status}`;
 }
 
-/** Paths without encoded characters, dot segments or empty segments. */
+/** Matches a path without encoded characters, dot segments or empty segments. */
 const CLEAN = /^(?:\/[A-Za-z0-9_~-][A-Za-z0-9_~.-]*)+\/?$/;
 /** A function, since V8 needs 1 ms to parse the expression, and most paths are clean. */
 const isUnprintable = (path: string): boolean =>
   /[^\p{L}\p{M}\p{N}\p{P}\p{S} \uDC80-\uDCFF]/u.test(path);
 const ABSOLUTE = /^[A-Za-z][A-Za-z0-9+.-]*:\/\/[^/?]*/;
 
-/** @param url the target of the request line, one character per byte */
+/**
+ * Splits a request target into its decoded path and its query, or says why it is not served.
+ *
+ * @param url the target of the request line, one character per byte
+ */
 export function parseTarget(url: string, rules: TargetRules): ParsedTarget {
   if (url === "*") return { kind: "asterisk" };
   const origin = url.startsWith("/") ? "" : (ABSOLUTE.exec(url)?.[0] ?? "");

@@ -20,7 +20,7 @@ import { defineRoute, type Route } from "./route.ts";
 import { missingPath, redirectResponse } from "./target.ts";
 
 const START_PAGE = "index.html";
-/** Vite puts files here, with a hash of their content in the name. */
+/** The folder into which Vite puts the files that have a hash of their content in their name. */
 const HASHED_FILES = "assets/";
 /**
  * The start page contains this element. The agent fills it in, and adds the `<base>` of all
@@ -163,8 +163,8 @@ function settingsElements(config: RuntimeConfig, prefix: string): string {
 }
 
 /**
- * Path under which a reverse proxy serves the agent. Others than plain paths are ignored: they
- * could name another host.
+ * Returns the path below which a reverse proxy serves the agent. Anything but a plain path is
+ * ignored, because it could name another host.
  */
 function forwardedPrefix(request: HttpRequest): string {
   const prefix = request.header("x-forwarded-prefix").replace(/\/$/, "");

@@ -172,7 +172,7 @@ export interface StateMachine<Result> {
    * affect them.
    */
   snapshot(): Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
-  /** Changes nothing if it throws. */
+  /** Replaces the state with that of a snapshot. If it throws, the state has not changed. */
   restore(slices: AsyncIterable<Uint8Array>): Promise<void>;
   /** Returns to the state before the first entry. */
   reset(): void;
@@ -216,6 +216,8 @@ export interface SnapshotStore {
    */
   verify(snapshot: StoredSnapshot): Promise<boolean>;
   /**
+   * Reads the bytes of a snapshot in slices.
+   *
    * @throws {RollcallError} `disk/failed`; if the checksum does not match, before the last slice
    */
   read(snapshot: StoredSnapshot): AsyncIterable<Uint8Array>;
@@ -225,7 +227,9 @@ export interface Peer {
   readonly id: ServerId;
   readonly address: string;
 }
-/** `body`: the bytes of the snapshot, for InstallSnapshot. */
+/**
+ * Handles a request from another server. For InstallSnapshot, `body` has the bytes of the snapshot.
+ */
 export type Handler = (
   request: Request,
   body: AsyncIterable<Uint8Array> | undefined,

@@ -24,7 +24,7 @@ import {
 import { restoreNewestSnapshot } from "./snapshots/snapshot-stream.ts";
 import type { Wal } from "./wal/index.ts";
 
-/** Entries that a server reads from the log at once. */
+/** The size of the entries that a server reads from the log at once. */
 export const READ_BYTES_MAX = 256 * 1024;
 
 export interface ApplierOptions<Result> {
@@ -33,7 +33,7 @@ export interface ApplierOptions<Result> {
   readonly snapshots: SnapshotStore;
   readonly stateMachine: StateMachine<Result>;
   readonly logger: Logger;
-  /** Entries that the operator has excluded. */
+  /** The indexes of the entries that the operator has excluded from being applied. */
   readonly skipped: ReadonlySet<Index>;
   /**
    * Resolves once no snapshot is being taken, since that would compact the log, and the newest one
@@ -135,7 +135,11 @@ export class Applier<Result> {
     this.#run();
   }
 
-  /** @param install updates the state machine directly, so that the snapshot need not be read */
+  /**
+   * Schedules the replacement of the state by a snapshot.
+   *
+   * @param install updates the state machine directly, so that the snapshot need not be read
+   */
   restore(snapshot: StoredSnapshot, install?: () => void): void {
     this.#snapshot = { ...snapshot, install };
     this.#run();

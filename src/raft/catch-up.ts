@@ -9,8 +9,8 @@ import type { Index } from "./core/entry.ts";
 /** Reports that wait to be applied. Further ones replace the last, which overstates the age. */
 const PENDING_MAX = 64;
 /**
- * Messages that arrive in this time after a silence may have waited in a buffer, and do not show
- * the present state of the leader.
+ * The time after a silence in which messages are not trusted to show the leader's present state,
+ * because they may have waited in a buffer.
  */
 const BUFFERED_MS = 100;
 
@@ -25,11 +25,16 @@ export class CatchUp {
   #progressAt = 0;
   #reportAt: Instant | undefined;
   #bufferedUntil = Number.NEGATIVE_INFINITY;
-  /** Ascending: a state with `index` has all entries that were committed before `at`. */
+  /**
+   * The commit indexes that this server has not applied yet, in ascending order. A state with
+   * `index` has all entries that were committed before `at`.
+   */
   readonly #pending: { readonly index: Index; readonly at: number }[] = [];
   #currentAt: number | undefined;
 
   /**
+   * Starts to follow a server that has just started.
+   *
    * @param stallMs a server that applies none of its missing entries for this time, while it has a
    *   leader, has stopped applying
    * @param earlierCommit the commit index at which it had caught up before its start, if any. It

@@ -15,8 +15,8 @@ import type { Request } from "./core/messages.ts";
 import type { Repair } from "./repair/repair.ts";
 
 /**
- * A server reports the condition `behind` if it was last known to have all acknowledged writes more
- * than this many election timeouts ago.
+ * The age of its state, in election timeouts, above which a server reports the condition `behind`.
+ * The age is the time since it was last known to have all acknowledged writes.
  */
 const OLD_TIMEOUTS = 2;
 const STALL_TEXTS = { full: "its disk is full", failed: "its disk fails or hangs" } as const;

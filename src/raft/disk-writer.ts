@@ -15,7 +15,7 @@ export interface DiskWriterOptions {
 
 export class DiskWriter {
   readonly #options: DiskWriterOptions;
-  /** Completion of the previous ticket. */
+  /** Resolves when the write of the previous ticket is complete. */
   #last: Promise<void> = Promise.resolve();
 
   constructor(options: DiskWriterOptions) {

@@ -16,9 +16,10 @@ type Safety = ReadIndexRequest["safety"];
 /** Reads that wait for one request. */
 const BATCH_MAX = 16_384;
 /**
- * A request costs the leader as much as several forwarded reads. After this number of concurrent
- * reads, the next request waits until as many have arrived again, at most for `COLLECT_MS`.
- * Otherwise the clients split into small groups that take turns.
+ * The number of concurrent reads from which requests for a read index are batched further, because
+ * each costs the leader as much as several forwarded reads. The next request then waits until as
+ * many reads have arrived again, at most for `COLLECT_MS`. Otherwise the clients would split into
+ * small groups that take turns.
  */
 const BUSY_READS = 8;
 const COLLECT_MS = 2;
@@ -76,7 +77,10 @@ export class FollowerReads {
     return batch.result;
   }
 
-  /** Called when the leader changes, and when this server stops. */
+  /**
+   * Aborts the request for a read index that is in flight. Called when the leader changes, and when
+   * this server stops.
+   */
   reset(): void {
     this.#aborting?.abort(new RaftError("notLeader"));
     this.#aborting = undefined;

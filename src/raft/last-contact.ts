@@ -32,7 +32,11 @@ export async function saveLastContact(
   await disk.replace(pathOf(directory), Buffer.from(line + line));
 }
 
-/** @returns undefined if there is no valid file for a log that ends with `last` */
+/**
+ * Reads the record of the last contact with a leader.
+ *
+ * @returns undefined if there is no valid file for a log that ends with `last`
+ */
 export async function readLastContact(
   { disk, directory }: Location,
   last: Position,

@@ -20,7 +20,11 @@ export class PendingCalls<Result> {
   #nextCall = 1;
   #stopped: RaftError | undefined;
 
-  /** @param resultAt returns the result of applying the entry at a position */
+  /**
+   * Starts without pending calls.
+   *
+   * @param resultAt returns the result of applying the entry at a position
+   */
   constructor(resultAt: (at: Position) => Promise<Result | undefined>) {
     this.#resultAt = resultAt;
   }
@@ -77,7 +81,7 @@ export class PendingCalls<Result> {
   }
 }
 
-/** Size of the commands in a batch. */
+/** The limit for the size of all commands in one batch. */
 const BYTES_MAX = 16 * 1024 * 1024;
 
 export class CallBatch implements Disposable {

@@ -85,6 +85,8 @@ const DISK_TEXTS = {
 } as const;
 
 /**
+ * Loads the stored snapshot and log, and starts a Raft server on them.
+ *
  * @param options the state machine must be empty
  * @throws {RollcallError} `disk/failed` if the data on disk is incomplete and no other server has a
  *   copy, or its term is too high
@@ -392,7 +394,11 @@ class RaftServer<Result> implements Raft<Result> {
     await (this.#restarting ?? Promise.all([this.#tracker.saveLastContact(), ...idle]));
   }
 
-  /** @throws {RaftError} if the log cannot accept this many bytes now */
+  /**
+   * Reserves room for a command in the next batch.
+   *
+   * @throws {RaftError} if the log cannot accept this many bytes now
+   */
   #reserve(bytes: number): void {
     const { state, isBehind } = this.#options.wal;
     if (state !== "ok" && state.kind !== "corrupt") {

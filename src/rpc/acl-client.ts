@@ -44,9 +44,15 @@ import {
 import { DEFAULT_QUERY } from "./methods/query.ts";
 import type { Delegate } from "./methods/table.ts";
 
-/** A cached token without its rules, or a request that waits for a server. */
+/**
+ * The estimated memory of a cached token without its rules, and of a request that waits for a
+ * server.
+ */
 const TOKEN_BYTES = 8192;
-/** Characters of a secret. Clients can send megabytes, and unknown tokens are cached too. */
+/**
+ * The length of the longest secret that is cached. Clients can send megabytes, and unknown tokens
+ * are cached too.
+ */
 const CACHED_SECRET_MAX = 1024;
 
 export interface AclClientOptions {
@@ -105,7 +111,10 @@ function resolveWith(
 }
 
 interface CachedToken {
-  /** undefined: there is no such token. It stays unknown while no server responds. */
+  /**
+   * The token, or undefined if there is no such token. It then stays unknown while no server
+   * responds.
+   */
   found: FoundToken | undefined;
   readonly refreshAt: Instant;
 }
@@ -114,7 +123,10 @@ export class AclClient implements PermissionSource {
   readonly recorder: AccessRecorder;
   readonly #options: AclClientOptions;
   readonly #cached: SizedCache<CachedToken>;
-  /** Requests that wait for a server. They stay in memory after their clients have disconnected. */
+  /**
+   * The memory account of the requests that wait for a server. They stay in memory after their
+   * clients have disconnected.
+   */
   readonly #waiting: Account;
   readonly #running = new Map<string, Promise<ResolvedToken>>();
 
@@ -163,7 +175,7 @@ export class AclClient implements PermissionSource {
     return this.recorder.observe(found.resolved);
   }
 
-  /** Concurrent requests with the same token share one refresh. */
+  /** Asks the servers about a token. Concurrent requests with the same token share one refresh. */
   #refresh(id: string): Promise<ResolvedToken> {
     let running = this.#running.get(id);
     if (running === undefined) {

@@ -20,7 +20,10 @@ const NOT_SENT = "rpc error getting client: ";
 const PREFIXES =
   /^(?:rpc error making call: |(?:raft )?apply failed: |[Ff]ailed to [A-Za-z ]{1,60}: ){0,16}/;
 
-/** Errors quote names and IDs that clients choose, so only the start of a text can be trusted. */
+/**
+ * Whether an error text starts with a cause, after the prefixes of forwarding servers. Errors quote
+ * names and IDs that clients choose, so only the start of a text can be trusted.
+ */
 const startsWithCause = (text: string, cause: string): boolean =>
   text.replace(PREFIXES, "").startsWith(cause);
 const hasCause = (error: unknown, cause: string): boolean =>
@@ -28,7 +31,7 @@ const hasCause = (error: unknown, cause: string): boolean =>
 
 type CodesByText = readonly (readonly [text: string, code: ErrorCode])[];
 
-/** Errors that concern other calls too, by the start of their texts. */
+/** The codes of the errors that concern other calls too, by the start of their texts. */
 const CLUSTER_CODES: CodesByText = [
   ["No cluster leader", "raft/no-leader"],
   // Sent by a leader that transfers its leadership: it has not accepted the command.
@@ -38,7 +41,7 @@ const CLUSTER_CODES: CodesByText = [
   ["ACL support disabled", "feature/disabled"],
   [TOKENS_NOT_REPLICATED, "request/overloaded"],
 ];
-/** Other errors, by any part of their texts. The first match applies. */
+/** The codes of the remaining errors, by any part of their texts. The first match applies. */
 const CODES: CodesByText = [
   ["No path to datacenter", "dc/unknown"],
   ["Query not found", "request/not-found"],
@@ -134,8 +137,8 @@ export function isUnknownMethod(error: unknown): boolean {
 }
 
 /**
- * "not sent": the server has not received the call. "unknown": the server may have executed it, or
- * may still do so.
+ * What became of a call without a reply. "not sent": the server has not received it. "unknown": the
+ * server may have executed it, or may still do so.
  */
 export type Outcome = "not sent" | "unknown";
 
@@ -161,12 +164,16 @@ export class TimedOut extends CallFailure {
   }
 }
 
-/** @returns undefined for errors that a server replied with, and for errors of other origin */
+/**
+ * Returns what became of a call that got no reply.
+ *
+ * @returns undefined for errors that a server replied with, and for errors of other origin
+ */
 export function outcomeOf(error: unknown): Outcome | undefined {
   return error instanceof CallFailure ? error.outcome : undefined;
 }
 
-/** A server returns these before it handles a call. */
+/** The errors that a server returns before it handles a call, so that the call had no effect. */
 const REFUSALS = [RATE_LIMIT_OF_SERVER, heapFull().text, "Not ready to serve consistent reads"];
 /** The errors of a connection on which the other side has been silent for seconds. */
 const SILENCES = [KEEPALIVE_TIMEOUT, "connection write timeout", `${NOT_SENT}i/o timeout`];

@@ -18,13 +18,19 @@ export class GrpcCalls implements Disposable {
   #channel: GrpcChannel | undefined;
   #isClosed = false;
 
-  /** @param dial connects to the server, within a timeout */
+  /**
+   * Creates a caller that connects at its first call.
+   *
+   * @param dial connects to the server, within a timeout
+   */
   constructor(clock: Clock, dial: () => Promise<Duplex>) {
     this.#clock = clock;
     this.#dial = dial;
   }
 
   /**
+   * Calls a gRPC method with one request and one reply.
+   *
    * @throws {RollcallError} the server's error; `CallFailure` if there is no reply; the signal's
    *   reason
    */

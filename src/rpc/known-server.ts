@@ -16,7 +16,7 @@ export interface PoolMember {
 /** A server that can be called. Connections are shared by name and address. */
 export interface RemoteServer {
   readonly name: string;
-  /** `host:port` of its RPC port. */
+  /** The address of the server's RPC port, as `host:port`. */
   readonly address: string;
   /** The datacenter of the server. The default is the caller's. */
   readonly datacenter?: string;
@@ -33,7 +33,11 @@ export interface KnownServer extends RemoteServer {
 export const isConsul = ({ tags }: RemoteServer): boolean =>
   tags?.Features !== undefined && tags.Features["pv"] === undefined;
 
-/** @returns undefined for a member that is not a server */
+/**
+ * Returns the server that the tags of a member describe.
+ *
+ * @returns undefined for a member that is not a server
+ */
 export function knownServer({
   name,
   address,
@@ -47,7 +51,11 @@ export function knownServer({
   return { name, id: server.NodeID, address: at, datacenter, status, tags: server };
 }
 
-/** @param text `host:port`, with brackets around an IPv6 address */
+/**
+ * Splits an address into its host and its port.
+ *
+ * @param text `host:port`, with brackets around an IPv6 address
+ */
 export function ipAddress(text: string): IpAddress {
   const colon = text.lastIndexOf(":");
   const host = text.slice(0, colon).replace(/^\[(.*)\]$/, "$1");

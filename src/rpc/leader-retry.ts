@@ -52,7 +52,11 @@ export function returningEarly<A>(args: A): A {
   return MinQueryIndex > 0 ? { ...args, MaxQueryTimeMs: 1 } : args;
 }
 
-/** @throws the error of the last attempt; `noLeader`; the signal's reason */
+/**
+ * Makes a call, and repeats it while there is no leader, for at most `rpc_hold_timeout`.
+ *
+ * @throws the error of the last attempt; `noLeader`; the signal's reason
+ */
 export async function callWithLeaderRetry<M extends MethodName>(
   options: LeaderRetryOptions,
   call: RetriedCall<M>,

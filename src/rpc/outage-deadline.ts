@@ -19,12 +19,16 @@ const CURRENT_SERVER_MS = 300;
  */
 const DEADLINE_MS = 1900;
 /**
- * A call continues after its deadline. Beyond this number, callers wait, so that their own limits
- * apply.
+ * The largest number of calls that continue in the background after their deadline. Beyond it,
+ * callers wait, so that their own limits apply.
  */
 const ABANDONED_MAX = 4096;
 
-/** @param pings returns a function for each known server, first that of the current one */
+/**
+ * Wraps a delegate so that a call fails at the deadline if no server responds to a ping.
+ *
+ * @param pings returns a function for each known server, first that of the current one
+ */
 export function withOutageDeadline(
   delegate: Delegate,
   clock: Clock,

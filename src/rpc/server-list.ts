@@ -15,7 +15,10 @@ const NEW_CONNECTIONS_PER_S_MAX = 64;
  * server is current.
  */
 const CHECK_SPREAD_MS = 2000;
-/** A single follower would get the calls of all clients. */
+/**
+ * The number of followers that must exist before clients avoid the leader. A single follower would
+ * get the calls of all clients.
+ */
 const FOLLOWERS_MIN = 2;
 
 export interface ServerListOptions {
@@ -51,7 +54,7 @@ export class ServerList implements Disposable {
   /** The names of the same servers, in an order that failures do not change. */
   #ranking: readonly string[] = [];
   #timer: Disposable | undefined;
-  /** Defined during the first join. */
+  /** The listeners for the progress of the first join. Undefined outside that join. */
   #joinListeners: Set<() => void> | undefined;
   /** The names of the servers with an outdated state that are being checked. */
   readonly #outdated = new Set<string>();

@@ -152,7 +152,11 @@ export class Http2Exchange implements Exchange {
     }
     this.#endAfterWrites();
   }
-  /** @returns false if the stream has closed */
+  /**
+   * Sends the status and the headers of the response.
+   *
+   * @returns false if the stream has closed
+   */
   #writeHead(status: number, headers: readonly string[]): boolean {
     if (this.#isClosed || this.#stream.headersSent) return false;
     const all: Record<string, string> = {};

@@ -22,7 +22,10 @@ import { Http2Exchange, STREAM_BYTES, type Http2Headers } from "./http2-exchange
 import { countUnreadBody } from "./read-body.ts";
 import { WriteSlicer } from "./write-slicer.ts";
 
-/** RFC 9113 §7. Clients repeat the request. */
+/**
+ * The error code that refuses a stream before it is processed (RFC 9113 §7). Clients then repeat
+ * the request.
+ */
 const REFUSED_STREAM = 7;
 const SETTINGS = {
   /** The number of requests that one connection may have open, as in Go. */

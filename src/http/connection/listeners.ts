@@ -9,6 +9,8 @@ type ListenerContext = Pick<HttpContext, "platform" | "logger" | "config">;
 const UNIX_PREFIX = "unix://";
 
 /**
+ * Listens on all configured addresses of HTTP and HTTPS.
+ *
  * @throws {RollcallError} `net/bind` if one of the addresses is unavailable; the other listeners
  *   are closed again
  */
@@ -40,7 +42,7 @@ interface LocalAddress {
   readonly isSecure: boolean;
 }
 
-/** Unix sockets never use TLS, like in Consul. */
+/** Returns the addresses on which to listen. As in Consul, Unix sockets never use TLS. */
 function localAddresses({ config }: ListenerContext): readonly LocalAddress[] {
   const { httpAddrs, httpsAddrs, ports, unixSockets } = config();
   const on = (addresses: readonly string[], port: number, isSecure: boolean): LocalAddress[] =>

@@ -39,9 +39,15 @@ const HEADS_MAX = 16;
 const HEADERS_MAX = 1000;
 /** The part of each head that does not count in the account of its connection. */
 const USUAL_HEAD_BYTES = 1024;
-/** Further chunks of a body count if they are smaller than `CHUNK_BYTES`. */
+/**
+ * The number of chunks that any body may have. Further ones count toward a limit if they are
+ * smaller than `CHUNK_BYTES`.
+ */
 const USUAL_CHUNKS = 16;
-/** A connection closes after a response if its parser may keep more than this. */
+/**
+ * The memory that the parser of a connection may keep. Above it, the connection is closed after the
+ * response.
+ */
 const PARSER_MAX_BYTES = 32 * 1024;
 
 export interface NodeHttpServerOptions {
@@ -165,7 +171,11 @@ export class NodeHttpServer {
     return server;
   }
 
-  /** @param refusal the status of a request that no handler gets */
+  /**
+   * Handles a request that Node has parsed, after the earlier ones of its connection.
+   *
+   * @param refusal the status of a request that no handler gets
+   */
   #receive(request: IncomingMessage, response: ServerResponse, refusal: number | undefined): void {
     const { connections, handle } = this.#options;
     const { socket } = request;

@@ -17,7 +17,10 @@ export interface PlainRequest {
   /** Size of the request. In a pipeline, the next request starts at this offset. */
   readonly sizeBytes: number;
 }
-/** Partial requests can become plain requests when more bytes are received. */
+/**
+ * The reasons why bytes are not parsed as a plain request. A partial request can still become one
+ * when more bytes arrive.
+ */
 export type NotPlain = "partial head" | "partial body" | "not plain";
 
 /**
@@ -25,7 +28,7 @@ export type NotPlain = "partial head" | "partial body" | "not plain";
  * them.
  */
 export const PLAIN_MAX_BYTES = 65_536;
-/** Longer heads are left to Node's parser. */
+/** The size of the longest head of a plain request. Longer ones are left to Node's parser. */
 const HEAD_MAX_BYTES = 8192;
 const METHODS = ["GET ", "PUT ", "POST ", "DELETE "] as const;
 const REQUEST_LINE = /^(GET|PUT|POST|DELETE) ([!-~\x80-\xff]+) HTTP\/1\.1$/;
@@ -36,8 +39,8 @@ const FIELD = /^([!#$%&'*+.^_`|~0-9A-Za-z-]+):([\t -~\x80-\xff]*)$/;
  */
 const NOT_PLAIN_HEADERS = new Set(["transfer-encoding", "expect", "te", "trailer"]);
 /**
- * Values of Connection. The HTTP client of Java offers an upgrade with each request, which servers
- * may ignore.
+ * The values of the header `Connection` that keep the connection open. The HTTP client of Java
+ * offers an upgrade with each request, which servers may ignore.
  */
 const PERSISTENT = new Set(["keep-alive", "upgrade", "upgrade, http2-settings"]);
 const LENGTH = /^\d{1,5}$/;

@@ -5,6 +5,8 @@ import { STATUS_CODES } from "node:http";
 const INVALID_IN_HEADER = /[^\t -~\x80-\xff]/;
 
 /**
+ * Formats the status line and the headers of a response.
+ *
  * @param headers name, value, name, value …
  * @param date a result of `dateHeader`
  * @param closes whether the connection is closed after the response

@@ -41,6 +41,8 @@ async function listAllowedTokens(request: HttpRequest): Promise<HttpResponse> {
 }
 
 /**
+ * Finds for each token whether it has the access that the request names, and which rule decides.
+ *
  * @param args of the reads: they can go to another datacenter than the one for which the decision
  *   is explained
  * @returns an explanation for each token

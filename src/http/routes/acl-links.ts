@@ -51,7 +51,10 @@ export async function findToken(
   return { token: value.Token, args, meta };
 }
 
-/** A caller may read the records of its own token. All others need `acl:read`. */
+/**
+ * The methods that read roles and policies. A caller may read those of its own token, and needs
+ * `acl:read` for all others.
+ */
 const READERS = {
   own: { roles: "ACL.RoleResolve", policies: "ACL.PolicyResolve" },
   any: { roles: "ACL.RoleBatchRead", policies: "ACL.PolicyBatchRead" },

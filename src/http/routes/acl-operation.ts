@@ -68,7 +68,10 @@ export function aclNotFound(
   return new RollcallError("request/forbidden", "ACL not found");
 }
 
-/** Servers of Consul 1.8 do not report that a record is missing. */
+/**
+ * Responds to the deletion of an ACL record, which may not have existed. Servers of Consul 1.8 do
+ * not report a missing record.
+ */
 export async function respondDeleted(
   request: HttpRequest,
   noun: string,

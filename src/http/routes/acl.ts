@@ -36,7 +36,10 @@ import { cachedJsonBody, jsonBody, respond, textBody, type HttpResponse } from "
 import { defineRoute, type Method, type Operation, type Permission } from "../route.ts";
 import { ACL_TAG, aclOperation, aclQuery, auditToken } from "./acl-operation.ts";
 
-/** `ID` is the secret, as in Consul before 1.4. */
+/**
+ * The response to a bootstrap: the new token, with its secret repeated in `ID`, as in Consul before
+ * 1.4.
+ */
 const BOOTSTRAPPED = struct("aclBootstrapResponse", {
   ID: text({ description: "A copy of `SecretID`, for clients from before Consul 1.4." }),
   ...AclToken.properties,
@@ -148,7 +151,10 @@ async function listLegacy(request: HttpRequest): Promise<HttpResponse> {
   return respond(legacyBody(value), indexHeaders(meta));
 }
 
-/** Legacy tokens can only be read. The text is that of Consul since version 1.11. */
+/**
+ * Returns operations that respond with 410, for the endpoints of legacy tokens. The text is that of
+ * Consul since version 1.11.
+ */
 const removed = (...methods: readonly Method[]): Readonly<Partial<Record<Method, Operation>>> =>
   Object.fromEntries(
     methods.map((method) => [

@@ -186,6 +186,8 @@ async function getService(request: HttpRequest): Promise<HttpResponse> {
 }
 
 /**
+ * Returns the agent's service that the path names, if the caller may read it.
+ *
  * @throws {RollcallError} `request/not-found`, also for callers without permissions;
  *   `request/forbidden`
  */

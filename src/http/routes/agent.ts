@@ -221,7 +221,11 @@ export const maintenanceParameters: Parameters = {
   },
 };
 
-/** @throws {RollcallError} `request/bad` */
+/**
+ * Parses the parameters `?enable` and `?reason` of a request for maintenance mode.
+ *
+ * @throws {RollcallError} `request/bad`
+ */
 export function maintenanceOptions(request: HttpRequest): MaintenanceOptions {
   const { query } = request;
   if (!query.has("enable")) throw badRequest("Missing value for enable");

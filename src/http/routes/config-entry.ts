@@ -82,7 +82,11 @@ async function putEntry(request: HttpRequest): Promise<HttpResponse> {
   return respond(writtenBody(isWritten));
 }
 
-/** @returns 0 without `?cas` */
+/**
+ * Returns the `ModifyIndex` that `?cas` expects.
+ *
+ * @returns 0 without `?cas`
+ */
 function expectedIndex({ query }: HttpRequest): number {
   const { value, error } = parseUint(query.has("cas") ? query.get("cas") : "0");
   if (value === undefined) throw refused(error);
@@ -129,7 +133,7 @@ async function getEntries(request: HttpRequest): Promise<HttpResponse> {
   throw new RollcallError("request/not-found", text);
 }
 
-/** Deleting an unknown entry succeeds. */
+/** Deletes a config entry. Deleting an unknown entry succeeds. */
 async function deleteEntry(request: HttpRequest): Promise<HttpResponse> {
   const [Kind = "", ...names] = request.pathParameter.split("/");
   if (names.length === 0) {
@@ -155,7 +159,10 @@ async function deleteEntry(request: HttpRequest): Promise<HttpResponse> {
   return respond(isConditional ? writtenBody(Deleted ?? true) : EMPTY_OBJECT);
 }
 
-/** Servers of Consul 1.8, whose entries have no hash, would delete an entry with any index. */
+/**
+ * Whether an entry has another index than `?cas` expects, on servers of Consul 1.8. Those servers,
+ * whose entries have no hash, would delete it with any index.
+ */
 async function hasChangedOnOldServers(
   request: HttpRequest,
   { Kind, Name, ModifyIndex }: ConfigEntry,

@@ -101,8 +101,8 @@ type InstancesMethod = "Health.ServiceNodes" | "Health.ConnectNodes" | "Health.I
 type Found = { readonly reply: Answer<Instances>; readonly cache: readonly string[] };
 
 /**
- * A blocking query does not notice a change of the config entry, so it ends after this time while
- * no instance is healthy.
+ * The longest wait of a blocking query while no instance is healthy. The query would not notice
+ * that the service's config entry turns failing open on or off.
  */
 const FAIL_OPEN_WAIT_MS = 5000;
 
@@ -226,8 +226,8 @@ async function readFailingOpen(request: HttpRequest, args: HealthServiceQuery): 
 }
 
 /**
- * Servers return an empty list instead, which proxies and subscriptions rely on. Another datacenter
- * resolves the token itself.
+ * Refuses a caller that may not read the service. Servers return an empty list instead, which
+ * proxies and subscriptions rely on. Another datacenter resolves the token itself.
  */
 async function requireServiceRead(
   request: HttpRequest,

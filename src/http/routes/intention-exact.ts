@@ -38,7 +38,7 @@ async function get(request: HttpRequest): Promise<HttpResponse> {
   );
 }
 
-/** Deleting an unknown intention succeeds. */
+/** Writes or deletes the intention between two names. Deleting an unknown intention succeeds. */
 async function write(request: HttpRequest, op: "upsert" | "delete"): Promise<HttpResponse> {
   const names = namesOf(request);
   if (names.SourcePeer !== "") {

@@ -134,7 +134,11 @@ async function createIntention(request: HttpRequest): Promise<HttpResponse> {
   return respond(createdBody({ ID }));
 }
 
-/** @throws {RollcallError} `request/bad` if the path has no UUID */
+/**
+ * Returns the ID of the intention in the path.
+ *
+ * @throws {RollcallError} `request/bad` if the path has no UUID
+ */
 function idOf(request: HttpRequest): string {
   const error = validateUuidPrefix(request.pathParameter);
   if (error === undefined) return request.pathParameter;
@@ -147,7 +151,11 @@ async function getIntention(request: HttpRequest): Promise<HttpResponse> {
   return respondWithIntention(request, request.context.delegate.call("Intention.Get", query));
 }
 
-/** @throws {RollcallError} `request/not-found` */
+/**
+ * Responds with the one intention that a query has found.
+ *
+ * @throws {RollcallError} `request/not-found`
+ */
 export async function respondWithIntention(
   request: HttpRequest,
   reading: Promise<Answer<{ readonly Intentions: readonly Intention[] }>>,

@@ -118,7 +118,7 @@ function pageOf({ query }: HttpRequest): Page {
   return { After: query.get("after"), Limit: Number(limit) };
 }
 
-/** Servers of Consul return the whole list. */
+/** Returns the requested page of a list, because servers of Consul return the whole list. */
 function cutPage<T>(
   list: readonly T[],
   { After, Limit }: Page,

@@ -57,7 +57,11 @@ async function forward(request: HttpRequest): Promise<HttpResponse> {
   return respond(bytesBody(response.body, "application/json"), NO_SNIFFING, response.statusCode);
 }
 
-/** @throws {RollcallError} `request/bad` if the path leaves that of the base URL */
+/**
+ * Returns the URL at the metrics backend to which a request is forwarded.
+ *
+ * @throws {RollcallError} `request/bad` if the path leaves that of the base URL
+ */
 function targetOf(baseUrl: string, { pathParameter, query }: HttpRequest): URL {
   const segments = pathParameter
     .toWellFormed()

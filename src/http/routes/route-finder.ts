@@ -39,12 +39,20 @@ export class RouteFinder {
    */
   #last: { readonly path: string; readonly route?: Route | undefined } = { path: "" };
 
-  /** @param pages the routes outside of the API */
+  /**
+   * Creates a finder that has loaded only the frequent routes.
+   *
+   * @param pages the routes outside of the API
+   */
   constructor(pages: readonly Route[]) {
     this.#pages = pages;
   }
 
-  /** @param path decoded */
+  /**
+   * Returns the route for a path, and loads all routes unless it is a frequent one.
+   *
+   * @param path decoded
+   */
   find(path: string): Route | undefined {
     return this.#findFrequent(path) ?? this.#loadAll().find(path);
   }

@@ -88,7 +88,8 @@ function withDefaults(session: Session, nodeName: string): Session {
 }
 
 /**
- * `Checks` is the older name of `NodeChecks`. If either is empty, the session has no node checks.
+ * Returns the node checks of a new session. `Checks` is the older name of `NodeChecks`. If either
+ * is empty, the session has no node checks.
  */
 function checksOf({ NodeChecks, Checks }: Session): Pick<Session, "NodeChecks" | "Checks"> {
   if (Checks === null || Checks.length === 0) return { NodeChecks: [], Checks: null };

@@ -12,7 +12,11 @@ import { defineRoute, type Parameters } from "../route.ts";
 
 const topBody = jsonBody(Top);
 
-/** @throws {RollcallError} `request/bad` */
+/**
+ * Parses the parameters of a request for the top callers.
+ *
+ * @throws {RollcallError} `request/bad`
+ */
 function topQueryOf({ query }: HttpRequest): TopQuery {
   const duration = query.get("duration") || "5s";
   const durationNs = parseDuration(duration);

@@ -80,7 +80,11 @@ function noteDenial(request: HttpRequest, { Errors }: TxnResponse): void {
 
 const statusOf = ({ Errors }: TxnResponse): number => ((Errors ?? []).length > 0 ? 409 : 200);
 
-/** @throws {RollcallError} `request/too-large`, `request/bad` */
+/**
+ * Reads and decodes the operations of a transaction, within the limits on its size.
+ *
+ * @throws {RollcallError} `request/too-large`, `request/bad`
+ */
 async function readOps(request: HttpRequest): Promise<readonly ApiTxnOp[]> {
   const { kvMaxValueSizeBytes, txnMaxReqLenBytes } = request.config.limits;
   const maxBytes = Math.max(kvMaxValueSizeBytes, txnMaxReqLenBytes);

@@ -16,8 +16,8 @@ const RETRY_MS = 500;
 export type Items = ReadonlyMap<string, string>;
 
 /**
- * Server-sent events (WHATWG HTML, "Server-sent events"), or lines of JSON. The JSON is the same in
- * both.
+ * The format of a watch's stream: server-sent events (WHATWG HTML, "Server-sent events"), or lines
+ * of JSON. The JSON is the same in both.
  */
 export type WatchFormat = "events" | "lines";
 export const CONTENT_TYPES: Readonly<Record<WatchFormat, string>> = {
@@ -43,7 +43,11 @@ export class WatchEvent {
     return new WatchEvent("state", index, `,"Set":[${[...items.values()].join()}]`);
   }
 
-  /** @returns undefined if both are the same */
+  /**
+   * Returns the event that turns one set of items into another.
+   *
+   * @returns undefined if both are the same
+   */
   static change(
     index: number,
     before: Items,
@@ -92,14 +96,14 @@ export interface SubscriberOptions {
  */
 export class Subscriber implements Disposable {
   readonly #options: SubscriberOptions;
-  /** undefined until the response starts. */
+  /** The stream of the subscriber's response. Undefined until the response starts. */
   #sink: StreamSink | undefined;
   #format: WatchFormat = "events";
   #isBehind = false;
   #writtenBytes = 0;
   /**
-   * Bytes sent by the last heartbeat. The client has until the second heartbeat to read some of the
-   * first state.
+   * The number of bytes that the client had read at the last heartbeat. It has until the second
+   * heartbeat to read some of the first state.
    */
   #sentBytes = Number.NEGATIVE_INFINITY;
 
@@ -169,7 +173,10 @@ export interface SharedWatchOptions {
   readonly host: string;
   /** Called after the last subscriber has left, or the first read has failed. */
   readonly onEnd: () => void;
-  /** A change can have thousands of subscribers, and thousands of watches can be due together. */
+  /**
+   * Spreads the work over the event loop, because a change can have thousands of subscribers, and
+   * thousands of watches can be due together.
+   */
   readonly scheduler: Scheduler;
   /** The watches of one client share their time in the scheduler. */
   readonly client: string;
@@ -220,6 +227,8 @@ export class SharedWatch {
   }
 
   /**
+   * Starts the stream of a subscriber, with the current state as its first event.
+   *
    * @param knownIndex last index that the client has seen; if it is current, the state is not sent
    */
   start(subscriber: Subscriber, sink: StreamSink, format: WatchFormat, knownIndex: number): void {
@@ -348,7 +357,7 @@ export class SharedWatch {
   }
 }
 
-/** A watch with its blocking query, besides its items. */
+/** The estimated memory of a watch with its blocking query, without its items. */
 const WATCH_BYTES = 4096;
 
 function sizeOf(items: Items): number {

@@ -16,7 +16,8 @@ import {
 } from "./messages.ts";
 
 /**
- * A partitioned server that campaigns once a second is ahead by this number of terms after a year.
+ * The largest step by which a message may raise our term. A partitioned server that campaigns once
+ * a second is this far ahead after a year.
  */
 const TERM_DISTANCE_MAX = 2 ** 25;
 /**
@@ -25,8 +26,8 @@ const TERM_DISTANCE_MAX = 2 ** 25;
  */
 const POSITION_LIMIT = 2 ** 53 - 2 ** 20;
 /**
- * `repairedTerm` maps `POSITION_LIMIT` to this term. Less than `TERM_DISTANCE_MAX`, so that servers
- * without such a term accept it.
+ * The term to which `repairedTerm` maps `POSITION_LIMIT`. It is less than `TERM_DISTANCE_MAX`, so
+ * that servers without such a term accept it.
  */
 const FIRST_REPAIRED_TERM = 2 ** 24;
 
@@ -143,10 +144,11 @@ function faultOfConfiguration(entry: Entry): string | undefined {
 }
 
 /**
- * Committed entries never change, with one exception: a leader restored a backup and failed
- * together with every server that had received it. The cluster then continued without the backup,
- * and this server must discard it (`revealsFailedRestore`). Below the snapshot's index, a newer
- * term reveals this, since terms never decrease along a log.
+ * Returns why an entry of the leader contradicts a committed one, or undefined. Committed entries
+ * never change, with one exception: a leader restored a backup and failed together with every
+ * server that had received it. The cluster then continued without the backup, and this server must
+ * discard it (`revealsFailedRestore`). Below the snapshot's index, a newer term reveals this, since
+ * terms never decrease along a log.
  */
 function faultOfCommitted({ log }: CoreState, index: Index, term: Term): string | undefined {
   const { snapshot } = log;

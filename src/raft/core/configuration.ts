@@ -15,7 +15,7 @@ export type ServerId = string;
 export type Suffrage = "voter" | "nonvoter";
 export interface Server {
   readonly id: ServerId;
-  /** "ip:port" of its RPC port. */
+  /** The address of the server's RPC port, as "ip:port". */
   readonly address: string;
   readonly suffrage: Suffrage;
 }
@@ -120,7 +120,11 @@ export function encodeConfiguration(configuration: Configuration): Uint8Array {
   return wire.encodeConfiguration(toWireConfiguration(configuration));
 }
 
-/** @throws {RollcallError} `wire/malformed` */
+/**
+ * Decodes the list of servers in a configuration entry or a snapshot.
+ *
+ * @throws {RollcallError} `wire/malformed`
+ */
 export function decodeConfiguration(data: Uint8Array, maxElements?: number): Configuration {
   return fromWireConfiguration(wire.decodeConfiguration(data, maxElements));
 }

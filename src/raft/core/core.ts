@@ -221,7 +221,10 @@ export class RaftCore {
     countVotes(core);
   }
 
-  /** Leader: commits entries, answers reads and starts changes that are now possible. */
+  /**
+   * Lets a leader commit the entries, answer the reads and start the changes that have become
+   * possible.
+   */
   #settle(): void {
     const core = this.#state;
     do {

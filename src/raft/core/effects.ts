@@ -16,11 +16,11 @@ export interface RaftStatus {
 /** The conditions (condition.ts) in which a server should not lead. */
 export type Impairment = "stalled" | "damaged";
 
-/** Correlation ID of a local call, from 1. */
+/** The number by which the result of a local call is matched to that call. Calls count from 1. */
 export type CallId = number;
 /** The call ID of work that the core starts itself, and for whose result no caller waits. */
 export const NO_CALL: CallId = 0;
-/** Correlation ID of a request from another server. */
+/** The number by which a reply is matched to the request of another server. */
 export type RpcId = number;
 /** Sequence number of a write, from 1. */
 export type Ticket = number;
@@ -31,7 +31,7 @@ export interface HardState {
   readonly vote: string;
 }
 
-/** Context of a sent request, returned with its response. */
+/** The facts about a sent request that the core needs again when the response arrives. */
 export interface SentRequest {
   readonly kind: "append" | "heartbeat" | "vote" | "preVote" | "snapshot" | "timeoutNow";
   readonly term: Term;
@@ -70,6 +70,8 @@ export type Input =
   | Readonly<{ kind: "failed"; to: ServerId; sent: SentRequest }>
   | Readonly<{ kind: "propose"; proposals: readonly Proposal[] }>
   /**
+   * Asks the leader to add, demote or remove a server.
+   *
    * @param latestIndex if not 0, the change is refused unless the current configuration has this
    *   index
    */

@@ -28,14 +28,14 @@ import type {
 import { pausesHeartbeats, replicateTo, replicateToAll, syncProgress } from "./replication.ts";
 
 /**
- * Pre-votes are retried sooner than votes: they change no state, and most refusals expire soon
- * (recent contact with a leader, recent restart).
+ * The factor by which pre-votes are retried sooner than votes. They change no state, and most
+ * refusals expire soon (recent contact with a leader, recent restart).
  */
 const PRE_VOTE_RETRY_SPEEDUP = 4;
 
 /**
- * A voter can need two writes for its vote: one for the term, and one for the vote. The third is a
- * margin.
+ * The time that a candidate allows a voter, as a multiple of the time that its own write took. A
+ * voter can need two writes: one for the term, and one for the vote. The third is a margin.
  */
 const VOTE_WRITES = 3;
 /** Limits the wait for slow voters, in election timeouts. */
@@ -86,7 +86,11 @@ export function onTimeoutNow(core: CoreState, { term, leader }: TimeoutNowReques
   if (canCampaign(core)) becomeCandidate(core, "transfer");
 }
 
-/** @param sender "" for a server of Consul 1.8, which does not support pre-votes either */
+/**
+ * Whether the sender of a request is the leader that this server follows.
+ *
+ * @param sender "" for a server of Consul 1.8, which does not support pre-votes either
+ */
 function isLeader({ leader, options }: CoreState, sender: ServerId): boolean {
   if (sender !== "") return sender === leader;
   return leader !== undefined && !options.supportsPreVote(leader);
@@ -126,7 +130,11 @@ export function onVoteFailed(core: CoreState, from: ServerId, sent: SentRequest)
   if (sent.kind === "vote") recordVote(core, "candidate", from, sent, false);
 }
 
-/** @param sentAs role of this server when it sent the request */
+/**
+ * Records a server's response to a vote or pre-vote, unless that election is over.
+ *
+ * @param sentAs role of this server when it sent the request
+ */
 function recordVote(
   core: CoreState,
   sentAs: "preCandidate" | "candidate",

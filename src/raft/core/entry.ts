@@ -6,7 +6,7 @@ import { LOG_TYPES, type LogType } from "../wire/index.ts";
 
 /** Position in the log, from 1; 0 is before the first entry. */
 export type Index = number;
-/** Number of an election; 0 before the first. */
+/** A Raft term: the number of an election. It is 0 before the first. */
 export type Term = number;
 
 export interface Entry {
@@ -66,7 +66,11 @@ export function toWalEntry({ index, term, type, data, extensions }: Entry): WalE
   return { index, term, bytes };
 }
 
-/** @throws {RollcallError} `disk/failed` */
+/**
+ * Decodes an entry that was read from the write-ahead log.
+ *
+ * @throws {RollcallError} `disk/failed`
+ */
 export function fromWalEntry({ index, term, bytes }: WalEntry): Entry {
   const [first = 0xff] = bytes;
   const type = LOG_TYPES[first & ~HAS_EXTENSIONS];

@@ -14,13 +14,13 @@ import {
 } from "./election.ts";
 
 /**
- * Time between two transfers of a stalled leader, in election timeouts. Each refuses writes for up
- * to one.
+ * The time between two transfers of a stalled leader, in election timeouts. Each transfer refuses
+ * writes for up to one election timeout.
  */
 const RETRY_TIMEOUTS = 3;
 /**
- * A follower that was impaired within this time, in election timeouts, probably shares the fault of
- * a stalled leader.
+ * The time after its last impairment, in election timeouts, in which a follower is not chosen as
+ * the successor of a stalled leader. It probably shares the leader's fault.
  */
 const RECOVERY_TIMEOUTS = 10;
 /**

@@ -22,19 +22,25 @@ export interface AppendEntriesRequest extends Origin {
   readonly entries: readonly Entry[];
   readonly commitIndex: Index;
   /**
-   * A state with this index has all writes that were acknowledged before the request. Not sent by
-   * hashicorp/raft.
+   * An index such that a state with it has all writes that were acknowledged before this request.
+   * hashicorp/raft does not send it.
    */
   readonly readIndex?: Index;
 }
-/** `preVote` asks how the server would vote in `term`, and changes no state (thesis §9.6). */
+/**
+ * A request for a vote. The kind `preVote` only asks how the server would vote in `term`, and
+ * changes no state (thesis §9.6).
+ */
 export interface VoteRequest extends Origin {
   readonly kind: "requestVote" | "preVote";
   readonly term: Term;
   readonly candidate: ServerId;
   readonly lastIndex: Index;
   readonly lastTerm: Term;
-  /** "transfer": the leader requested this election, so voters with a leader do not refuse. */
+  /**
+   * Why the election takes place. With "transfer", the leader has requested it, so voters do not
+   * refuse because they have a leader.
+   */
   readonly reason: "timeout" | "transfer";
 }
 export interface InstallSnapshotRequest extends Origin {
@@ -48,8 +54,8 @@ export interface InstallSnapshotRequest extends Origin {
   readonly sizeBytes: number;
 }
 /**
- * `term`: the leader's; 0 if unknown, as from hashicorp/raft. `leader`: "" if unknown, as from
- * Consul 1.8.
+ * The leader's request to start an election at once (thesis §3.10). Its `term` is 0 if it is
+ * unknown, as from hashicorp/raft. Its `leader` is "" if it is unknown, as from Consul 1.8.
  */
 export interface TimeoutNowRequest extends Origin {
   readonly kind: "timeoutNow";

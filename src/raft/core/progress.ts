@@ -27,7 +27,7 @@ const READERS_TIMEOUTS = 2;
  * Rejections in a row after which each attempt waits. The doubling steps find a match in far fewer.
  */
 const PROMPT_MISMATCHES_MAX = 64;
-/** A heartbeat is slow if its response takes this part of the lease timeout. */
+/** The part of the lease timeout above which the response to a heartbeat counts as slow. */
 const SLOW_LEASE_RATIO = 0.1;
 /** The time for which a follower counts as slow after one slow heartbeat, in heartbeat timeouts. */
 const SLOW_TIMEOUTS = 10;

@@ -23,7 +23,10 @@ import {
   type Term,
 } from "./entry.ts";
 
-/** `configurationIndex` is the index of the configuration's entry. */
+/**
+ * The last entry that a snapshot covers, and the configuration at that point. `configurationIndex`
+ * is the index of the configuration's entry.
+ */
 export interface SnapshotMeta extends Position {
   readonly configuration: Configuration;
   readonly configurationIndex: Index;
@@ -37,7 +40,7 @@ export const NO_SNAPSHOT: SnapshotMeta = {
 /** The log on disk when a server starts. */
 export interface StoredLog {
   readonly snapshot: SnapshotMeta;
-  /** `lastIndex + 1` if the log is empty. */
+  /** The index of the oldest entry, or `lastIndex + 1` if the log is empty. */
   readonly firstIndex: Index;
   readonly lastIndex: Index;
   /** The first position of each term, ascending. */
@@ -59,7 +62,7 @@ interface IndexedConfiguration {
 }
 
 /**
- * Removed entries leave holes at the front of the array. Beyond this number, the array is copied.
+ * The number of holes that removed entries may leave at the front of the array before it is copied.
  */
 const HOLES_MAX = 1024;
 

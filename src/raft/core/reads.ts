@@ -101,7 +101,9 @@ export function quorumTimeoutAt(core: CoreState, { progress, since }: Leadership
   });
 }
 
-/** Check-quorum: a leader without contact to a majority steps down (thesis §6.2). */
+/**
+ * Makes a leader step down if it has lost contact with a majority ("check quorum", thesis §6.2).
+ */
 export function checkQuorum(core: CoreState): void {
   const { leadership } = core;
   if (leadership === undefined || core.now < quorumTimeoutAt(core, leadership)) return;

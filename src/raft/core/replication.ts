@@ -119,7 +119,12 @@ function newProgress(next: number): Progress {
   };
 }
 
-/** @returns whether entries were sent; if not, the follower waits for a disk read or a snapshot */
+/**
+ * Sends a follower the next batch from its `nextIndex`, or starts the disk read or the snapshot
+ * that it needs first.
+ *
+ * @returns whether entries were sent; if not, the follower waits for a disk read or a snapshot
+ */
 function sendFrom(core: CoreState, to: ServerId, peer: Progress): boolean {
   const { log, options } = core;
   const { batchEntriesMax, batchBytesMax } = options;

@@ -15,12 +15,15 @@ export interface Rules {
   readonly quorumSize: (voterCount: number) => number;
   readonly countsForMajority: (suffrage: Suffrage) => boolean;
   /**
-   * Paper §5.2: one vote per term.
+   * Whether a server may vote for a candidate. It has one vote per term (paper §5.2).
    *
    * @param vote the candidate that has this server's vote; "" for none
    */
   readonly mayVoteFor: (vote: string, candidate: string) => boolean;
-  /** Paper §5.4.1: a candidate must have all entries that may be committed. */
+  /**
+   * Whether a candidate's log is at least as up to date as ours, and so has all entries that may be
+   * committed (paper §5.4.1).
+   */
   readonly isUpToDate: (candidate: Position, own: Position) => boolean;
   /**
    * Whether a candidate has each committed entry that this server has lost, whatever its log ends
@@ -29,17 +32,20 @@ export interface Rules {
    */
   readonly hasLostEntries: (candidate: string, partner: string) => boolean;
   /**
-   * Paper §5.3: the logs must match before the new entries.
+   * Whether our log matches the leader's at the position before the new entries (paper §5.3).
    *
    * @param ownTerm term of the own entry there, if any
    */
   readonly matchesPrevious: (previous: Position, ownTerm: Term | undefined) => boolean;
   /**
-   * Paper §5.3: only conflicting entries are truncated, since a delayed request must not remove
-   * newer ones.
+   * Whether our entry conflicts with the leader's at the same index (paper §5.3). Only then is the
+   * log truncated, because a delayed request must not remove newer entries.
    */
   readonly conflicts: (ownTerm: Term, term: Term) => boolean;
-  /** Paper §5.3, figure 2: a follower commits only entries that the request has verified. */
+  /**
+   * Returns the index up to which a follower commits: only entries that the request has verified
+   * (paper §5.3, figure 2).
+   */
   readonly followerCommit: (leaderCommit: Index, lastVerified: Index, lastIndex: Index) => Index;
   /**
    * Limits the commit index to the entries of the request. Followers that run hashicorp/raft commit
@@ -47,8 +53,8 @@ export interface Rules {
    */
   readonly commitToSend: (commitIndex: Index, lastSent: Index) => Index;
   /**
-   * Paper §5.4.2: entries of earlier terms are committed only together with one of the current
-   * term.
+   * Whether a leader may commit an entry because a majority has it. Entries of earlier terms are
+   * committed only together with one of the current term (paper §5.4.2).
    */
   readonly mayCommit: (entryTerm: Term, currentTerm: Term) => boolean;
   /**
@@ -96,8 +102,8 @@ export interface Rules {
   /** Thesis §4.2.3: no votes shortly after contact with a leader. Leases depend on it. */
   readonly refusesVotes: (nowMs: number, refuseUntilMs: number) => boolean;
   /**
-   * A restarted server assumes that it accepted a leader just before, since a lease may depend on
-   * it.
+   * Whether a restarted server refuses votes for a while. It must assume that it accepted a leader
+   * just before, because a lease may depend on that.
    */
   readonly refusesVotesAfterRestart: () => boolean;
 }

@@ -30,7 +30,11 @@ export const NO_DAMAGE: DamageMark = {
   discards: 0,
 };
 
-/** @param term the server's current term, which bounds the loss if the mark is unreadable */
+/**
+ * Reads the mark that says that this server is damaged, if there is one.
+ *
+ * @param term the server's current term, which bounds the loss if the mark is unreadable
+ */
 export async function readDamageMark(
   { disk, directory }: Location,
   term: Term,

@@ -7,7 +7,11 @@ import type { ServerId } from "../core/configuration.ts";
 import type { Location } from "./damage-mark.ts";
 import { decodeCheckedJson, encodeCheckedJson } from "../wal/index.ts";
 
-/** @returns undefined if the file is missing or damaged */
+/**
+ * Reads the IDs of the voters that this server knew last.
+ *
+ * @returns undefined if the file is missing or damaged
+ */
 export async function readKnownVoters({
   disk,
   directory,

@@ -28,7 +28,10 @@ export interface PeersJsonOptions {
   readonly disk: Disk;
   /** Contains `peers.json` and `peers.info`; created if missing. */
   readonly directory: string;
-  /** Servers are identified by ID since version 3, by address before. */
+  /**
+   * The version of the Raft protocol. From version 3 on, servers are identified by their IDs, and
+   * before that by their addresses.
+   */
   readonly raftProtocol: number;
   readonly logger: Logger;
 }
@@ -75,7 +78,11 @@ export async function recoverByPeersJson(
   return "recovered";
 }
 
-/** @throws {Error} with the reason */
+/**
+ * Parses `peers.json` into a configuration.
+ *
+ * @throws {Error} with the reason
+ */
 export function parsePeersJson(text: string, raftProtocol: number): Configuration {
   const parsed: unknown = JSON.parse(text);
   if (!Array.isArray(parsed)) throw new Error("expected a list of servers");

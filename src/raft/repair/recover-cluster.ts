@@ -50,13 +50,17 @@ export interface RecoveryOptions {
   readonly directory: string;
   readonly wal: Wal;
   readonly snapshots: SnapshotStore;
-  /** A new instance, which cannot be used afterwards. */
+  /**
+   * An empty state machine, to which the recovery applies the log. It cannot be used afterwards.
+   */
   readonly stateMachine: StateMachine<unknown>;
   /** The new members of the cluster. All remaining servers must be recovered with the same list. */
   readonly configuration: Configuration;
 }
 
 /**
+ * Replaces the log by a snapshot of all its entries that has the new configuration.
+ *
  * @throws {Error} if there is nothing to recover or the configuration is invalid
  * @throws {RollcallError} `disk/failed` if the data on disk is unreadable; nothing has changed then
  */

@@ -30,8 +30,8 @@ import type { Snapshotter } from "../snapshots/snapshotter.ts";
 
 const VERIFY_INTERVAL_MS = 24 * 3_600_000;
 /**
- * A leader with the same fault resigns within this time, in election timeouts. It grows fourfold
- * with each discard.
+ * The time, in election timeouts, for which a damaged server waits before it discards its state. A
+ * leader with the same fault resigns within it. It grows fourfold with each discard.
  */
 const LEADER_TIMEOUTS = 2;
 const LEADER_WAIT_MAX_MS = 3_600_000;
@@ -142,8 +142,8 @@ export class Repair implements Disposable {
   }
 
   /**
-   * Does nothing while a snapshot arrives. The server still votes as if it had the log that it
-   * discards.
+   * Begins to discard this server's state, unless a snapshot is arriving. The server still votes as
+   * if it had the log that it discards.
    */
   #startDiscard(reason: string): void {
     const { core, restart } = this.#parts;

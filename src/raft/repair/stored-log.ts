@@ -81,6 +81,8 @@ export async function setOutdatedSnapshotsAside({
 }
 
 /**
+ * Reads the log at the start of a server, and repairs it if it is damaged.
+ *
  * @param snapshot the one that the state machine has restored
  * @throws {RollcallError} `disk/failed` if the log is damaged and no other server has a copy;
  *   nothing has changed then
@@ -220,7 +222,7 @@ export interface StoredLogInspection {
   readonly snapshot: StoredSnapshot | undefined;
   /** First index in the log, without the snapshot. */
   readonly firstIndex: Index;
-  /** Everything up to here is readable, in the snapshot or in the log. */
+  /** The last entry up to which everything is readable, in the snapshot or in the log. */
   readonly last: Position;
   readonly term: Term;
   readonly configuration: Configuration;

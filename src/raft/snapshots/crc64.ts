@@ -9,7 +9,10 @@ const POLYNOMIAL_HIGH = 0xc96c5795;
 const POLYNOMIAL_LOW = 0xd7870f42;
 const SLICES = 8;
 
-/** Entry [256 k + byte] is the effect of a byte on the checksum when k more bytes follow. */
+/**
+ * The high halves of the lookup table. Its entry 256 k + byte is the effect of a byte on the
+ * checksum when k more bytes follow.
+ */
 const HIGH = new Int32Array(256 * SLICES);
 const LOW = new Int32Array(256 * SLICES);
 for (let byte = 0; byte < 256; byte += 1) {

@@ -22,7 +22,10 @@ export interface SnapshotClaim {
    * return true.
    */
   readonly isWanted: () => boolean;
-  /** Called right after `isWanted`, so that the term cannot change in between. */
+  /**
+   * Makes the server use the stored snapshot. It is called right after `isWanted`, so that the term
+   * cannot change in between.
+   */
   readonly install: (stored: StoredSnapshot) => void;
 }
 
@@ -42,6 +45,8 @@ export class SnapshotGate {
   }
 
   /**
+   * Commits and installs a written snapshot, if it is still wanted.
+   *
    * @throws {RaftError} "leadershipLost" if the snapshot is no longer wanted. After any error, the
    *   caller aborts the sink
    */

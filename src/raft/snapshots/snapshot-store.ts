@@ -32,7 +32,7 @@ const RETAINED_SNAPSHOTS = 2;
 const META_VERSION = 1;
 
 interface MetaJson extends SnapshotMetaJson {
-  /** base64; null until the snapshot is complete. */
+  /** The CRC-64 of the state, in base64. It is null until the snapshot is complete. */
   readonly CRC: string | null;
 }
 

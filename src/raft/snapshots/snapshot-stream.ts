@@ -25,7 +25,11 @@ export class Slicer {
   #slice = new Uint8Array(0);
   #used = 0;
 
-  /** @returns the slices that are now complete. The caller can reuse `bytes`. */
+  /**
+   * Adds bytes to the current slice.
+   *
+   * @returns the slices that are now complete. The caller can reuse `bytes`.
+   */
   push(bytes: Uint8Array): readonly Uint8Array[] {
     const full: Uint8Array[] = [];
     for (let at = 0; at < bytes.byteLength;) {
@@ -148,13 +152,18 @@ export async function restoreNewestSnapshot({
 
 interface ReceivedSnapshotClaim extends Pick<SnapshotClaim, "isWanted"> {
   /**
+   * Makes the server use the snapshot, once it is stored.
+   *
    * @param replaceState replaces the state by the snapshot; undefined if the state machine has not
    *   decoded it
    */
   readonly install: (stored: StoredSnapshot, replaceState: (() => void) | undefined) => void;
 }
 
-/** A new leader can send its snapshot while that of the previous one still arrives. */
+/**
+ * The largest number of snapshots that are received at the same time. A new leader can send its own
+ * while that of the previous leader still arrives.
+ */
 const RECEIVED_MAX = 2;
 
 interface SnapshotReceiverOptions {

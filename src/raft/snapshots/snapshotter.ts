@@ -22,9 +22,12 @@ export interface SnapshotterOptions {
   readonly logger: Logger;
   readonly snapshots: SnapshotStore;
   readonly stateMachine: StateMachine<unknown>;
-  /** Minimum interval between checks; up to twice as long. */
+  /**
+   * The least time between two checks whether a snapshot is due. The actual time is random, and up
+   * to twice as long.
+   */
   readonly intervalMs: number;
-  /** Applied entries since the last snapshot that make the next one due. */
+  /** The number of entries that must be applied after a snapshot before the next one is due. */
   readonly threshold: number;
   /** Returns `BEFORE_FIRST` while the state must not be stored. */
   readonly applied: () => Position;
@@ -37,7 +40,7 @@ export class Snapshotter implements Disposable {
   #timer: Disposable | undefined;
   #taking: Promise<StoredSnapshot> | undefined;
   #isStopped = false;
-  /** Damaged files lack entries up to this index. */
+  /** The index that the next snapshot must cover, because damaged files lack entries up to it. */
   #requiredIndex: Index = 0;
 
   constructor(options: SnapshotterOptions) {
@@ -45,7 +48,11 @@ export class Snapshotter implements Disposable {
     this.#scheduleCheck();
   }
 
-  /** @throws {RaftError} if there is nothing new, or a configuration is not applied yet */
+  /**
+   * Takes a snapshot now. Concurrent calls share one.
+   *
+   * @throws {RaftError} if there is nothing new, or a configuration is not applied yet
+   */
   take(): Promise<StoredSnapshot> {
     this.#taking ??= this.#take().finally(() => (this.#taking = undefined));
     return this.#taking;

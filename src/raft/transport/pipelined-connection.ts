@@ -36,7 +36,11 @@ export class PipelinedConnection implements Disposable {
     this.#options = options;
   }
 
-  /** @throws {RollcallError} `net/dial` if the connection fails or the response is late */
+  /**
+   * Sends a request, on a new connection if none is open, and returns its response.
+   *
+   * @throws {RollcallError} `net/dial` if the connection fails or the response is late
+   */
   send(request: EncodedRequest, timeoutMs: number): Promise<RaftResponse> {
     if (this.#open === undefined || this.#open.isClosed) {
       this.#open = new OpenConnection(this.#options);

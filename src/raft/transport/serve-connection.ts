@@ -17,7 +17,9 @@ import {
 } from "../wire/index.ts";
 
 const UNANSWERED_BYTES_MAX = 32 * 1024 * 1024;
-/** hashicorp/raft's timeout for each part of a snapshot. */
+/**
+ * The size of the part of a snapshot that must arrive within each timeout, as in hashicorp/raft.
+ */
 export const SNAPSHOT_PART_BYTES = 256 * 1024;
 export const SNAPSHOT_PART_TIMEOUT_MS = 10_000;
 
@@ -65,7 +67,11 @@ export async function serveConnection(stream: Duplex, options: ServeOptions): Pr
   }
 }
 
-/** @returns the snapshot if more of its bytes follow */
+/**
+ * Passes received bytes of a snapshot to its reader.
+ *
+ * @returns the snapshot if more of its bytes follow
+ */
 async function passOn(
   { bytes, leftBytes }: Extract<RaftRequestPart, { kind: "snapshotBytes" }>,
   body: SnapshotBody | undefined,
@@ -76,7 +82,11 @@ async function passOn(
   return undefined;
 }
 
-/** @returns the snapshot that follows the request, if any */
+/**
+ * Decodes a request, passes it to the handler, and queues its response.
+ *
+ * @returns the snapshot that follows the request, if any
+ */
 async function handleRequest(
   stream: Duplex,
   part: RaftRequest,

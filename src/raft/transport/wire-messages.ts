@@ -27,7 +27,11 @@ const SNAPSHOT_VERSION = 1;
 const CONFIGURATION_ELEMENTS_MAX = 16_384;
 const HEADER = { ProtocolVersion: RAFT_PROTOCOL_VERSION } as const;
 
-/** @param self the sender; peers before raft 1.3 identify it by address */
+/**
+ * Converts a request of the core into the format of hashicorp/raft.
+ *
+ * @param self the sender; peers before raft 1.3 identify it by address
+ */
 export function toWireRequest(request: Request, self: Peer): RaftRequest {
   const address = Buffer.from(self.address);
   const sender = { ...HEADER, ID: Buffer.from(self.id), Addr: address };
@@ -87,6 +91,8 @@ export function toWireRequest(request: Request, self: Peer): RaftRequest {
 }
 
 /**
+ * Converts a request in the format of hashicorp/raft into that of the core.
+ *
  * @param idAt returns the server at an address, if known; otherwise the address is used as ID
  * @throws {RollcallError} `wire/malformed`
  */
@@ -183,7 +189,11 @@ export function toWireResponse(response: Response): RaftResponse {
   }
 }
 
-/** @throws {RollcallError} `wire/malformed` with the error that the other server reports */
+/**
+ * Converts a response in the format of hashicorp/raft into that of the core.
+ *
+ * @throws {RollcallError} `wire/malformed` with the error that the other server reports
+ */
 export function fromWireResponse({ kind, error, body }: RaftResponse): Response {
   if (body === null || error !== "") {
     throw new RollcallError("wire/malformed", error === "" ? "response without a body" : error);

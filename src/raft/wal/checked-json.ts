@@ -6,6 +6,8 @@ export function encodeCheckedJson(value: object): Uint8Array {
 }
 
 /**
+ * Parses a JSON file, and verifies its checksum.
+ *
  * @param isUnchecked accepts an object without `sum`, as Consul writes it
  * @returns undefined if there are no bytes, or they are damaged
  */

@@ -18,7 +18,11 @@ const NAME = "hard-state";
 
 export const NO_HARD_STATE: HardState = { term: 0, vote: "" };
 
-/** @returns undefined if the file is missing, or both copies are corrupt */
+/**
+ * Reads the stored term and vote.
+ *
+ * @returns undefined if the file is missing, or both copies are corrupt
+ */
 export async function readHardState(disk: Disk, directory: string): Promise<HardState | undefined> {
   const bytes = await readReplaceable(disk, `${directory}/${NAME}`);
   if (bytes === undefined) return undefined;

@@ -16,10 +16,17 @@ export class TermIndex {
   /** The index before the first entry. */
   #base: number;
   #last: number;
-  /** Ascending. Each run ends where the next one starts; the first starts at `#base`. */
+  /**
+   * The runs of entries with one term, in ascending order. Each ends where the next one starts, and
+   * the first starts at `#base`.
+   */
   #runs: Run[];
 
-  /** @param term of the entry at `index`, which precedes the first one; 0 if unknown */
+  /**
+   * Creates an empty index that starts after the entry at `index`.
+   *
+   * @param term of the entry at `index`, which precedes the first one; 0 if unknown
+   */
   constructor(index: number, term: number) {
     this.#base = index;
     this.#last = index;
@@ -30,7 +37,11 @@ export class TermIndex {
     return this.#last;
   }
 
-  /** @returns undefined if there is no entry or its term is unknown */
+  /**
+   * Returns the term of the entry at an index.
+   *
+   * @returns undefined if there is no entry or its term is unknown
+   */
   term(index: number): number | undefined {
     if (index === 0) return 0;
     if (index < this.#base || index > this.#last) return undefined;
@@ -71,12 +82,15 @@ export class TermIndex {
 
 /** Approximate memory use besides the bytes of an entry. */
 const ENTRY_OVERHEAD_BYTES = 150;
-/** Entries are removed from the front of the array in batches, since that moves all others. */
+/**
+ * The number of removed entries at which the front of the array is cut off. That happens in
+ * batches, because it moves all other entries.
+ */
 const HOLES_MAX = 1024;
 
 export class EntryBuffer {
   #entries: (WalEntry | undefined)[] = [];
-  /** Removed entries at the front. */
+  /** The number of removed entries that still occupy the front of the array. */
   #holes = 0;
   #sizeBytes = 0;
 

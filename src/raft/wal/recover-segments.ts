@@ -185,7 +185,11 @@ function separateObsolete(
   return { current, obsolete: found.filter((one) => !current.includes(one)) };
 }
 
-/** @returns whether the segment can be appended to */
+/**
+ * Makes the last batch of a segment durable, and removes a torn write after it.
+ *
+ * @returns whether the segment can be appended to
+ */
 async function syncLastBatch(
   { file, path, end, isDamaged }: Segment,
   bytes: Uint8Array,

@@ -30,11 +30,11 @@ import type { WalEntry } from "./wal.ts";
 /** The step in which space is allocated ahead of the writes to a segment. */
 const PREALLOCATED_BYTES = 1024 * 1024;
 /**
- * Large batches preallocate for this number of their kind, since each step also writes the
- * manifest.
+ * The number of batches of the current size for which space is preallocated, if they are large.
+ * Each preallocation also writes the manifest.
  */
 const PREALLOCATED_BATCHES = 8;
-/** A larger buffer is not reused. */
+/** The size of the largest buffer that is reused. */
 const REUSED_BYTES_MAX = 2 * 1024 * 1024;
 
 export type SegmentStart = Pick<SegmentHeader, "previousIndex" | "previousTerm" | "isReset">;
@@ -62,8 +62,8 @@ export class SegmentChain implements AsyncDisposable {
   readonly #options: ChainOptions;
   readonly #segments: Segment[];
   /**
-   * Deleted in the order of the sequence, so that an old segment is never left without its
-   * replacement.
+   * The segments that await their deletion. They are deleted in the order of their sequence
+   * numbers, so that an old segment is never left without its replacement.
    */
   #obsolete: Segment[];
   #nextSequence: number;
@@ -190,7 +190,11 @@ export class SegmentChain implements AsyncDisposable {
     await this.deleteObsolete();
   }
 
-  /** @throws {RollcallError} `disk/failed`; the next call tries again */
+  /**
+   * Deletes the files of the obsolete segments, oldest first.
+   *
+   * @throws {RollcallError} `disk/failed`; the next call tries again
+   */
   async deleteObsolete(): Promise<void> {
     this.#obsolete.sort((a, b) => a.sequence - b.sequence);
     for (let [oldest] = this.#obsolete; oldest !== undefined; [oldest] = this.#obsolete) {

@@ -82,7 +82,11 @@ export function segmentName({ sequence, previousIndex }: SegmentHeader): string 
   return `${String(sequence).padStart(10, "0")}-${String(firstIndex).padStart(16, "0")}.wal`;
 }
 
-/** @returns the fields that the name contains; undefined for other files */
+/**
+ * Parses the name of a segment file.
+ *
+ * @returns the fields that the name contains; undefined for other files
+ */
 export function parseSegmentName(name: string): SegmentHeader | undefined {
   const [, sequence, firstIndex] = /^(\d{10})-(\d{16})\.wal$/.exec(name) ?? [];
   if (sequence === undefined || firstIndex === undefined) return undefined;
@@ -103,7 +107,11 @@ export function writeSegmentHeader(into: Buffer, header: SegmentHeader): void {
   }
 }
 
-/** @returns undefined if both copies are corrupt */
+/**
+ * Decodes the header of a segment from the first of its two copies that is intact.
+ *
+ * @returns undefined if both copies are corrupt
+ */
 export function readSegmentHeader(bytes: Uint8Array): SegmentHeader | undefined {
   return [0, COPY_BYTES].flatMap((at) => readCopy(bytes, at) ?? [])[0];
 }
@@ -132,6 +140,8 @@ export interface BufferPosition {
 }
 
 /**
+ * Encodes an entry as a record into the buffer.
+ *
  * @param at offset in the segment
  * @returns the offset of the next record
  */
@@ -162,7 +172,11 @@ export function writeRecord(
   return start + end;
 }
 
-/** @returns undefined if there is no valid head */
+/**
+ * Decodes the head of the record at an offset in the segment.
+ *
+ * @returns undefined if there is no valid head
+ */
 export function readRecordHead(
   bytes: Uint8Array,
   { sequence, start }: BufferPosition,

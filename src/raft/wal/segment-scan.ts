@@ -52,7 +52,11 @@ export interface ScannedSegment {
   readonly filledBytes: number;
 }
 
-/** @param bytes the whole segment */
+/**
+ * Finds the records of a segment, and any damage or torn write.
+ *
+ * @param bytes the whole segment
+ */
 export function scanSegment(bytes: Uint8Array, segment: ScannedSegment): Scan {
   return new Scanner(bytes, segment).scan();
 }
@@ -102,7 +106,11 @@ class Scanner {
     return this.#tornBytes > 0 || this.#at + ALIGNMENT_BYTES > length;
   }
 
-  /** @returns whether more records can follow */
+  /**
+   * Handles the record at the current offset, whether it is valid, corrupt or torn.
+   *
+   * @returns whether more records can follow
+   */
   #step(lastIndex: number): boolean {
     const head = this.#headAt(this.#at, readRecordHead);
     if (head !== undefined && this.#isValid(head)) {
@@ -135,7 +143,11 @@ class Scanner {
     return isBodyValid(this.#bytes, this.#segment, this.#at, head);
   }
 
-  /** @param offset 0 if the entry is corrupt */
+  /**
+   * Adds a record to the result, and moves past it.
+   *
+   * @param offset 0 if the entry is corrupt
+   */
   #accept({ term, batch, end }: RecordHead, offset: number): void {
     this.#push(offset, term);
     this.#batch = batch;

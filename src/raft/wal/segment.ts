@@ -45,7 +45,7 @@ export class Segment implements AsyncDisposable {
     return this.header.sequence;
   }
 
-  /** `firstIndex - 1` if there are no entries. */
+  /** The index of the last entry, or `firstIndex - 1` if the segment has none. */
   get lastIndex(): number {
     return this.firstIndex + this.#count - 1;
   }
@@ -54,7 +54,11 @@ export class Segment implements AsyncDisposable {
     return this.#offsets.subarray(0, this.#count).includes(0);
   }
 
-  /** @returns 0 if the entry is corrupt */
+  /**
+   * Returns the position of an entry's record in the file.
+   *
+   * @returns 0 if the entry is corrupt
+   */
   offsetOf(index: number): number {
     return this.#offsets[index - this.firstIndex] ?? 0;
   }
@@ -106,7 +110,10 @@ export class Segment implements AsyncDisposable {
     await this.file[Symbol.asyncDispose]();
   }
 
-  /** Records are contiguous, except for corrupt ones. */
+  /**
+   * Returns the offset at which an entry's record ends: that of the next record that is not
+   * corrupt.
+   */
   #endOf(index: number): number {
     for (let next = index + 1; next <= this.lastIndex; next += 1) {
       const offset = this.offsetOf(next);
@@ -116,7 +123,11 @@ export class Segment implements AsyncDisposable {
   }
 }
 
-/** @returns undefined if there is no valid record of the entry */
+/**
+ * Decodes and verifies the record of an entry.
+ *
+ * @returns undefined if there is no valid record of the entry
+ */
 function readEntry(
   bytes: Uint8Array,
   position: BufferPosition,

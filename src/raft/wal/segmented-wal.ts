@@ -17,7 +17,10 @@ import { WalWriter } from "./wal-writer.ts";
 import type { HardState, Wal, WalEntry, WalOptions, WalState } from "./wal.ts";
 
 const SEGMENT_BYTES_MAX = 16 * 1024 * 1024;
-/** Half of the 32-bit range, since one batch can exceed the maximum size of a segment. */
+/**
+ * The largest value of `segmentMaxBytes`: half the range of 32-bit offsets, because one batch can
+ * exceed the maximum size of a segment.
+ */
 const SEGMENT_BYTES_LIMIT = 2 ** 31;
 /** Size of the newest entries, which stay in memory for followers that keep up. */
 const RECENT_BYTES_MAX = 4 * 1024 * 1024;
@@ -28,6 +31,8 @@ const STALLED = {
 } as const;
 
 /**
+ * Opens the log in a directory, and recovers it from a crash if necessary.
+ *
  * @throws {RollcallError} `disk/failed` for I/O errors, or if term and vote are missing, since the
  *   server could then vote twice. Corrupt entries are reported by `state`.
  */

@@ -6,8 +6,8 @@ import { trackDisk, type Clock, type Disk } from "../../platform/index.ts";
 
 const CHECK_MS = 1000;
 /**
- * Checks are counted instead of time, so that a paused process does not take its own delay for that
- * of the disk.
+ * The number of checks that a disk call may outlast before it counts as stalled. Checks are counted
+ * instead of time, so that a paused process does not mistake its own delay for that of the disk.
  */
 const CHECKS_MAX = 5;
 export const STALL_MS = CHECKS_MAX * CHECK_MS;

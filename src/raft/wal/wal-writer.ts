@@ -77,6 +77,8 @@ export class WalWriter implements AsyncDisposable {
   }
 
   /**
+   * Checks that the queue accepts another change.
+   *
    * @throws {RollcallError} `disk/failed` if the queue is full; the last addition can exceed the
    *   limit
    */

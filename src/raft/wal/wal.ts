@@ -43,7 +43,7 @@ export type WalState =
   | Readonly<{ kind: "corrupt" } & IndexRange>;
 
 export interface Wal extends AsyncDisposable {
-  /** `lastIndex + 1` if there are no entries. */
+  /** The index of the oldest entry, or `lastIndex + 1` if there are no entries. */
   readonly firstIndex: number;
   /**
    * The index of the last entry, even if that entry is not durable yet. It is 0 in a new log, and
@@ -109,9 +109,11 @@ export interface WalOptions {
   readonly disk: Disk;
   /** The clock that times the retries while the disk is full or failing. */
   readonly clock: Clock;
-  /** Created if missing. Must not contain other files. */
+  /**
+   * The directory of the log, which is created if it is missing. It must not contain other files.
+   */
   readonly directory: string;
   readonly logger: Logger;
-  /** A segment that would exceed this size is followed by a new one. */
+  /** The size limit of a segment. A batch that would exceed it starts a new segment. */
   readonly segmentMaxBytes?: number;
 }

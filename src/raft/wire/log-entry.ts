@@ -43,7 +43,7 @@ export type LogType = (typeof LOG_TYPES)[number];
 export const LOG_ENTRY = struct({
   Index: uint64,
   Term: uint64,
-  /** Index into `LOG_TYPES`; peers may know more types. */
+  /** The type of the entry, as an index into `LOG_TYPES`. Peers may know more types. */
   Type: uint8,
   Data: nullable(bytes),
   /** Position of `Data` in a chunked command, or the checksum of a checkpoint; otherwise null. */
@@ -55,7 +55,10 @@ export type LogEntry = ValueOf<typeof LOG_ENTRY>;
 export const SUFFRAGES = ["voter", "nonvoter", "staging"] as const;
 
 const CONFIGURATION = struct({
-  /** `Suffrage` is an index into `SUFFRAGES`. With protocols below 3, `ID` is the address. */
+  /**
+   * The servers. `Suffrage` is an index into `SUFFRAGES`. With protocol versions below 3, `ID` is
+   * the address.
+   */
   Servers: list(struct({ Suffrage: int64, ID: text, Address: text })),
 });
 export type Configuration = ValueOf<typeof CONFIGURATION>;
@@ -64,7 +67,11 @@ const LOG_ENTRY_CODEC = codecOf(LOG_ENTRY);
 const CONFIGURATION_CODEC = codecOf(CONFIGURATION);
 const PEERS_CODEC = codecOf(list(bytes));
 
-/** @throws {RollcallError} `wire/malformed`, like all decoders */
+/**
+ * Decodes a log entry in the msgpack form of hashicorp/raft.
+ *
+ * @throws {RollcallError} `wire/malformed`, like all decoders
+ */
 export function decodeLogEntry(encoded: Uint8Array): LogEntry {
   return LOG_ENTRY_CODEC.decode(encoded);
 }
@@ -81,7 +88,11 @@ export function encodeConfiguration(configuration: Configuration): Uint8Array {
   return CONFIGURATION_CODEC.encode(configuration);
 }
 
-/** @returns the "ip:port" of each server */
+/**
+ * Decodes the list of peers of the old protocol versions.
+ *
+ * @returns the "ip:port" of each server
+ */
 export function decodePeers(encoded: Uint8Array): readonly string[] {
   return PEERS_CODEC.decode(encoded).map((address) => Buffer.from(address).toString());
 }
@@ -99,7 +110,7 @@ export interface SnapshotMetaJson {
   readonly ID: string;
   readonly Index: number;
   readonly Term: number;
-  /** base64 of `encodePeers` of the voters. */
+  /** The addresses of the voters as `encodePeers` writes them, in base64. */
   readonly Peers: string;
   readonly Configuration: {
     readonly Servers: readonly {

@@ -43,13 +43,16 @@ export type RaftCommand = (typeof RAFT_COMMANDS)[number];
 /** The Raft protocol version of Consul 1.8. */
 export const RAFT_PROTOCOL_VERSION = 3;
 
-/** Part of every message. hashicorp/raft answers `installSnapshot` and `timeoutNow` with 0. */
+/**
+ * The field that every message has. hashicorp/raft answers `installSnapshot` and `timeoutNow` with
+ * the version 0.
+ */
 const HEADER = { ProtocolVersion: int64 } as const;
 
 /** ID and "ip:port" of the sender: read since raft 1.3, ignored before. Omitted if empty. */
 const SENDER = { ID: omitEmpty(bytes), Addr: omitEmpty(bytes) } as const;
 
-/** `Leader` and `Candidate` are the bytes of the sender's "ip:port". */
+/** The schema of each request. `Leader` and `Candidate` are the bytes of the sender's "ip:port". */
 const REQUESTS = {
   appendEntries: struct({
     ...HEADER,
@@ -88,7 +91,7 @@ const REQUESTS = {
     Leader: bytes,
     LastLogIndex: uint64,
     LastLogTerm: uint64,
-    /** `encodePeers` of the voters, for protocol versions below 3. */
+    /** The addresses of the voters as `encodePeers` writes them, for protocol versions below 3. */
     Peers: bytes,
     Configuration: bytes,
     ConfigurationIndex: uint64,
@@ -96,7 +99,8 @@ const REQUESTS = {
     Size: int64,
   }),
   /**
-   * `Term` is an extension of Rollcall: the leader's term, to detect a late request. Omitted if 0.
+   * Asks for an election at once. `Term` is an extension of Rollcall: the leader's term, which
+   * reveals a late request. It is omitted if it is 0.
    */
   timeoutNow: struct({ ...HEADER, ...SENDER, Term: omitEmpty(uint64) }),
   /** A pre-vote, which hashicorp/raft has had since version 1.7. */
@@ -156,7 +160,10 @@ const RESPONSE_CODECS = codecs(
 ) as unknown as { readonly [K in RaftCommand]: Codec<Responses[K] | null> };
 const ERROR_TEXT = codecOf(text);
 
-/** Shared by all messages, since a growing buffer is several times as large as its content. */
+/**
+ * The writer for all messages. They share one, because a buffer that grows needs several times the
+ * size of its content.
+ */
 const writer = new MsgpackWriter();
 
 /**
@@ -177,7 +184,11 @@ export function encodeRaftResponse({ kind, error, body }: RaftResponse): Uint8Ar
   return into.finish();
 }
 
-/** @param from positioned at the type byte */
+/**
+ * Decodes a request of any kind.
+ *
+ * @param from positioned at the type byte
+ */
 export function readRaftRequest(from: MsgpackReader): RaftRequest {
   const kind = readRaftCommand(from);
   return { kind, body: REQUEST_CODECS[kind].read(from) } as RaftRequest;

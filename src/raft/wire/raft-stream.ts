@@ -14,21 +14,28 @@ import {
   type RaftResponse,
 } from "./raft-messages.ts";
 
-/** hashicorp/raft sends 64 entries per request by default, and at most 1024. */
+/**
+ * The largest number of entries in a request. hashicorp/raft sends 64 by default, and at most 1024.
+ */
 const ENTRIES_MAX = 1024;
 const FIELDS_MAX = 16;
 const ELEMENTS_MAX = (ENTRIES_MAX + 1) * FIELDS_MAX;
-/** 64 entries of 1 MiB, which is twice Consul's limit, and some overhead. */
+/**
+ * The size of the largest message: 64 entries of 1 MiB, which is twice Consul's limit, and some
+ * overhead.
+ */
 const MESSAGE_BYTES_MAX = 65 * 1024 * 1024;
 /**
  * Limit for hosts that have not identified themselves as a server. Heartbeats and votes have a few
  * hundred bytes.
  */
 const UNIDENTIFIED_BYTES_MAX = 1024 * 1024;
-/** Requests without a response; hashicorp/raft pipelines 128. */
+/**
+ * The largest number of requests that may wait for their response. hashicorp/raft pipelines 128.
+ */
 const EXPECTED_MAX = 1024;
 const FIRST_BYTES = 4096;
-/** A larger buffer is released once it is empty. */
+/** The size of the largest buffer that is kept while it is empty. */
 const RETAINED_BYTES_MAX = 65_536;
 
 /** A request, or a part of the snapshot that follows an `installSnapshot`. */
@@ -51,6 +58,8 @@ export class RaftRequestDecoder {
   #requestBytes = 0;
 
   /**
+   * Creates the decoder for one connection.
+   *
    * @param isIdentified whether the sender may send messages of more than `UNIDENTIFIED_BYTES_MAX`
    */
   constructor(isIdentified: () => boolean = () => true) {
@@ -70,6 +79,8 @@ export class RaftRequestDecoder {
   }
 
   /**
+   * Adds received bytes, and yields the requests and the parts of snapshots that they complete.
+   *
    * @param chunk is copied, except for the bytes of a snapshot, which can be views into it
    * @returns the complete parts in order; must be consumed before the next call
    * @throws {RollcallError} `wire/malformed`: close the connection
@@ -116,7 +127,11 @@ export class RaftResponseDecoder {
     this.#expected.push(kind);
   }
 
-  /** @throws {RollcallError} `wire/malformed`, also for an unexpected response */
+  /**
+   * Adds received bytes, and yields the responses that they complete.
+   *
+   * @throws {RollcallError} `wire/malformed`, also for an unexpected response
+   */
   *read(chunk: Uint8Array): Generator<RaftResponse, void> {
     this.#buffer.add(chunk);
     while (this.#buffer.lengthBytes > 0) {
@@ -153,7 +168,7 @@ class MessageBuffer {
   #buffer = Buffer.allocUnsafe(FIRST_BYTES);
   #start = 0;
   #end = 0;
-  /** Decoding is not possible with fewer bytes. */
+  /** The number of bytes below which the next message is known to be incomplete. */
   #needed = 1;
 
   constructor(maxBytes: () => number = () => MESSAGE_BYTES_MAX) {
@@ -174,7 +189,11 @@ class MessageBuffer {
     this.#end += bytes.length;
   }
 
-  /** @returns the next message, or undefined if it is incomplete */
+  /**
+   * Decodes and removes the next message.
+   *
+   * @returns the next message, or undefined if it is incomplete
+   */
   take<T>(skip: (from: MsgpackReader) => void, read: (from: MsgpackReader) => T): T | undefined {
     if (this.lengthBytes < this.#needed) return undefined;
     const bytes = viewOf(this.#buffer, this.#start, this.#end);

@@ -34,20 +34,20 @@ import { LastReply } from "./last-reply.ts";
 import type { Answer, QueryOptions } from "../methods/query.ts";
 import { METHODS, type Delegate, type MethodName, type Methods } from "../methods/table.ts";
 
-/** An entry without its result, and its blocking query. */
+/** The estimated memory of an entry and its blocking query, without the result. */
 const ENTRY_BYTES = 8192;
-/** An entry that was not requested for this long has expired, as in Consul. */
+/** The time without a request after which an entry expires, as in Consul. */
 const IDLE_MAX_MS = 3 * 24 * 3600 * 1000;
 /**
- * A result is refreshed for this long after its last request, plus twice the time between its first
- * request and that one.
+ * The least time for which a result is refreshed after its last request. Twice the time between its
+ * first and its last request is added.
  */
 const REFRESH_MIN_MS = 15 * 60_000;
 /** The token of a result that is saved, or is not refreshed, is resolved this often. */
 const TOKEN_CHECK_MS = 30_000;
 /**
- * A caller that accepts the cached result if the servers fail waits this long for them. Failures
- * take longer than DNS clients wait.
+ * The time for which a caller waits for the servers if it would also accept the cached result. A
+ * real failure takes longer than DNS clients wait.
  */
 const FALLBACK_MS = 500;
 /** The same for a saved result: the client response timer of RFC 8767 §5. */
@@ -343,7 +343,7 @@ export class AgentCache implements Disposable {
     });
   }
 
-  /** Concurrent callers share one call. */
+  /** Reads a result from the servers. Concurrent callers share one call. */
   #fetch(query: CachedQuery, maxAgeMs: number, caller: Entry["caller"]): Promise<unknown> {
     const id = `${maxAgeMs} ${query.key}`;
     let running = this.#fetches.get(id);
@@ -449,8 +449,9 @@ export class AgentCache implements Disposable {
   }
 
   /**
-   * Intentions stay current, because in an outage an old result would authorize connections that
-   * are denied by now.
+   * Whether an entry was unused for so long that its blocking query may pause. Intentions always
+   * stay current, because in an outage an old result would authorize connections that are denied by
+   * now.
    */
   #maySuspend({ method, last, firstUsedAt, usedAt }: Entry): boolean {
     if (method === "Intention.Match" || last.hasListeners) return false;
@@ -491,7 +492,10 @@ type Followed = LastReply<Answer<object>>;
 
 const indexOf = (reply: unknown): number => (reply as Answer<object>).meta.Index;
 
-/** `acl.down_policy = "allow"` gives every token all permissions. */
+/**
+ * Whether a caller may get an entry's result: it has the permissions with which the result was
+ * read, or all permissions through `acl.down_policy = "allow"`.
+ */
 const hasSamePermissions = (entry: Entry, caller: Entry["caller"]): boolean =>
   entry.caller?.authorizer === caller?.authorizer || caller?.authorizer === ALLOW_ALL;
 
@@ -507,7 +511,10 @@ const isAnswered = (reading: Promise<unknown>): Promise<boolean> =>
     (error: unknown) => !isOutage(error) && serverFaultOf(error, "own") === undefined,
   );
 
-/** Queries with the same route need the same servers. */
+/**
+ * Returns the route of a query: its datacenter and its consistency mode. Queries with the same
+ * route need the same servers.
+ */
 const routeOf = ({ args }: CachedQuery): string => `${args.Datacenter} ${args.Consistency}`;
 
 /**

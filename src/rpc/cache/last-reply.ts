@@ -4,8 +4,8 @@ import { followQuery } from "./follow-query.ts";
 import { isOutdated, type Answer, type QueryOptions } from "../methods/query.ts";
 
 /**
- * A server with an outdated state is asked this often, because an election does not end a blocking
- * query.
+ * The interval at which a server with an outdated state is asked again, because an election does
+ * not end a blocking query.
  */
 const NO_LEADER_WAIT_MS = 5000;
 /** Minimum time between two queries that report no change. */

@@ -101,7 +101,11 @@ class SharedQuery {
   #isBlocking = false;
   #isChecking = false;
 
-  /** @param onEmpty called after the last caller is removed */
+  /**
+   * Creates a shared query without callers.
+   *
+   * @param onEmpty called after the last caller is removed
+   */
   constructor(options: SharingOptions, send: Send, index: number, onEmpty: () => void) {
     this.#options = options;
     this.#send = send;
@@ -109,7 +113,11 @@ class SharedQuery {
     this.#onEmpty = onEmpty;
   }
 
-  /** @throws the signal's reason, when it aborts */
+  /**
+   * Adds a caller, and resolves when the result has changed or the caller's wait time has passed.
+   *
+   * @throws the signal's reason, when it aborts
+   */
   call(
     requestedMs: number,
     client: string,

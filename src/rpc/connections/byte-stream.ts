@@ -10,12 +10,14 @@ export interface StreamEvents {
   /** Whether the peer sends data on this stream without further requests. */
   readonly receivesPushes?: boolean;
   /**
+   * Delivers received bytes.
+   *
    * @param bytes valid during this call only: copy them to keep them, and `release` them after use
    */
   data(bytes: Uint8Array): void;
   /** The peer has ended its side. */
   ended(): void;
-  /** Everything has been sent, after a `write` that returned false. */
+  /** Reports that everything has been sent, after a `write` that returned false. */
   drained(): void;
   /**
    * Reports that both sides have ended, or that the stream has failed with an error. This is the
@@ -26,6 +28,8 @@ export interface StreamEvents {
 
 export interface ByteStream {
   /**
+   * Sends bytes to the peer.
+   *
    * @param bytes must not be changed afterwards
    * @returns false if some of the data waits for the peer; `drained` follows once it is sent
    */

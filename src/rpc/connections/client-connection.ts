@@ -42,10 +42,12 @@ const IDLE_CONNECTION_MS = 120_000;
  * longer.
  */
 const RETIRED_MS = 30_000;
-/** Time to respond for a server that has given another sign of a failure. */
+/**
+ * The time within which a server must answer a ping after it has given another sign of a failure.
+ */
 const SUSPECT_PING_MS = 2000;
 
-/** Shared by all messages, since its buffer has already grown. */
+/** The writer for all requests. They share one, because its buffer has already grown. */
 const writer = new MsgpackWriter();
 
 interface ClientConnectionOptions {
@@ -149,7 +151,11 @@ export class ClientConnection implements Disposable {
     this.#session?.ping(SUSPECT_PING_MS, reason);
   }
 
-  /** @param isConsul whether the server is known to run Consul */
+  /**
+   * Calls a method on the server, and returns its reply.
+   *
+   * @param isConsul whether the server is known to run Consul
+   */
   async call<M extends RemoteMethodName>(
     method: M,
     args: RemoteMethods[M]["args"],

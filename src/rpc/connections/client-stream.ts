@@ -14,8 +14,8 @@ import {
 } from "../wire/index.ts";
 
 /**
- * A reply with more elements counts as large. `SMALL_REPLY_BYTES` can contain 32,000 empty maps,
- * which need 6 MB when decoded.
+ * The number of elements above which a reply counts as large. `SMALL_REPLY_BYTES` can contain
+ * 32,000 empty maps, which need 6 MB when decoded.
  */
 const SMALL_REPLY_ELEMENTS = 4096;
 
@@ -46,6 +46,8 @@ export class ClientStream implements StreamEvents {
   #isClosed = false;
 
   /**
+   * Opens a new stream in a session.
+   *
    * @param onClose called when the stream can no longer be used
    * @throws {RollcallError} `net/dial` if no stream can be opened
    */
@@ -177,7 +179,11 @@ export class ClientStream implements StreamEvents {
     }
   }
 
-  /** @param uncountedBytes received bytes that are not part of `#reply` */
+  /**
+   * Decodes a complete reply, and settles the call that waits for it.
+   *
+   * @param uncountedBytes received bytes that are not part of `#reply`
+   */
   #decode(message: RpcMessage<RpcResponseHeader>, uncountedBytes: number): void {
     this.#isReplyComplete = false;
     this.#stream.release(uncountedBytes + this.#endReply());
@@ -221,7 +227,8 @@ export class ClientStream implements StreamEvents {
 }
 
 /**
- * Another server would send the same reply, so one that is too large is no failure of this server.
+ * Returns the error for a reply that could not be read. One that is too large is no failure of this
+ * server, because another server would send the same.
  */
 const failureOf = (error: unknown): RollcallError =>
   error instanceof LimitError ? error : unknownOutcome(error);

@@ -25,8 +25,8 @@ export const CONNECTION_TYPE = {
 } as const;
 
 /**
- * A connection can also start with TLS itself. Then the protocol that the client has negotiated
- * (ALPN) replaces the first byte.
+ * The first byte of a connection that starts with TLS itself. The protocol that the client
+ * negotiates (ALPN) then selects the handler.
  */
 const TLS_HANDSHAKE_BYTE = 0x16;
 const TYPE_OF_PROTOCOL: ReadonlyMap<string, number> = new Map([
@@ -37,7 +37,7 @@ const TYPE_OF_PROTOCOL: ReadonlyMap<string, number> = new Map([
   ["consul/rpc-grpc", CONNECTION_TYPE.grpc],
 ]);
 
-/** Carry the gossip of the WAN pool through mesh gateways. */
+/** The ALPN protocols that carry the gossip of the WAN pool through mesh gateways. */
 export const GOSSIP_PROTOCOLS = {
   packets: "consul/wan-gossip/packet",
   stream: "consul/wan-gossip/stream",
@@ -70,8 +70,8 @@ export const TOKEN_METADATA = "x-consul-token";
 /** Time that clients get for calls in progress when their connections are replaced. */
 const REPLACED_AFTER_MS = 30_000;
 /**
- * Connections are replaced in groups: so many handshakes at once would delay the heartbeats of a
- * leader.
+ * The number of connections that are replaced at a time. All their handshakes at once would delay
+ * the heartbeats of a leader.
  */
 const REPLACED_TOGETHER = 10;
 const REPLACE_EVERY_MS = 100;
@@ -98,7 +98,11 @@ export interface ConnectionDispatcherOptions {
     onRequest: () => void,
     canBeServer: boolean,
   ) => void;
-  /** @param from the IP address of the client */
+  /**
+   * Handles a connection that carries Raft messages.
+   *
+   * @param from the IP address of the client
+   */
   readonly raft: (stream: Duplex, from: string, onRequest: () => void) => void;
   readonly snapshot: (stream: Duplex, from: string) => void;
   readonly grpc: (stream: Duplex, from: string, onRequest: () => void) => void;

@@ -11,12 +11,18 @@ import type { Account, LimitError, MemoryBudget } from "../../limits/index.ts";
 import type { Clock, Job, Scheduler } from "../../platform/index.ts";
 
 const BUSY_SHARE = 0.125;
-/** Other accounts do not report when they free memory. */
+/**
+ * The interval at which paused replies check for free memory, because other accounts do not report
+ * when they free some.
+ */
 const RETRY_MS = 20;
 
 export interface IncompleteReply {
   sizeBytes: number;
-  /** Received bytes that the server may not replace by new ones yet. */
+  /**
+   * The number of received bytes that flow control has not released yet, so that the server may not
+   * send new ones in their place.
+   */
   unreleasedBytes: number;
   /** Lets the server send as many bytes again. */
   readonly release: (bytes: number) => void;
@@ -81,7 +87,7 @@ export class IncompleteReplies {
     this.#options.scheduler.add(job);
   }
 
-  /** Call this when a reply is decoded or not needed any more. */
+  /** Stops tracking a reply that is decoded, or no longer needed. */
   remove(reply: IncompleteReply): void {
     this.#replies.get(reply)?.[Symbol.dispose]();
     if (!this.#replies.delete(reply)) return;

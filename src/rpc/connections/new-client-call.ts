@@ -31,7 +31,11 @@ export interface NewClientCallOptions {
   readonly signal: AbortSignal;
 }
 
-/** @throws {RollcallError} with Consul's texts, or the signal's reason */
+/**
+ * Calls a method on a connection of its own, without a client certificate.
+ *
+ * @throws {RollcallError} with Consul's texts, or the signal's reason
+ */
 export async function callAsNewClient<M extends NewClientMethod>(
   { clock, scheduler, memory, dial, signal }: NewClientCallOptions,
   method: M,

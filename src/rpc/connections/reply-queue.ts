@@ -14,7 +14,10 @@ const SMALL_UNSENT_MAX_BYTES = 512 * 1024;
  * at a time.
  */
 const BUSY_SHARE = 0.25;
-/** Other connections do not report when they free memory. */
+/**
+ * The interval at which waiting replies check for free memory, because other connections do not
+ * report when they free some.
+ */
 const RETRY_MS = 100;
 
 const smallPartOf = (replyBytes: number): number =>

@@ -70,11 +70,11 @@ interface PooledConnection {
   readonly server: RemoteServer;
 }
 
-/** Servers extend the wait of a query by up to this fraction. */
+/** The largest fraction by which servers extend the wait of a blocking query. */
 const JITTER_FRACTION = 1 / 16;
 /**
- * A server that finds no leader says so after `rpc_hold_timeout`. That error must arrive before the
- * deadline.
+ * The time that a call waits beyond `rpc_hold_timeout`, so that the error of a server that finds no
+ * leader arrives before the deadline.
  */
 const ERROR_DELAY_MS = 2000;
 
@@ -99,6 +99,8 @@ export class RpcPool implements AsyncDisposable {
   }
 
   /**
+   * Calls a method on a server, over a pooled connection.
+   *
    * @throws {RollcallError} the server's error; the signal's reason; `CallFailure` if there is no
    *   reply, see `outcomeOf`
    */

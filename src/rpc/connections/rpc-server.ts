@@ -29,8 +29,9 @@ export interface RpcServerOptions extends Pick<ServerStreamOptions, "errorText">
   readonly memory: MemoryBudget;
 }
 /**
- * "plain": the connection is one stream. "multiplexed": it is a yamux session. "new-client": it is
- * one stream, for the methods that a client agent without a certificate may call.
+ * The kind of an RPC connection. "plain": it is one stream. "multiplexed": it is a yamux session.
+ * "new-client": it is one stream, for the methods that a client agent without a certificate may
+ * call.
  */
 export type StreamKind = "plain" | "multiplexed" | "new-client";
 
@@ -48,6 +49,8 @@ export class RpcServer implements Disposable {
   }
 
   /**
+   * Serves the RPC calls on a connection until it closes.
+   *
    * @param connection without its first byte, which defines the kind
    * @param from the IP address of the client
    * @param onRequest called for each complete request

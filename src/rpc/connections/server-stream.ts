@@ -43,23 +43,23 @@ import {
  * method can be larger, and no call of a client without a certificate.
  */
 const UNIDENTIFIED_BYTES_MAX = 65_536;
-/** Reading a header of this size takes no noticeable time. */
+/** The size up to which the header of a request is read at once, which takes no noticeable time. */
 const USUAL_HEADER_BYTES = 256;
 /**
  * The number of bytes that are decoded for a first look at a request. They include the arguments of
  * a usual query.
  */
 const PEEKED_BYTES = 2048;
-/** Memory of a decoded element at most: an empty map. */
+/** The most memory that one decoded element needs, which is that of an empty map. */
 const ELEMENT_BYTES = 256;
 /**
- * An idle stream. The server adds this to the account of the connection, and the stream removes it
- * when it closes.
+ * The estimated memory of an idle stream. The server adds it to the account of the connection, and
+ * the stream removes it when it closes.
  */
 export const STREAM_BYTES = 1024;
 /**
- * A call in progress, such as a blocking query. A waiting or incomplete request counts as much at
- * least: it is part of a larger buffer.
+ * The estimated memory of a call in progress, such as a blocking query. A waiting or incomplete
+ * request counts at least as much, because it is part of a larger buffer.
  */
 const CALL_BYTES = 4096;
 /** The encoded arguments of a usual call, which `CALL_BYTES` includes. */
@@ -72,13 +72,16 @@ const TEXT_COPIES = 3;
 /** Skips the other arguments of a query. */
 const waitCodec = codecOf(struct({ MinQueryIndex: int64, MaxQueryTime: duration }));
 
-/** Pushed messages count as replies of this method in `top`. No other method has them. */
+/**
+ * The header under which pushed messages count as replies in `top`. Only `Health.Feed` has such
+ * messages.
+ */
 const FEED_HEADER: RpcRequestHeader = { Seq: 0n, ServiceMethod: "Health.Feed" };
 
-/** An empty error text means success. */
+/** The text for an error without a message, because an empty error text means success. */
 const NO_TEXT = "unknown error";
 
-/** Shared by all messages, since its buffer has already grown. */
+/** The writer for all replies. They share one, because its buffer has already grown. */
 const writer = new MsgpackWriter({ maxBytes: LIMITS.reply_size.value, tooLarge: replyTooLarge });
 /** Finds out whether a reply is small enough to overtake others. */
 const smallWriter = new MsgpackWriter({ maxBytes: SMALL_REPLY_BYTES });
@@ -116,7 +119,7 @@ export class ServerStream implements StreamEvents, PushStream {
   readonly #stream: ByteStream;
   readonly #options: ServerStreamOptions;
   #reader = rpcRequestReader();
-  /** Received, and not yet released to the peer. */
+  /** The number of received bytes that flow control has not released to the peer yet. */
   #unreleasedBytes = 0;
   /** Size of the last reply, until it is sent. */
   #replyBytes = 0;
@@ -148,8 +151,8 @@ export class ServerStream implements StreamEvents, PushStream {
   /** Whether the stream handles no further requests. */
   #isStopped = false;
   /**
-   * A client can keep its side of a stopped stream open. The stream and its last reply count until
-   * both sides are closed.
+   * Whether both sides of the stream are closed. Until then, the stream and its last reply count as
+   * memory, because a client can keep its side of a stopped stream open.
    */
   #isClosed = false;
 
@@ -311,6 +314,8 @@ export class ServerStream implements StreamEvents, PushStream {
   }
 
   /**
+   * Checks the method of a large request before the rest of it is received.
+   *
    * @throws {RollcallError} if the incomplete request is not a call of a known method, or is too
    *   large for a new client
    */
@@ -321,7 +326,11 @@ export class ServerStream implements StreamEvents, PushStream {
     serverCodecOf(header.ServiceMethod, this.#options.scope);
   }
 
-  /** @param keptBytes stay unreleased */
+  /**
+   * Lets the peer send more, in place of the bytes that were consumed.
+   *
+   * @param keptBytes stay unreleased
+   */
   #release(keptBytes = 0): void {
     const bytes = this.#unreleasedBytes - keptBytes;
     if (bytes <= 0) return;
@@ -487,7 +496,11 @@ export class ServerStream implements StreamEvents, PushStream {
     this.#send(header, writer.finish(rpcMessageArena), error !== "");
   }
 
-  /** @throws {LimitError} if a large message does not fit into the pool `replies` */
+  /**
+   * Writes an encoded reply to the stream, and accounts for its memory.
+   *
+   * @throws {LimitError} if a large message does not fit into the pool `replies`
+   */
   #send(header: RpcRequestHeader, bytes: Uint8Array, isError: boolean): void {
     // Until it is sent, a reply keeps the whole buffer that it is part of in memory.
     const { byteLength } = bytes.buffer;

@@ -40,7 +40,8 @@ export interface SnapshotOptions {
   /** The datacenter whose state is saved or restored. Empty means the server's own. */
   readonly datacenter: string;
   /**
-   * "stale": saves the state of any server, which may be outdated. "default": that of the leader.
+   * Whose state is saved. With "default", it is the leader's. With "stale", it is that of any
+   * server, and may be outdated.
    */
   readonly consistency: "default" | "stale";
   /** The ACL token; may be empty. */
@@ -59,7 +60,11 @@ export interface SavedSnapshot {
   readonly archive: AsyncGenerator<Uint8Array, void>;
 }
 export interface Snapshots {
-  /** @throws {RollcallError} `raft/no-leader`, `dc/unknown`, or the error of another server */
+  /**
+   * Saves a snapshot of a datacenter's state.
+   *
+   * @throws {RollcallError} `raft/no-leader`, `dc/unknown`, or the error of another server
+   */
   save(options: SnapshotOptions): Promise<SavedSnapshot>;
   /**
    * Replaces all state. The archive is read to its end, unless it is invalid.
@@ -90,13 +95,17 @@ export type SnapshotResponse = ValueOf<typeof RESPONSE>;
 const requestCodec = codecOf(REQUEST);
 const responseCodec = codecOf(RESPONSE);
 
-/** Larger than any request or response. */
+/**
+ * The size limit of the message at the start of the stream. No valid request or response is that
+ * large.
+ */
 const HEAD_BYTES_MAX = 65_536;
 const REQUEST_TIMEOUT_MS = 10_000;
 /** Time for a client to finish its upload and read the refusal. */
 const REFUSAL_TIMEOUT_MS = 60_000;
 /**
- * A server is silent while it encodes or restores a state, which can take minutes for gigabytes.
+ * The longest time for which a server may send nothing. It is silent while it encodes or restores a
+ * state, which can take minutes for gigabytes.
  */
 const SILENCE_MAX_MS = 600_000;
 /** The event of a stream whose bytes were read or written. */
@@ -210,9 +219,10 @@ function responseOf(saved: SavedSnapshot | undefined): SnapshotResponse {
 }
 
 /**
- * Time after which the client ends its side. A follower of Consul forwards a request only then. Not
- * at once, because in a TLS connection, OpenSSL can then take a session ticket for the end of the
- * stream, and a Consul server that does not read the end resets the connection.
+ * The time after which the client ends its side of the connection, because a follower of Consul
+ * forwards a request only then. Ending it at once can fail: in a TLS connection, OpenSSL can take a
+ * session ticket for the end of the stream, and a Consul server that does not read the end resets
+ * the connection.
  */
 const END_DELAY_MS = 1000;
 
@@ -316,7 +326,11 @@ async function* closingAfter(
   }
 }
 
-/** @throws {RollcallError} `wire/malformed`, also if the stream ends early */
+/**
+ * Reads the message at the start of a stream, and returns it with the bytes that follow.
+ *
+ * @throws {RollcallError} `wire/malformed`, also if the stream ends early
+ */
 async function readHead<T>(
   stream: Duplex,
   codec: Codec<T>,

@@ -35,7 +35,10 @@ function selectFailing(all: readonly CheckServiceNode[], status: Status): CheckS
   });
 }
 
-/** Equal inputs give the same object, which the caches of replies need. */
+/**
+ * Returns the function that builds the result of a service that fails open. Equal inputs give the
+ * same object, which the caches of replies need.
+ */
 const resultsFor = (status: Status) =>
   oncePer((strict: Instances) =>
     oncePer((all: Instances): Instances => {

@@ -31,14 +31,17 @@ import type { RpcPool } from "../connections/rpc-pool.ts";
 import { selectInstances, selectsByContent } from "./select-instances.ts";
 import type { ServerList } from "../server-list.ts";
 
-/** A query with a shorter timeout may end before a new subscription has its first event. */
+/**
+ * The shortest wait time of a query that uses a feed. With less, it could end before a new
+ * subscription has its first event.
+ */
 const WAIT_MIN_MS = 1000;
 /**
  * The largest fraction by which a timeout is extended at random, so that many queries do not end at
  * once. Servers use the same fraction.
  */
 const JITTER_FRACTION = 1 / 16;
-/** A subscription ends this long after its last query. */
+/** The time after its last query at which a subscription ends. */
 const IDLE_MS = 30_000;
 /**
  * The time after a server has refused a subscription during which its queries are sent as ordinary
@@ -46,14 +49,17 @@ const IDLE_MS = 30_000;
  */
 const REFUSED_MS = 30_000;
 const REFUSALS_MAX = 4096;
-/** A subscription with its call, or a service without its instances. */
+/** The estimated memory of a subscription with its call, and of a service without its instances. */
 const ENTRY_BYTES = 4096;
 /**
  * The largest number of cached selections from one list of instances. The watchers of a service
  * usually have few different queries.
  */
 const SELECTIONS_MAX = 16;
-/** A selection refers to the arguments of its query. With longer ones, it is not kept. */
+/**
+ * The length of the longest key of a cached selection. A selection keeps the arguments of its query
+ * in memory, so one with longer arguments is not cached.
+ */
 const SELECTION_MAX_CHARS = 512;
 
 /**

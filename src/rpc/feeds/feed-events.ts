@@ -45,7 +45,10 @@ export type FeedEvent = Static<typeof FeedEvent>;
 export const feedEventCodec = msgpackCodec(FeedEvent);
 export const instanceCodec = msgpackCodec(CheckServiceNode);
 
-/** Base64 characters in a stamp: 96 bits. */
+/**
+ * The length of a stamp, the hash that identifies one version of an instance, in base64 characters:
+ * 96 bits.
+ */
 const STAMP_CHARS = 16;
 /** The memory of an encoded instance, without its bytes. */
 const ENCODED_BYTES = 512;
@@ -62,7 +65,7 @@ interface EncodedInstance {
   readonly instance: CheckServiceNode;
   readonly stamp: string;
   readonly encoding: Uint8Array;
-  /** A subscriber with at least this index is expected to have this version. */
+  /** The index from which a subscriber is expected to have this version of the instance. */
   readonly changedAt: number;
 }
 
@@ -77,7 +80,11 @@ export class FeedEncoder {
   /** The event that leads from the previous state to the current one. */
   #change: { readonly fromIndex: number; readonly message: Uint8Array } | undefined;
 
-  /** @param reserve gets the memory that the encoder needs in all, and throws if it is too much */
+  /**
+   * Creates the encoder of one feed.
+   *
+   * @param reserve gets the memory that the encoder needs in all, and throws if it is too much
+   */
   constructor(reserve: (sizeBytes: number) => void) {
     this.#reserve = reserve;
   }

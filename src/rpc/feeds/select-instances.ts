@@ -14,7 +14,11 @@ import type { ExcludedInstance, HealthServiceQuery, Instances, Reason } from "..
 
 type Metadata = Readonly<Record<string, string>>;
 
-/** @param matches the compiled `Filter` of the query */
+/**
+ * Returns the instances that a query selects.
+ *
+ * @param matches the compiled `Filter` of the query
+ */
 export function selectInstances(
   instances: readonly CheckServiceNode[],
   args: HealthServiceQuery,
@@ -97,7 +101,10 @@ function reasonOf(check: HealthCheck): Reason {
     : { Kind: "check", CheckID, Status, Output };
 }
 
-/** Clients send long lists, which must not be read again for each record. */
+/**
+ * Returns the pairs of a metadata filter, and caches them. Clients send long lists, which must not
+ * be read again for each record.
+ */
 const pairsOf = oncePer((wanted: Metadata) => entriesOf(wanted));
 /** Maps each tag in lower case to the tag. */
 const tagsOf = oncePer(

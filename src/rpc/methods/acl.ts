@@ -52,7 +52,10 @@ import { BLOCKING_READ, DELETE, READ, WRITE } from "./traits.ts";
 export interface TokenQuery extends QueryOptions {
   readonly TokenID: string;
   readonly TokenIDType: "secret" | "accessor";
-  /** Servers of Consul 1.8 ignore it. */
+  /**
+   * Whether the reply includes the content of the token's policies and roles. Servers of Consul 1.8
+   * ignore this field.
+   */
   readonly Expanded?: boolean;
 }
 /** The additions to a token for `Expanded`. */
@@ -67,7 +70,7 @@ type Expansion = { readonly [K in keyof typeof EXPANSION]: Static<(typeof EXPANS
 const NO_EXPANSION: Expansion = zeroValue(struct("ExpandedTokenInfo", EXPANSION));
 export interface TokenAnswer {
   readonly Expansion?: Expansion;
-  /** null: there is no such token. */
+  /** The token, or null if there is no such token. */
   readonly Token: AclToken | null;
   /** Whether the secret is replaced by `REDACTED_SECRET`. */
   readonly Redacted: boolean;
@@ -77,7 +80,10 @@ export interface TokenAnswer {
 export interface TokenListQuery extends QueryOptions {
   readonly IncludeLocal: boolean;
   readonly IncludeGlobal: boolean;
-  /** IDs or names; empty: any. */
+  /**
+   * The policy to which listed tokens must link. This and the next two filters take IDs or names,
+   * and an empty one matches any token.
+   */
   readonly Policy: string;
   readonly Role: string;
   readonly AuthMethod: string;
@@ -113,7 +119,10 @@ export interface RoleQuery extends QueryOptions {
   readonly RoleName: string;
 }
 
-/** Arguments of a write: `schema` has the fields besides the datacenter and the caller's token. */
+/**
+ * Returns the codec for the arguments of a write: the given fields, plus the datacenter and the
+ * caller's token.
+ */
 const writeArgs = <F extends Record<string, TSchema>>(name: string, fields: F) =>
   requestArgs(struct(name, { Datacenter: text(), ...fields }, { Token: text() }));
 
@@ -135,7 +144,8 @@ function recordAnswer<N extends string, T extends TSchema>(
 const tokenReply = unconvertedReply(msgpackCodec(AclToken));
 
 /**
- * Servers of Consul 1.16 store a token or role without its templated policies, and report no error.
+ * Refuses a reply that lacks the templated policies that were written. Servers of Consul 1.16 store
+ * a token or role without them, and report no error.
  */
 function requireTemplatesStored<R extends AclToken | AclRole>(stored: R, given: R): R {
   if ((given.TemplatedPolicies ?? []).length === 0 || stored.TemplatedPolicies !== null) {
@@ -162,7 +172,7 @@ export interface WriteArgs {
 export interface AclRecordQuery extends WriteArgs {
   readonly AccessorID: string;
   readonly DurationMs: number;
-  /** Sent by another server: must not be forwarded again. */
+  /** Whether another server has sent the call, which must then not be forwarded again. */
   readonly Forwarded: boolean;
 }
 type TokenWrite = WriteArgs & { readonly ACLToken: AclToken; readonly Create: boolean };
@@ -283,7 +293,7 @@ export const ACL = {
     args: TOKEN_WRITE_ARGS,
     reply: tokenReply,
   }),
-  /** `TokenID` is the accessor. Returns it. */
+  /** Deletes the token with the accessor `TokenID`, and returns that accessor. */
   "ACL.TokenDelete": method<WriteArgs & { readonly TokenID: string }, string>({
     ...DELETE,
     timer: "acl.token.delete",
@@ -335,7 +345,7 @@ export const ACL = {
     args: queryArgs({ RoleID: text(), RoleName: text() }),
     reply: recordAnswer("Role", AclRole),
   }),
-  /** `Policy`: only roles with this policy ID. */
+  /** Lists the roles. With `Policy`, it lists only those that have the policy with this ID. */
   "ACL.RoleList": query<QueryOptions & { readonly Policy: string }, Roles>({
     ...BLOCKING_READ,
     args: queryArgs({ Policy: text() }),
@@ -378,7 +388,7 @@ export const ACL = {
     args: queryArgs({ BindingRuleID: text() }),
     reply: recordAnswer("BindingRule", AclBindingRule),
   }),
-  /** `AuthMethod`: only rules of this auth method. */
+  /** Lists the binding rules. With `AuthMethod`, it lists only those of this auth method. */
   "ACL.BindingRuleList": query<
     QueryOptions & { readonly AuthMethod: string },
     { readonly BindingRules: readonly AclBindingRule[] }

@@ -16,7 +16,7 @@ export interface AgentTaskRequest extends AgentChange {
 export interface AgentTaskReport {
   readonly Datacenter: string;
   readonly Node: string;
-  /** "" for the first request. */
+  /** The ID of the task that the agent has just finished, or "" in its first request. */
   readonly DoneID: string;
   /** Why the task has failed, or "" if it has succeeded. */
   readonly Error: string;

@@ -92,7 +92,10 @@ const NODE_META_ARGS = convertedQueryArgs(NODE_META_QUERY, {
   fromWire: toNodeQuery,
 });
 
-/** Arguments of a query of the catalog, with fields that have the same names in Consul's struct. */
+/**
+ * Returns the codec for the arguments of a catalog query, whose fields have the same names in
+ * Consul's struct.
+ */
 export function peerQueryArgs<F extends Fields>(fields: F): ArgsCodec<PeerQuery & Values<F>> {
   const args = queryArgs({ ...fields, ...PEER_QUERY }) as ArgsCodec<PeerQuery>;
   return {
@@ -158,7 +161,7 @@ export const SERVICE_ARGS = convertedQueryArgs(SERVICE_QUERY, {
   fromWire: toServiceQuery,
 });
 
-/** Clients older than Consul 1.3 send a single tag. */
+/** Returns the tags that a query requires. Clients older than Consul 1.3 send a single tag. */
 function tagsOf({ TagFilter, ServiceTag, ServiceTags }: WireServiceQuery): readonly string[] {
   if (!TagFilter) return [];
   return ServiceTag === "" ? (ServiceTags ?? []) : [ServiceTag];

@@ -92,7 +92,11 @@ const WRITE_CODEC: Codec<WireWrite> = {
   },
 };
 
-/** @param ops the first one replaces all that are not listed, as in Consul */
+/**
+ * Returns the codec for the arguments of a write of a config entry.
+ *
+ * @param ops the first one replaces all that are not listed, as in Consul
+ */
 const writeArgs = <Op extends string>(
   ...ops: readonly [Op, ...Op[]]
 ): ArgsCodec<ConfigEntryWrite<Op>, WireWrite> => ({
@@ -202,8 +206,8 @@ export interface DiscoveryChainQuery extends QueryOptions {
   readonly EvaluateInDatacenter: string;
   readonly EvaluateInNamespace: string;
   /**
-   * null: the caller needs a chain in the form of Consul 1.8, whose requests do not have this
-   * field.
+   * The partition for which the chain is compiled. Requests of Consul 1.8 lack this field, so null
+   * means that the caller needs a chain in the form of that version.
    */
   readonly EvaluateInPartition: unknown;
   readonly OverrideProtocol: string;
@@ -271,7 +275,10 @@ export const CONFIG_ENTRY = {
       return call("ConfigEntry.Apply", apply, args);
     },
   }),
-  /** Servers of Consul 1.8 ignore the operation, and reply without `Deleted`. */
+  /**
+   * Deletes a config entry. Servers of Consul 1.8 ignore the condition of `delete-cas`, and reply
+   * without `Deleted`.
+   */
   "ConfigEntry.Delete": method<
     ConfigEntryWrite<"delete" | "delete-cas">,
     { readonly Deleted: boolean | null }

@@ -70,7 +70,10 @@ export const CONNECT_CA = {
     args: SIGN_ARGS,
     reply: TEXT_REPLY,
   }),
-  /** Private keys are replaced by a placeholder. */
+  /**
+   * Returns the configuration of the certificate authority, with a placeholder for each private
+   * key.
+   */
   "ConnectCA.ConfigurationGet": method<QueryOptions, CaConfiguration>({
     ...READ,
     reads: "ca",

@@ -47,7 +47,10 @@ const DatacenterMap = struct("DatacenterMap", {
 const COORDINATES = listAnswer("Coordinates", NodeCoordinate);
 
 export const COORDINATE = {
-  /** Written after some seconds, together with others. */
+  /**
+   * Reports the coordinate of a node. The leader writes it after some seconds, together with
+   * others.
+   */
   "Coordinate.Update": method<CoordinateUpdate, void>({
     ...WRITE,
     isIdempotent: true,

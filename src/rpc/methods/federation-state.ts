@@ -32,8 +32,8 @@ export const FEDERATION_STATE = {
     reply: unconvertedReply(msgpackCodec(bool())),
   }),
   /**
-   * `Name` is the datacenter whose state is read. In Consul's struct, it takes the place of the one
-   * that responds.
+   * Returns the federation state of the datacenter `Name`. In Consul's struct, that name is in the
+   * field that usually has the responding datacenter.
    */
   "FederationState.Get": query<
     QueryOptions & { readonly Name: string },

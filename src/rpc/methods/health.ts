@@ -41,7 +41,10 @@ import type { FeedArgs } from "./server-hooks.ts";
 import { CATALOG_READ } from "./traits.ts";
 
 export interface HealthServiceQuery extends ServiceQuery {
-  /** "any" returns all instances; "not-critical" is the rule of DNS; "passing" is `?passing`. */
+  /**
+   * Which instances are returned: "any" returns all, "not-critical" is the rule of DNS, and
+   * "passing" is that of `?passing`.
+   */
   readonly Status: "any" | "not-critical" | "passing";
 }
 /** A reason why an instance is not in the result. An instance may have several. */
@@ -114,7 +117,10 @@ const reasonCodec = msgpackCodec(REASON);
 const INSTANCES = answer(
   {
     Nodes: list(CheckServiceNode),
-    /** 1 if the server supports `Status`. */
+    /**
+     * Is 1 if the server has applied `Status`. Consul's servers do not, so the caller must filter
+     * itself.
+     */
     StatusKept: extension(int()),
     Excluded: extension(
       list(struct("ExcludedInstance", { Node: text(), ServiceID: text(), Reasons: list(REASON) })),

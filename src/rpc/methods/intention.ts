@@ -51,7 +51,7 @@ const ApplyRequest = struct("IntentionRequest", {
   Token: text(),
 });
 type ApplyArgs = DatacenterArgs & {
-  /** `upsert`, and `delete` without an ID, select the intention by its names. */
+  /** The operation. `upsert`, and `delete` without an ID, select the intention by its names. */
   readonly Op: Op;
   readonly Intention: Intention;
   /** The caller can write intentions only by ID. */
@@ -172,7 +172,7 @@ const checkArgs: ArgsCodec<IntentionCheck> = convertedQueryArgs(QUERY_FIELDS, {
 type ExactNames = Pick<Intention, "SourcePeer" | "SourceName" | "DestinationName">;
 export interface IntentionGet extends QueryOptions {
   readonly IntentionID: string;
-  /** Used with an empty ID. */
+  /** The names of the source and the destination, which select the intention if the ID is empty. */
   readonly Exact?: ExactNames;
 }
 
@@ -195,8 +195,8 @@ export interface IntentionList extends QueryOptions {
   readonly Legacy?: boolean;
 }
 /**
- * `Legacy` and `PeerName` are null in the requests of Consul 1.8. A later version sends only
- * `PeerName` while it replicates the table.
+ * The arguments of a list of intentions. `Legacy` and `PeerName` are null in the requests of Consul
+ * 1.8. A later version sends only `PeerName` while it replicates the table.
  */
 const LIST_FIELDS = {
   ...NODE_QUERY,

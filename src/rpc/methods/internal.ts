@@ -83,7 +83,10 @@ export interface ServiceDump {
   readonly ImportedNodes?: readonly CheckServiceNode[];
 }
 
-/** `Index` is that of the last command whose changes are deleted; the leader sets it. */
+/**
+ * A request to delete the history. `Index` is that of the last command whose changes are deleted,
+ * and the leader sets it.
+ */
 type PurgeRequest = Readonly<{ Datacenter: string; Token: string; Index: number }>;
 const PURGE = {
   rate: "write",
@@ -168,7 +171,7 @@ export const INTERNAL = {
       return { value: overviewOf(value.Dump), meta };
     },
   }),
-  /** `Dump` has 0 or 1 element. */
+  /** Returns one node with its services and checks. `Dump` is empty for an unknown node. */
   "Internal.NodeInfo": query<NodeQuery, NodeDump>({
     ...CATALOG_READ,
     args: peerQueryArgs({ Node: text() }),

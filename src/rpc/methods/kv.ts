@@ -73,12 +73,15 @@ const LockRequest = struct(
 );
 const LockReply = struct("LockReply", { IsAcquired: bool(), Fence: int() });
 /**
- * `Fence` is the number for `KVS.ApplyFenced`; 0 if the lock was not acquired, or the leader runs
- * Consul.
+ * The reply to a request for a lock. `Fence` is the number to pass to `KVS.ApplyFenced`. It is 0 if
+ * the lock was not acquired, or if the leader runs Consul.
  */
 export type LockReply = Static<typeof LockReply>;
 
-/** `Fence` is a number of the lock of the key `Lock`. */
+/**
+ * A write of a key that succeeds only while a lock is held. `Lock` is the key of that lock, and
+ * `Fence` the number that its holder received.
+ */
 const FencedRequest = struct(
   "FencedRequest",
   { ...KvsRequest.properties, Fence: int(), Lock: text() },
@@ -143,7 +146,7 @@ export const KV = {
       return Promise.reject(refused(text));
     },
   }),
-  /** `Entries` has 0 or 1 element. */
+  /** Returns one key. `Entries` is empty if it does not exist. */
   "KVS.Get": query<KeyQuery, Entries>({
     ...BLOCKING_READ,
     args: queryArgs({ Key: text() }),

@@ -33,7 +33,10 @@ import { BLOCKING_READ } from "./traits.ts";
 type NameQuery = QueryOptions & { readonly ServiceName: string };
 const NAME_ARGS = queryArgs({ ServiceName: text() });
 
-/** Servers of Consul 1.8 have no names beyond those of the catalog. */
+/**
+ * Returns an empty list of services with the current index, for servers of Consul 1.8. They know no
+ * names beyond those of the catalog.
+ */
 async function noServices(call: CallSameServer, args: QueryOptions) {
   const { meta } = await call("Catalog.ListServices", CATALOG["Catalog.ListServices"], {
     ...args,
@@ -61,7 +64,10 @@ const GatewayInstance = struct("ServiceInfo", {
   GatewayService,
 });
 
-/** Servers of Consul send no address. */
+/**
+ * A service that was imported from a peer, with its virtual IP. Servers of Consul do not send that
+ * address.
+ */
 const ImportedService = struct("PeeredServiceName", {
   ...PeeredServiceName.properties,
   VirtualIP: extension(text()),

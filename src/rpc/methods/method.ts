@@ -108,14 +108,22 @@ export interface MethodAlias<Name extends string> extends Encoding<unknown, unkn
 
 export interface ArgsCodec<A, W = unknown> {
   readonly codec: Codec<W>;
-  /** @param datacenter the caller's own: replaces an empty one */
+  /**
+   * Converts the arguments into Consul's struct.
+   *
+   * @param datacenter the caller's own: replaces an empty one
+   */
   toWire(args: A, datacenter: string): W;
   fromWire(wire: W): A;
 }
 /** A reply without conversions has the same fields as Consul's struct. */
 export interface ReplyCodec<R, A = unknown, W = unknown, WA = unknown> {
   readonly codec: Codec<W>;
-  /** @throws {RollcallError} for a reply that Consul's servers send as an error */
+  /**
+   * Converts the reply into Consul's struct.
+   *
+   * @throws {RollcallError} for a reply that Consul's servers send as an error
+   */
   toWire?(reply: R, wireArgs: WA): W;
   fromWire?(wire: W, args: A): R;
 }
@@ -139,7 +147,7 @@ export const query = <A extends QueryOptions, V extends object>(
 export const serverMethod = <A, R>(definition: ServerMethod<A, R>): ServerMethod<A, R> =>
   definition;
 
-/** Arguments with the same fields as Consul's struct. */
+/** Returns the codec for arguments that have the same fields as Consul's struct. */
 export function requestArgs<T extends TSchema>(
   schema: T,
 ): ArgsCodec<Static<T> & { readonly Datacenter: string }, Static<T>> {
@@ -150,7 +158,10 @@ export function requestArgs<T extends TSchema>(
   };
 }
 
-/** Arguments of a query, with fields that have the same names in Consul's struct. */
+/**
+ * Returns the codec for the arguments of a query whose fields have the same names in Consul's
+ * struct.
+ */
 export function queryArgs<F extends Fields>(fields: F): ArgsCodec<QueryOptions & Values<F>> {
   const names = Object.keys(fields);
   const args: ArgsCodec<QueryOptions & Values<F>, WireQuery & Values<F>> = {
@@ -168,7 +179,10 @@ function withFields<T extends object, V>(object: T, from: V, names: readonly str
   return object as T & V;
 }
 
-/** Arguments of a query, with fields that are converted. */
+/**
+ * Returns the codec for the arguments of a query whose fields must be converted to and from
+ * Consul's struct.
+ */
 export function convertedQueryArgs<F extends Fields, A extends QueryOptions>(
   fields: F,
   convert: {
@@ -222,6 +236,8 @@ export const NO_REPLY: ReplyCodec<void> = {
 export const unconvertedReply = <T>(codec: Codec<T>): ReplyCodec<T> => ({ codec });
 export const TEXT_REPLY = unconvertedReply(msgpackCodec(text()));
 /**
+ * Returns the codec of a reply that says whether a write took effect.
+ *
  * @param isConditional whether the request has a condition: without one, Consul's servers reply
  *   false
  */

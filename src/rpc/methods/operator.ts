@@ -237,7 +237,7 @@ const removePeerArgs = (ignored: "ID" | "Address"): ArgsCodec<RaftPeer> => ({
 });
 
 const USAGE = { Usage: messageMap(ServiceUsage) };
-/** derived.ts has the side of the server. */
+/** The client's side of the reply to `Operator.Usage`. derived.ts has the side of the server. */
 export const USAGE_REPLY: ReplyCodec<
   Answer<{ readonly Usage: ServiceUsage }>,
   unknown,

@@ -47,8 +47,8 @@ export interface GrpcCounterpart<Request = object, Response = object> {
   readonly scope: MessageType<Readonly<Record<string, string>>>;
   readonly response: MessageType<Response>;
   /**
-   * A further field of the response. A Consul server that forwards a query omits the index from the
-   * metadata.
+   * The type that decodes the index from the response. It is needed because a Consul server that
+   * forwards a query omits the index from the metadata.
    */
   readonly index?: MessageType<{ readonly Index: number }>;
 }

@@ -38,7 +38,8 @@ export interface PreparedQueryExecution extends QueryOptions {
   /** Returns instances that are reached over the mesh, even if the query does not require it. */
   readonly Connect: boolean;
   /**
-   * `Node` is the value of `?near=`: a node, `_agent`, or `_ip`, the node with the address `Ip`.
+   * The node by whose distance the instances are sorted. `Node` is the value of `?near=`: a name,
+   * `_agent`, or `_ip` for the node with the address `Ip`.
    */
   readonly Source: { readonly Node: string; readonly Ip: string };
   /** The agent that received the request. */
@@ -67,7 +68,7 @@ export interface PreparedQueries {
   readonly Queries: readonly PreparedQuery[];
 }
 
-/** `PreparedQueryExecuteRequest`, also used by Explain. */
+/** The fields of Consul's `PreparedQueryExecuteRequest`, which `PreparedQuery.Explain` uses too. */
 const EXECUTE = {
   Agent: QUERY_SOURCE,
   Connect: bool(),
@@ -102,7 +103,10 @@ export const PREPARED_QUERY = {
     args: requestArgs(PreparedQueryRequest),
     reply: TEXT_REPLY,
   }),
-  /** `Queries` has 0 or 1 element; instead of 0, a remote server throws `request/not-found`. */
+  /**
+   * Returns one prepared query. For an unknown ID, `Queries` is empty, or a remote server throws
+   * `request/not-found`.
+   */
   "PreparedQuery.Get": query<QueryOptions & { readonly QueryID: string }, PreparedQueries>({
     ...BLOCKING_READ,
     args: queryArgs({ QueryID: text() }),
@@ -122,7 +126,9 @@ export const PREPARED_QUERY = {
     args: PLAIN_QUERY_ARGS,
     reply: listAnswer("Queries", PreparedQuery),
   }),
-  /** Does not block. Throws `request/not-found`. */
+  /**
+   * Runs a prepared query. It does not block, and throws `request/not-found` for an unknown name.
+   */
   "PreparedQuery.Execute": query<PreparedQueryExecution, PreparedQueryResult>({
     ...READ,
     isCachedForDns: true,

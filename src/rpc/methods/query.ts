@@ -51,7 +51,8 @@ export const DEFAULT_QUERY: QueryOptions = {
 };
 
 /**
- * Does not block, but has the priority of a blocking query: it checks the index on behalf of some.
+ * The options of a query that checks the current index on behalf of blocking queries. It does not
+ * block, but has their priority.
  */
 export const WATCH_CHECK = { MinQueryIndex: 0, MaxQueryTimeMs: 1 };
 
@@ -111,8 +112,8 @@ export interface QueryMeta {
 }
 
 /**
- * Two election timeouts with `raft_multiplier = 1`. The state of a follower that keeps up is about
- * 50 ms old.
+ * The age up to which a result counts as current: two election timeouts with `raft_multiplier = 1`.
+ * The state of a follower that keeps up is about 50 ms old.
  */
 const CURRENT_AGE_MAX_MS = 2000;
 
@@ -200,7 +201,11 @@ export function toQuery(wire: WireQuery): QueryOptions {
   return wire.IsVisit ? { ...options, IsVisit: true } : options;
 }
 
-/** @param datacenter replaces an empty one in the query */
+/**
+ * Converts the options of a query into the fields of Consul's struct.
+ *
+ * @param datacenter replaces an empty one in the query
+ */
 export function fromQuery(query: QueryOptions, datacenter: string): WireQuery {
   return {
     Datacenter: datacenterOr(query.Datacenter, datacenter),

@@ -50,14 +50,21 @@ const SERVER_CODECS: ReadonlyMap<string, ServerCodec> = new Map([
 ]);
 const serviceOf = (method: string): string => method.slice(0, method.lastIndexOf("."));
 
-/** "new-client": only the methods for client agents without a certificate. "all": all others. */
+/**
+ * The methods that a connection may call. "new-client": only those for client agents without a
+ * certificate. "all": all others.
+ */
 export type MethodScope = "new-client" | "all";
 
 const SERVICES: ReadonlySet<string> = new Set(
   [...SERVER_CODECS.keys()].filter((name) => !isForNewClients(name)).map(serviceOf),
 );
 
-/** @throws {RollcallError} `request/refused` for an unknown name, with the text of Go's net/rpc */
+/**
+ * Returns the codec of the method that a request names.
+ *
+ * @throws {RollcallError} `request/refused` for an unknown name, with the text of Go's net/rpc
+ */
 export function serverCodecOf(name: string, scope: MethodScope = "all"): ServerCodec {
   const found = SERVER_CODECS.get(name);
   if (found !== undefined && isForNewClients(name) === (scope === "new-client")) return found;
@@ -82,7 +89,10 @@ export interface DecodedCall {
   args?: unknown;
 }
 
-/** Unknown fields that restrict access. `TLS` is that of a service of an ingress gateway. */
+/**
+ * The fields that restrict access, and must therefore not be skipped where a struct does not know
+ * them, each with its name in the error.
+ */
 const RESTRICTIONS: ReadonlyMap<string, string> = new Map([
   ["JWT", "requirements for JWTs"],
   ["EnvoyExtensions", "extensions of Envoy"],
@@ -102,6 +112,8 @@ function checkUnknownField(name: string, from: MsgpackReader): void {
 }
 
 /**
+ * Decodes the arguments of a call, and returns the function that runs it.
+ *
  * @throws {RollcallError} `wire/malformed` for arguments of another method; `request/…` for a field
  *   that must not be ignored
  */

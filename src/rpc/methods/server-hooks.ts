@@ -10,11 +10,17 @@ import type { QueryOptions } from "./query.ts";
 
 /** State of the responding server's Raft log. */
 export interface RaftStats {
-  /** A Go duration; "0" on the leader, "never" without contact with a leader. */
+  /**
+   * The time since the server's last contact with a leader, as a Go duration. It is "0" on the
+   * leader, and "never" without any contact.
+   */
   readonly LastContact: string;
   readonly LastTerm: number;
   readonly LastIndex: number;
-  /** `behind`, `stalled` or `damaged`. Empty for a current server, and for Consul. */
+  /**
+   * The server's condition: `behind`, `stalled` or `damaged`. It is empty for a current server, and
+   * for Consul.
+   */
   readonly Condition: string;
   readonly Reason: string;
   /** The wall clock of the server, in milliseconds since 1970. 0 for Consul. */
@@ -39,7 +45,10 @@ export interface KeyringRequest extends QueryOptions {
   readonly Operation: "list" | "install" | "use" | "remove";
   /** The key to install, use or remove, in base64. Empty for the operation that lists keys. */
   readonly Key: string;
-  /** Sent by a server of another datacenter: must not be forwarded again. */
+  /**
+   * Whether a server of another datacenter has sent the request, which must then not be forwarded
+   * again.
+   */
   readonly Forwarded: boolean;
   /** Whether to leave out other datacenters. */
   readonly LocalOnly: boolean;
@@ -52,9 +61,9 @@ export interface KeyringResponse {
   readonly Segment: string;
   /** The message that each node sent with its response, by node name. */
   readonly Messages: Readonly<Record<string, string>> | null;
-  /** Number of nodes that have a key. */
+  /** The number of nodes that have each key. */
   readonly Keys: Readonly<Record<string, number>> | null;
-  /** Number of nodes that have a key as their primary one. */
+  /** The number of nodes that have each key as their primary one. */
   readonly PrimaryKeys: Readonly<Record<string, number>> | null;
   readonly NumNodes: number;
   readonly Error: string;
@@ -108,13 +117,21 @@ export interface PushStream {
    * changed.
    */
   hasRoom(retry: () => void): boolean;
-  /** @param message begins with `PUSH_HEADER`. Many streams can share it. */
+  /**
+   * Sends a message to the caller while its call is still running.
+   *
+   * @param message begins with `PUSH_HEADER`. Many streams can share it.
+   */
   push(message: Uint8Array): void;
 }
 
 export interface ServerHooks {
   feed(request: FeedArgs, stream: PushStream | undefined, signal: AbortSignal): Promise<void>;
-  /** @throws {RollcallError} `request/refused` if `auto_encrypt.allow_tls` is not set */
+  /**
+   * Signs the certificate of a client agent, for `auto_encrypt`.
+   *
+   * @throws {RollcallError} `request/refused` if `auto_encrypt.allow_tls` is not set
+   */
   signClientAgent(request: SignArgs, signal: AbortSignal): Promise<SignedResponse>;
   raftStats(): RaftStats;
   readIndex(request: ReadIndexArgs): Promise<number>;

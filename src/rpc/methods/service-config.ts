@@ -35,7 +35,7 @@ const local = (Name: string): PeeredServiceName => ({ Peer: "", ServiceName: { N
 const ARGS = {
   Name: text(),
   MeshGateway: extension(MeshGatewayConfig),
-  /** null in a request of Consul 1.8. */
+  /** The mode of the proxy, such as `transparent`. It is null in a request of Consul 1.8. */
   Mode: extension(any()),
   UpstreamServiceNames: extension(list(PeeredServiceName)),
   UpstreamIDs: list(ServiceId),

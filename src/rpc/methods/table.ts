@@ -105,7 +105,8 @@ export const changesPermissions = (method: MethodName, args: object): boolean =>
 /** Calls methods: on a server locally or on the leader, on a client agent over the network. */
 export interface Delegate {
   /**
-   * Queries with `MinQueryIndex` block until the index is greater or `MaxQueryTimeMs` has passed.
+   * Calls a method, and returns its reply. Queries with `MinQueryIndex` block until the index is
+   * greater or `MaxQueryTimeMs` has passed.
    *
    * @param options.origin the IP address of the agent that has sent the call to this server
    * @throws {RollcallError} the method's error; `raft/no-leader`; `dc/unknown`; the signal's reason
@@ -120,7 +121,11 @@ export interface Delegate {
 /** An RPC method, or the name and the rate of another call, such as the path of a gRPC method. */
 export type LimitedCall = RemoteMethodName | { readonly name: string; readonly rate: Rate };
 
-/** @param args those of an unsupported method can be any value */
+/**
+ * Returns the token and the address from which a call came.
+ *
+ * @param args those of an unsupported method can be any value
+ */
 export function callerOf(args: unknown, source = ""): Caller {
   const token = (args as { readonly Token?: unknown } | null | undefined)?.Token;
   return { token: typeof token === "string" ? token : "", source };

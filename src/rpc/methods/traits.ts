@@ -10,13 +10,13 @@ export type Rate = "read" | "write" | "exempt";
 export interface CallTraits {
   readonly rate: Rate;
   /**
-   * A call with the priority `liveness` starts before other waiting calls, and even a server with a
-   * full heap accepts it.
+   * The priority of the call. One with `liveness` starts before other waiting calls, and even a
+   * server with a full heap accepts it.
    */
   readonly priority?: "liveness" | undefined;
   /**
-   * HTTP aborts such a call when its client disconnects. A `bulk` call also has a connection of its
-   * own, where it delays no other reply.
+   * Marks a method whose reply can be large. HTTP aborts such a call when its client disconnects. A
+   * `bulk` call also has a connection of its own, where it delays no other reply.
    */
   readonly replySize?: "large" | "bulk";
 }
@@ -30,9 +30,10 @@ type Routed =
   | {
       readonly routing: "by-consistency";
       /**
-       * `store`: followers answer too. `leader`: the result contains memory that is not replicated,
-       * such as the state of streams. `ca`: as `store`, after the leader has created the
-       * certificate authority at the first such read.
+       * What the query reads, which decides who may answer it. `store`: followers answer too.
+       * `leader`: the result contains memory that is not replicated, such as the state of streams.
+       * `ca`: as `store`, after the leader has created the certificate authority at the first such
+       * read.
        */
       readonly reads: "store" | "leader" | "ca";
       /**
@@ -51,23 +52,23 @@ export type MethodTraits<A> = CallTraits &
      * could undo the write of another client.
      */
     readonly isIdempotent?: boolean;
-    /** A call in progress is never ended and sent to another server. */
+    /** Marks a call that is never ended and sent to another server once it is in progress. */
     readonly isPinned?: true;
     /**
-     * A server with a full heap accepts the call: it frees memory, or its refusal would look like a
-     * failure.
+     * Marks a call that even a server with a full heap accepts, because it frees memory, or because
+     * its refusal would look like a failure.
      */
     readonly isVital?: true;
     /**
-     * `limits.rpc_rate` does not apply: operators need the call to find out why that limit is
-     * reached.
+     * Marks a call to which `limits.rpc_rate` does not apply, because operators need it to find out
+     * why that limit is reached.
      */
     readonly ignoresRpcRate?: true;
     /** The metric for the duration of the handler. */
     readonly timer?: string;
     /**
-     * `PeerName` selects an imported catalog. The access rule and the handler then get the
-     * permissions for imported records.
+     * Marks a query in which `PeerName` selects an imported catalog. The access rule and the
+     * handler then get the permissions for imported records.
      */
     readonly readsImports?: true;
     /**

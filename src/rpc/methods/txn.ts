@@ -26,7 +26,11 @@ export interface Transaction {
   readonly Ops: readonly TxnOp[];
 }
 
-/** @throws {RollcallError} `request/bad` for a record of a peer */
+/**
+ * Returns the operations of a transaction, which must all concern records of this cluster.
+ *
+ * @throws {RollcallError} `request/bad` for a record of a peer
+ */
 function localOps(ops: TxnRequest["Ops"]): readonly TxnOp[] {
   for (const { Node, Service, Check } of ops ?? []) {
     requireLocalRecords([Node?.Node, Service?.Service, Check?.Check]);

@@ -25,7 +25,7 @@ export const USAGE = {
     reply: unconvertedReply(msgpackCodec(UsageReport)),
     fallback,
   }),
-  /** Servers call it on each other, with their own token. */
+  /** Exchanges the records of usage between two servers, which call it with their own token. */
   "Internal.ExchangeUsage": method<UsageExchange, string>({
     ...BETWEEN_SERVERS,
     reply: unconvertedReply(msgpackCodec(text())),

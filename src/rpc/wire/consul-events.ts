@@ -16,7 +16,7 @@ import {
   type ValueOf,
 } from "../../msgpack/index.ts";
 
-/** Sent by a new leader; the payload is its node name. */
+/** The name of the event that a new leader sends. The payload is its node name. */
 export const NEW_LEADER_EVENT = "consul:new-leader";
 const USER_EVENT_PREFIX = "consul:event:";
 /** The version in the payload of our user events. Consul logs a warning for higher versions. */
@@ -39,7 +39,10 @@ export interface ConsulUserEvent {
   readonly ID: string;
   readonly Name: string;
   readonly Payload: Uint8Array;
-  /** Regular expressions; empty if there is no filter. */
+  /**
+   * A regular expression for the nodes that handle the event. Like the next two filters, it is
+   * empty if there is none.
+   */
   readonly NodeFilter: string;
   readonly ServiceFilter: string;
   readonly TagFilter: string;
@@ -51,7 +54,11 @@ export function serfNameOfEvent(name: string): string {
   return USER_EVENT_PREFIX + name;
 }
 
-/** @returns undefined if the Serf event is not a user event */
+/**
+ * Returns the name that the user gave an event, without Consul's prefix.
+ *
+ * @returns undefined if the Serf event is not a user event
+ */
 export function eventOfSerfName(serfName: string): string | undefined {
   return serfName.startsWith(USER_EVENT_PREFIX)
     ? serfName.slice(USER_EVENT_PREFIX.length)
@@ -72,7 +79,11 @@ export function encodeConsulUserEvent(event: ConsulUserEvent): Uint8Array {
   return into.finish();
 }
 
-/** @throws {RollcallError} `wire/malformed` */
+/**
+ * Decodes the payload of a user event, whose fields have short names on the wire.
+ *
+ * @throws {RollcallError} `wire/malformed`
+ */
 export function decodeConsulUserEvent(payload: Uint8Array): ConsulUserEvent {
   const { ID, n, p, nf, sf, tf, v }: Short = CODEC.decode(payload);
   return {

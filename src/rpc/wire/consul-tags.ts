@@ -5,11 +5,17 @@
  */
 import type { Tags } from "../../gossip/serf/wire/index.ts";
 
-/** Values of the tag `acls`. Index = value: append only. */
+/**
+ * The modes of access control, indexed by the value of the tag `acls`. ONLY APPEND: the order is
+ * part of the wire format.
+ */
 export const ACL_MODES = ["disabled", "enabled", "legacy", "unknown"] as const;
 export type AclMode = (typeof ACL_MODES)[number];
 
-/** A Go duration after which other members may delete this agent if it has failed. */
+/**
+ * The tag with the time after which other members may delete this agent if it has failed, as a Go
+ * duration.
+ */
 export const RECONNECT_TIMEOUT_TAG = "rc_tm";
 
 export interface AgentTags {
@@ -17,9 +23,15 @@ export interface AgentTags {
   /** The agent's network segment. Empty for the default segment. */
   readonly Segment: string;
   readonly NodeID: string;
-  /** `1.16.4:`, followed by the first eight characters of the revision, if known. */
+  /**
+   * The agent's version, such as `1.16.4:`. The first eight characters of the revision follow the
+   * colon, if they are known.
+   */
   readonly Build: string;
-  /** "unknown" omits the tag, like the clients of Consul 1.16. */
+  /**
+   * The agent's mode of access control. With "unknown", the tag is omitted, as the clients of
+   * Consul 1.16 do.
+   */
   readonly Acls: AclMode;
 }
 export interface ServerTags extends AgentTags {
@@ -34,7 +46,7 @@ export interface ServerTags extends AgentTags {
   readonly GrpcTlsPort?: number;
   readonly RaftVersion: number;
   readonly Bootstrap: boolean;
-  /** `bootstrap_expect`; 0 if it was not given. */
+  /** The server's `bootstrap_expect`, or 0 if it was not given. */
   readonly Expect: number;
   /** Whether the server is a read replica. Consul 1.8 knows only the tag `nonvoter` for this. */
   readonly NonVoter: boolean;
@@ -87,7 +99,11 @@ export function serverTags(server: ServerTags, pool: "lan" | "wan"): Tags {
   };
 }
 
-/** @returns undefined if the tags are not those of a server */
+/**
+ * Parses the gossip tags of a server.
+ *
+ * @returns undefined if the tags are not those of a server
+ */
 export function serverOf(tags: Tags): ConsulServer | undefined {
   if (tags["role"] !== "consul") return undefined;
 
@@ -160,7 +176,10 @@ function featuresOf(tags: Tags): Readonly<Record<string, number>> | undefined {
   return features;
 }
 
-/** Addresses of other LAN segments, `host:port`. Not used here, but validated like in Consul. */
+/**
+ * Whether the tags of other LAN segments have the form `host:port`. Rollcall does not use them, but
+ * validates them as Consul does.
+ */
 function hasValidSegments(tags: Tags): boolean {
   return Object.entries(tags).every(([tag, address]) => {
     return !tag.startsWith(SEGMENT_PREFIX) || /^(\[[^\]]*\]|[^:[\]]*):[+-]?\d+$/.test(address);

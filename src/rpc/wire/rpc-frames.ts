@@ -139,14 +139,22 @@ export class RpcMessageReader<Header> {
     return this.lengthBytes < this.#neededBytes;
   }
 
-  /** @param chunk is copied */
+  /**
+   * Appends received bytes to the buffer.
+   *
+   * @param chunk is copied
+   */
   add(chunk: Uint8Array): void {
     this.#reserve(chunk.length);
     this.#buffer.set(chunk, this.#end);
     this.#end += chunk.length;
   }
 
-  /** @throws {RollcallError} `wire/malformed`, or a `LimitError`: nothing more can be read */
+  /**
+   * Removes and returns the next message, or undefined if it is incomplete.
+   *
+   * @throws {RollcallError} `wire/malformed`, or a `LimitError`: nothing more can be read
+   */
   take(): RpcMessage<Header> | undefined {
     if (this.isWaiting || !this.#isComplete()) return undefined;
     const bytes = viewOf(this.#buffer, this.#start, this.#start + this.#scan.offset);

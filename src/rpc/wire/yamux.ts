@@ -32,7 +32,11 @@ export interface YamuxHeader {
   readonly length: number;
 }
 
-/** @param into must have room for `YAMUX_HEADER_BYTES` at `offset` */
+/**
+ * Writes the header of a frame into a buffer.
+ *
+ * @param into must have room for `YAMUX_HEADER_BYTES` at `offset`
+ */
 export function encodeYamuxHeader(header: YamuxHeader, into: Uint8Array, offset: number): void {
   into[offset] = 0;
   into[offset + 1] = header.type;
@@ -43,6 +47,8 @@ export function encodeYamuxHeader(header: YamuxHeader, into: Uint8Array, offset:
 }
 
 /**
+ * Reads the header of a frame.
+ *
  * @throws {RollcallError} `wire/malformed` for another version or an unknown type: the connection
  *   must be closed
  */
@@ -55,7 +61,11 @@ export function decodeYamuxHeader(from: Uint8Array, offset: number): YamuxHeader
 }
 
 export interface YamuxSink {
-  /** @throws to stop reading */
+  /**
+   * Receives the header of the next frame.
+   *
+   * @throws to stop reading
+   */
   header(header: YamuxHeader): void;
   /** A part of the payload of the last data frame: a view of the input. */
   payload(bytes: Uint8Array): void;
@@ -71,6 +81,8 @@ export class YamuxDecoder {
   #payloadLeft = 0;
 
   /**
+   * Passes the headers and payloads in received bytes to the sink.
+   *
    * @throws {RollcallError} `wire/malformed`, and errors of `sink`; the decoder cannot be used
    *   afterwards
    */

@@ -14,13 +14,19 @@ import type { YamuxStream } from "./yamux-stream.ts";
 
 const OUT_BYTES_MAX = 262_144;
 /**
- * Unsent control frames, beyond which the session stops reading. The last received chunk can add 64
- * KiB.
+ * The size of the unsent control frames beyond which the session stops reading. The last received
+ * chunk can add 64 KiB.
  */
 const CONTROL_BYTES_MAX = 16_384;
-/** Then control frames are encoded early, since objects use ten times as much memory. */
+/**
+ * The number of waiting frames at which they are encoded early, because as objects they use ten
+ * times as much memory.
+ */
 const FRAMES_MAX = 256;
-/** Longer payloads are written as they are, shorter ones are copied into one chunk. */
+/**
+ * The size of the longest payload that is copied into one chunk with the headers. Longer ones are
+ * written as they are.
+ */
 const COPIED_BYTES_MAX = 16_384;
 /**
  * The number of frames at which they are written before the iteration of the event loop ends, so
@@ -36,7 +42,7 @@ interface Frame {
 
 interface OutputOptions {
   readonly clock: Clock;
-  /** Sent before the first frame. */
+  /** Bytes that are sent before the first frame, if any. */
   readonly preface: Uint8Array | undefined;
   /** Called when everything was written. */
   readonly idle: () => void;
@@ -119,7 +125,8 @@ export class YamuxOutput {
   }
 
   /**
-   * Another frame must follow: only `#flushNow` notices that the connection accepts no more data.
+   * Writes the waiting frames before the iteration of the event loop ends. Another frame must
+   * follow, because only `#flushNow` notices that the connection accepts no more data.
    */
   #writeEarly(): void {
     if (this.#hasWrittenEarly || !this.hasRoom || this.#connection.destroyed) return;

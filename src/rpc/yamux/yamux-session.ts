@@ -33,23 +33,25 @@ const STREAMS_MAX = 65_536;
 /** Maximum number of streams that the peer has not accepted yet. Further ones are queued. */
 const UNACKNOWLEDGED_MAX = 256;
 /**
- * Twice the number that Consul and `UNACKNOWLEDGED_MAX` allow, since a peer may replace streams
- * that it closes.
+ * The largest number of the peer's streams that wait to be accepted. It is twice what Consul and
+ * `UNACKNOWLEDGED_MAX` allow, because a peer may replace streams that it closes.
  */
 const BACKLOG_MAX = 512;
 const QUEUED_MAX = 16_384;
 /**
- * A side that has received nothing for `silenceMs` sends a ping, and closes the session if it
- * receives nothing for `timeoutMs` more. The acceptor has the times of Consul. The calls of the
- * dialer must reach another server before sessions expire.
+ * The timing of keepalive pings for each side. A side that has received nothing for `silenceMs`
+ * sends a ping, and closes the session if it receives nothing for `timeoutMs` more. The acceptor
+ * has Consul's times. The dialer's are shorter, so that its calls reach another server before the
+ * sessions of locks expire.
  */
 const KEEPALIVE = {
   dialer: { silenceMs: 4000, timeoutMs: 6000 },
   acceptor: { silenceMs: 30_000, timeoutMs: 10_000 },
 } as const;
 /**
- * An answer to no ping. A ping with a greater ID asks for it, and the difference is the allowed
- * silence in seconds. Consul counts from 0.
+ * The frame with which a side shows that it is alive: the answer to a ping that nobody sent. A peer
+ * requests such frames with a ping whose ID is greater than this one, by the allowed silence in
+ * seconds. Consul's own pings count from 0.
  */
 const SIGN_OF_LIFE = {
   type: YAMUX_TYPE.ping,
@@ -66,7 +68,7 @@ export interface YamuxOptions {
   readonly clock: Clock;
   /** The dialer uses odd stream IDs. */
   readonly role: "dialer" | "acceptor";
-  /** Sent before the first frame. */
+  /** Bytes that are sent before the first frame, if any. */
   readonly preface?: Uint8Array;
   /** Returns the silence before a ping, if it may be longer than usual at the moment. */
   readonly silenceMs?: () => number;
@@ -158,7 +160,11 @@ export class YamuxSession implements Disposable {
     return this.#streams.size + this.#queued.length;
   }
 
-  /** @throws {RollcallError} `net/dial` if no stream can be opened */
+  /**
+   * Opens a stream, or queues it until the peer has accepted earlier ones.
+   *
+   * @throws {RollcallError} `net/dial` if no stream can be opened
+   */
   open(events: StreamEvents): YamuxStream {
     if (this.#isClosed) throw new RollcallError("net/dial", "session shutdown");
     if (!this.canOpen) {
@@ -381,7 +387,12 @@ export class YamuxSession implements Disposable {
     this.#scheduleSign(this.#options.clock.now());
   }
 
-  /** @param sentAt the start of this side's silence */
+  /**
+   * Schedules the next sign of life, so that it arrives before the silence that the peer allows has
+   * passed.
+   *
+   * @param sentAt the start of this side's silence
+   */
   #scheduleSign(sentAt: number): void {
     const { clock } = this.#options;
     const earliestAt = sentAt + this.#peerSilenceMs - 2 * SIGNS_EVERY_MS;

@@ -37,6 +37,8 @@ const FEED_BYTES = 4096;
 const ACCESS_CHECK_MS = 5000;
 
 /**
+ * The reasons for which a subscription ends:
+ *
  * - `refused`: the subscription has not begun, because the server is not current or the token lacks
  *   permissions.
  * - `reset`: the subscriber must not continue with its instances, because its permissions or the

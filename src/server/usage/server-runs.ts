@@ -22,6 +22,8 @@ export interface Run {
   /** The last time at which this run may have received calls, as far as it was noted. */
   readonly seenMs: number;
   /**
+   * What this server knows about the run:
+   *
    * - `open`: it has been announced, and may not have stopped.
    * - `saved`: it has stopped, and the table has all its rows.
    * - `silent`: it stands for a server that cannot record, such as Consul.

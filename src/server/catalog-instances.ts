@@ -12,7 +12,10 @@ import type { Job, Scheduler } from "../platform/index.ts";
 import type { Consensus } from "./consensus/consensus.ts";
 import type { CachedResult, Store } from "./state/index.ts";
 
-/** `service` has the settings of config entries, if it is a proxy. */
+/**
+ * An instance in two forms: as it was `registered`, and as the `service` that also has the settings
+ * of config entries if it is a proxy.
+ */
 type Instance = Readonly<Record<"service" | "registered", NodeService>>;
 type Found = CachedResult<{ readonly instance: Instance | undefined }>;
 

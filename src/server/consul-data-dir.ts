@@ -24,7 +24,10 @@ const RECORD_BYTES_MAX = 1024;
 export interface ImportRecord {
   /** The last index of Consul's log. */
   readonly lastIndex: number;
-  /** false while the imported files still have their temporary names. */
+  /**
+   * Whether the import has finished. It is false while the imported files still have their
+   * temporary names.
+   */
   readonly isComplete: boolean;
 }
 

@@ -29,9 +29,9 @@ import { isLaterRecordType, type Command } from "../model/index.ts";
 /** The state of a server's data directory. Keeps files open until disposal. */
 export interface DataDirInspection extends AsyncDisposable {
   readonly dataDir: string;
-  /** undefined if neither `raft/node-id` nor `node-id` has it. */
+  /** The ID of the server. Undefined if neither `raft/node-id` nor `node-id` has it. */
   readonly nodeId: string | undefined;
-  /** undefined if nothing can be read; `faults` has the reasons. */
+  /** The stored log. Undefined if nothing can be read, and `faults` then has the reasons. */
   readonly content: StoredLogInspection | undefined;
   /** Descriptions, the most fatal first. */
   readonly faults: readonly string[];
@@ -48,7 +48,7 @@ export interface DivergentEntries {
   readonly entries: readonly Entry[];
 }
 export interface DataDirComparison {
-  /** undefined if none is usable. */
+  /** The directory from which the cluster should be recovered. Undefined if none is usable. */
   readonly safest: DataDirInspection | undefined;
   readonly divergent: readonly DivergentEntries[];
   /** Voters in the safest server's configuration without a usable data directory. */

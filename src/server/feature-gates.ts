@@ -24,7 +24,7 @@ type ServerTags = KnownServer["tags"];
 
 interface Gate {
   readonly isMetBy: (server: ServerTags) => boolean;
-  /** Names the records of a state that need the feature. */
+  /** Returns the names of the records in a state that need the feature. */
   readonly usedBy: RecordFinder;
   /** The gate is open for any servers once the state uses the feature, as in Consul. */
   readonly staysOpen?: true;
@@ -92,8 +92,8 @@ const GATES = {
     usedBy: entriesAfterConsul18,
   },
   /**
-   * Earlier versions of Consul search the private key of the CA under another ID, and create
-   * another root if it is not there.
+   * The ID under which the CA's private key is stored since Consul 1.11. Earlier versions search
+   * for the key under another ID, and create another root if it is not there.
    */
   "ID of the CA's key": {
     isMetBy: since("1.11.0"),
@@ -114,13 +114,13 @@ const GATES = {
    */
   "unvalidated config entries": { isMetBy: isRollcall, usedBy: noRecord },
   /**
-   * Legacy tokens no longer exist, and leaders write the token of the servers and the policy
-   * `builtin/global-read-only`.
+   * The ACL system of Consul 1.16: legacy tokens no longer exist, and leaders write the token of
+   * the servers and the policy `builtin/global-read-only`.
    */
   "ACLs of Consul 1.16": { isMetBy: since("1.9.0"), usedBy: hasAnyKey, staysOpen: true },
   /**
-   * Earlier versions of Consul drop them from tokens and roles, and fail logins whose binding rules
-   * name a policy.
+   * Templated policies. Earlier versions of Consul drop them from tokens and roles, and fail logins
+   * whose binding rules name a policy.
    */
   "templated policies": {
     isMetBy: (tags) => isRollcall(tags) || since("1.17.0")(tags),
@@ -211,6 +211,8 @@ export class FeatureGates implements Gates {
   }
 
   /**
+   * Checks that each server of this datacenter supports all features that a snapshot uses.
+   *
    * @throws {RollcallError} `request/refused` if a server of this datacenter could not restore the
    *   state
    */

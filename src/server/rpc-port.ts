@@ -51,7 +51,11 @@ export interface RpcPort extends AsyncDisposable {
   drain(): Promise<void>;
 }
 
-/** @throws {RollcallError} `net/bind` */
+/**
+ * Opens the RPC port, and serves its connections.
+ *
+ * @throws {RollcallError} `net/bind`
+ */
 export async function listenRpc(options: RpcPortOptions): Promise<RpcPort> {
   const { platform, memory, config, tls, handlers, snapshots, acceptRaft } = options;
   const { clock, scheduler, network } = platform;

@@ -38,6 +38,9 @@ export class ServerPermissions implements PermissionSource {
   }
 
   /**
+   * Resolves the secret of a token: from this server's own state if that can be used, and otherwise
+   * through the leader.
+   *
    * @throws {RollcallError} `request/forbidden`; `raft/no-leader` if this server has no state, and
    *   finds no leader
    */

@@ -53,6 +53,8 @@ export type KnownGateways = Readonly<Record<"local" | "primary", readonly CheckS
 export interface GatewayRoutes {
   useCatalog(read: () => KnownGateways): void;
   /**
+   * Connects to a server of another datacenter through a mesh gateway.
+   *
    * @param member the server's name in the WAN pool
    * @param protocol for ALPN
    * @throws {RollcallError} `net/dial`, or the signal's reason

@@ -95,7 +95,11 @@ export interface Server extends AsyncDisposable {
   readonly instances: CatalogInstances;
   /** Reports a change of a LAN member. */
   memberChanged(member: PoolMember): void;
-  /** @throws {RollcallError} `request/refused` if a leave would cost the cluster its quorum */
+  /**
+   * Checks that the cluster can do without this server.
+   *
+   * @throws {RollcallError} `request/refused` if a leave would cost the cluster its quorum
+   */
   requireSafeLeave(): Promise<void>;
   /** Transfers leadership to another server, if possible. Call it before leaving the LAN pool. */
   transferLeadership(): Promise<void>;
@@ -113,6 +117,8 @@ export interface Server extends AsyncDisposable {
 }
 
 /**
+ * Starts a server. Disposing the result stops it.
+ *
  * @throws {RollcallError} `net/bind`, `disk/failed`; everything that was started is stopped then
  */
 export async function startServer(options: ServerOptions): Promise<Server> {

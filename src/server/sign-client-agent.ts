@@ -14,7 +14,12 @@ export interface SignClientAgentOptions {
   readonly delegate: Delegate;
 }
 
-/** @throws {RollcallError} `request/refused`, `request/forbidden`, `request/rate-limited` */
+/**
+ * Signs the certificate request of a client agent, and returns the certificate with the authorities
+ * to trust.
+ *
+ * @throws {RollcallError} `request/refused`, `request/forbidden`, `request/rate-limited`
+ */
 export async function signClientAgent(
   { config, tls, delegate }: SignClientAgentOptions,
   request: SignArgs,

@@ -36,7 +36,11 @@ import type { Duplex } from "node:stream";
 export interface ServerSnapshotsOptions {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
-  /** @throws {RollcallError} `request/forbidden` if the token does not allow snapshots */
+  /**
+   * Checks that a token may save and restore snapshots.
+   *
+   * @throws {RollcallError} `request/forbidden` if the token does not allow snapshots
+   */
   readonly authorize: (token: string) => Promise<void>;
   /** Returns the token for a request to another datacenter. */
   readonly tokenForOtherDatacenter: (token: string) => Promise<string>;
@@ -45,9 +49,17 @@ export interface ServerSnapshotsOptions {
   readonly consensus: Consensus;
   /** Returns the current state; later commands do not change it. */
   readonly content: () => SnapshotContent;
-  /** @throws {RollcallError} `request/refused` if another server could not restore the state */
+  /**
+   * Checks that all other servers support the features that a snapshot uses.
+   *
+   * @throws {RollcallError} `request/refused` if another server could not restore the state
+   */
   readonly requireRestorable: (content: SnapshotContent) => void;
-  /** @throws {LimitError} `storage` if a state with this much memory exceeds the quota */
+  /**
+   * Checks that the state of a snapshot fits into the storage quota.
+   *
+   * @throws {LimitError} `storage` if a state with this much memory exceeds the quota
+   */
   readonly requireRoom: (sizeBytes: number) => void;
   readonly skipsType?: SkipsType;
   /** Replaces the state of the store with a decoded snapshot. */
@@ -73,8 +85,8 @@ export interface ServerSnapshotsOptions {
 const STALE_RESTORE = "stale not allowed for restore";
 const META_VERSION = 1;
 /**
- * Forwarded requests at the same time whose tokens this server refuses. The other server may know
- * such a token, but it accepts only 100 connections from this one.
+ * The largest number of forwarded requests in progress whose tokens this server itself refuses. The
+ * other server may know such a token, but it accepts only 100 connections from this one.
  */
 const UNAUTHORIZED_MAX = 8;
 /** Time for the other server to refuse an unauthorized token, before it receives the archive. */
@@ -252,14 +264,22 @@ function metaOf(
 const COPIES = 2;
 
 export interface StateSpool extends AsyncDisposable {
-  /** @throws {RollcallError} `request/refused` if a state of this size does not fit */
+  /**
+   * Checks that there is space for the state before it is written.
+   *
+   * @throws {RollcallError} `request/refused` if a state of this size does not fit
+   */
   reserve(sizeBytes: number): Promise<void>;
   write(bytes: Uint8Array): Promise<void>;
   /** Reads everything written, from the start. */
   slices(): AsyncIterable<Uint8Array>;
 }
 
-/** @param path a file for this spool only; removed on disposal */
+/**
+ * Returns a spool that keeps the state in a file while a restore is checked.
+ *
+ * @param path a file for this spool only; removed on disposal
+ */
 export async function diskSpool(disk: Disk, path: string): Promise<StateSpool> {
   const file = await disk.open(path);
   await file.truncate(0);

@@ -47,7 +47,11 @@ const stored = (resource: Owner["resource"], name: string): Owner => ({
   isStored: true,
 });
 
-/** @throws {RollcallError} `request/forbidden` */
+/**
+ * Requires write access to each of the given nodes and services.
+ *
+ * @throws {RollcallError} `request/forbidden`
+ */
 function requireWrites(caller: ResolvedToken, owners: readonly Owner[]): void {
   for (const { resource, name, isStored } of owners) {
     const require = isStored ? requireAccessToStored : requireAccess;
@@ -105,9 +109,9 @@ export function changesNode(known: Node, node: Node): boolean {
 }
 
 /**
- * Servers send the requests in the checks of an external node. The token of each machine may write
- * its own node, and must not use that. A token that registers external services differs from it in
- * that it may write a service.
+ * Requires the permissions to write a node. Making it an external node needs more, because servers
+ * then send the requests in its checks. The token of each machine may write its own node, and must
+ * not use that. A token that registers external services differs in that it may write a service.
  */
 function requireNode(caller: ResolvedToken, node: Node, records: Records): void {
   requireWrites(caller, affectedByNode(node, records));
@@ -133,7 +137,12 @@ function affectedByNode(
 
 export const idOfService = ({ ID, Service }: NodeService): string => (ID === "" ? Service : ID);
 
-/** @param isDeleted the settings in the request then have no effect */
+/**
+ * Requires the permissions to write or delete a service instance, including those for the names and
+ * settings that it chooses.
+ *
+ * @param isDeleted the settings in the request then have no effect
+ */
 function requireService(
   caller: ResolvedToken,
   node: string,
@@ -168,7 +177,12 @@ type CheckIds = Pick<HealthCheck, "CheckID" | "Name" | "ServiceID">;
 
 export const idOfCheck = ({ CheckID, Name }: CheckIds): string => (CheckID === "" ? Name : CheckID);
 
-/** @param registered the service that the same request registers */
+/**
+ * Returns the nodes and services that the write of a check affects: its new owner, and its present
+ * one.
+ *
+ * @param registered the service that the same request registers
+ */
 function affectedByCheck(
   node: string,
   check: CheckIds,
@@ -227,6 +241,8 @@ function ownerOfStoredCheck({ Node, ServiceID, ServiceName }: HealthCheck, view:
 }
 
 /**
+ * Requires the permissions to remove a node, a service or a check from the catalog.
+ *
  * @throws {RollcallError} `request/forbidden`; `request/refused` for an unknown service or check
  */
 export function requireDeregistration(
@@ -249,7 +265,10 @@ export function requireDeregistration(
   } else requireAccess(caller, "node", node, "write");
 }
 
-/** Write access to a node allows to remove everything on it. */
+/**
+ * Requires the permission to remove records. Write access to their node is enough, because it
+ * allows removing everything on that node.
+ */
 function requireRemoval(
   caller: ResolvedToken,
   node: string,
@@ -267,6 +286,8 @@ function requireRemoval(
 }
 
 /**
+ * Requires the permissions for an operation of a transaction that writes to the catalog.
+ *
  * @param op writes a node, service or check
  * @param registered the service of the check, if an earlier operation of the transaction writes it
  * @throws {RollcallError} `request/forbidden`; `request/refused` for a check of an unknown service

@@ -199,7 +199,10 @@ export const catalogAccess: AccessRules<"Catalog"> = {
         }),
 };
 
-/** Finding the proxies or gateways of a service needs access to the service itself, too. */
+/**
+ * The rule for queries that find the proxies or gateways of a service. They need access to the
+ * service itself, too.
+ */
 const filterProxies: AccessRules<"Health">["Health.ConnectNodes"] = (caller, { ServiceName }) =>
   canReadService(caller, ServiceName)
     ? filterInstances(caller, ServiceName)

@@ -34,7 +34,12 @@ export function canReadEntry(
   return permission === undefined || caller.authorizer.allows(...permission, "read");
 }
 
-/** @param stored the entry whose settings need no further permission */
+/**
+ * Requires the permissions to write a config entry, including those for the services that it refers
+ * to.
+ *
+ * @param stored the entry whose settings need no further permission
+ */
 function requireWrite(caller: ResolvedToken, entry: ConfigEntry, stored?: ConfigEntry): undefined {
   requireChoices(caller, { entry }, stored && [{ entry: stored }]);
   if (!isOfOneService(entry.Kind)) return;

@@ -13,7 +13,7 @@ export interface FilteredValue {
 }
 type ByAuthorizer = WeakMap<Authorizer, FilteredValue | Promise<FilteredValue>>;
 
-/** An item of a list, which a filter may have copied. */
+/** The estimated memory of an item of a list, which a filter may have copied. */
 const ITEM_BYTES = 400;
 
 export class FilteredValues {

@@ -49,7 +49,11 @@ const canReadRecordedName = (
     ? authorizer.allowsAll(resource, "read")
     : authorizer.allows(resource, name, "read");
 
-/** @param requiresKeyList whether names of keys need `list` permission */
+/**
+ * Whether a caller may see a change in the history.
+ *
+ * @param requiresKeyList whether names of keys need `list` permission
+ */
 export function canSeeChange(
   caller: ResolvedToken,
   { Kind, Name, count, details: { Node, Service } }: RecordedChange,

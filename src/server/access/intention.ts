@@ -17,7 +17,11 @@ const readableIntentions = <V extends { readonly Intentions: readonly Intention[
     Intentions: value.Intentions.filter((intention) => canReadIntention(caller, intention)),
   }));
 
-/** @throws {RollcallError} `request/forbidden` */
+/**
+ * Requires write access to the intentions of the destinations that a write affects.
+ *
+ * @throws {RollcallError} `request/forbidden`
+ */
 export function requireIntentionWrite(
   caller: ResolvedToken,
   { Op, Intention: given }: Methods["Intention.Apply"]["args"],

@@ -64,6 +64,8 @@ export const canReadKey = ({ authorizer }: ResolvedToken, key: string): boolean 
   authorizer.allows("key", key, "read");
 
 /**
+ * Requires write access to a key, or for `delete-tree` to all keys under it.
+ *
  * @param verb of a KVS request or of an operation in a transaction
  * @throws {RollcallError} `request/forbidden`
  */
@@ -74,7 +76,12 @@ export function requireKeyWrite(caller: ResolvedToken, verb: string, key: string
   }
 }
 
-/** @param node of the sessions in the result, see `Authorizer.allowsAll` */
+/**
+ * Returns the filter that removes the sessions that a caller may not read, or undefined if it may
+ * read all.
+ *
+ * @param node of the sessions in the result, see `Authorizer.allowsAll`
+ */
 function filterSessions(
   caller: ResolvedToken,
   node?: string,
@@ -100,7 +107,10 @@ export const sessionAccess: AccessRules<"Session"> = {
   },
 };
 
-/** Everybody gets the same answer for an unknown session. */
+/**
+ * Requires write access to a stored session. An unknown session needs none, so everybody gets the
+ * same answer for it.
+ */
 function requireSessionWrite(caller: ResolvedToken, id: string, view: ReadView): void {
   const session = view.session(id);
   if (session !== undefined) requireAccessToStored(caller, "session", session.Node, "write");

@@ -53,7 +53,10 @@ export const hasName = ({ Name, Template }: PreparedQuery): boolean =>
 
 const isManager = ({ authorizer }: ResolvedToken): boolean => authorizer.allows("acl", "", "write");
 
-/** Checks `acl:write` last: a recording of a token contains each permission that is checked. */
+/**
+ * Requires the permission to read a prepared query. `acl:write` is checked last, because a
+ * recording of a token contains each permission that is checked.
+ */
 function requireQueryRead(caller: ResolvedToken, query: PreparedQuery): void {
   const { Name } = query;
   if (!hasName(query) || caller.authorizer.allows("query", Name, "read")) return;

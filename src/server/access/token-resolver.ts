@@ -81,7 +81,7 @@ const RULE_BYTES = 64;
 export class TokenResolver implements PermissionSource {
   readonly recorder: AccessRecorder;
   readonly #options: TokenResolverOptions;
-  /** Called when the token with this secret is no longer valid. */
+  /** The listeners that are called when a token is no longer valid, by its secret. */
   readonly #listeners = new Map<string, Set<(reason: RollcallError) => void>>();
   /** The memory that all cached authorizers may use together. Beyond it, the caches are emptied. */
   readonly #cacheBytes: number;
@@ -115,6 +115,8 @@ export class TokenResolver implements PermissionSource {
   }
 
   /**
+   * Resolves the secret of a token to its permissions.
+   *
    * @param secret of a request; "": the anonymous token
    * @returns a promise only if the primary datacenter resolves the token, or if the token may not
    *   be replicated yet

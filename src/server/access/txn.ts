@@ -89,7 +89,10 @@ function writeFault(
   }
 }
 
-/** `check-not-exists` needs write access, as in Consul. */
+/**
+ * Requires the permission for an operation on a key. As in Consul, `check-not-exists` needs write
+ * access.
+ */
 function requireKvOp(caller: ResolvedToken, { Verb, DirEnt }: NonNullable<TxnOp["KV"]>): void {
   if (isKvWrite(Verb)) requireKeyWrite(caller, Verb, DirEnt.Key);
   else if (Verb === "check-not-exists") requireAccess(caller, "key", DirEnt.Key, "write");

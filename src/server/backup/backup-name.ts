@@ -12,7 +12,7 @@ import { secondsTimestamp } from "../../platform/index.ts";
 export interface BackupName {
   readonly text: string;
   readonly datacenter: string;
-  /** Milliseconds since 1970, in whole seconds. */
+  /** When the backup was made, in milliseconds since 1970. It is rounded down to whole seconds. */
   readonly wallMs: number;
   readonly index: number;
   /** A short tag of the server that made the backup. See `serverTag`. */
@@ -60,7 +60,11 @@ export function mostCompleteBackup(backups: readonly BackupName[]): BackupName |
   return backups.toSorted((a, b) => b.index - a.index || b.wallMs - a.wallMs)[0];
 }
 
-/** @returns between 0 and `intervalMs`, also if the clock was set back since the newest backup */
+/**
+ * Returns the time until the next backup is due.
+ *
+ * @returns between 0 and `intervalMs`, also if the clock was set back since the newest backup
+ */
 export function untilNextMs(
   newest: BackupName | undefined,
   { wallMs, intervalMs }: { readonly wallMs: number; readonly intervalMs: number },

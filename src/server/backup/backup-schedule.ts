@@ -30,7 +30,7 @@ export interface BackupScheduleOptions {
   readonly platform: StoragePlatform;
   readonly logger: Logger;
   readonly datacenter: string;
-  /** A directory or the URL of a bucket. */
+  /** The place where backups are stored: a directory, or the URL of a bucket. */
   readonly location: string;
   readonly intervalMs: number;
   readonly retain: number;
@@ -168,7 +168,11 @@ export class BackupSchedule {
     return sizeBytes;
   }
 
-  /** @throws {Error} if the backup cannot be written or read, or is damaged; it is deleted then */
+  /**
+   * Writes a backup of the current state, and reads it back to verify it.
+   *
+   * @throws {Error} if the backup cannot be written or read, or is damaged; it is deleted then
+   */
   async #backUp(storage: BackupStorage, signal: AbortSignal): Promise<BackupName> {
     const { platform, logger, datacenter, ownId, capture } = this.#options;
     const { index, archive } = capture();

@@ -10,8 +10,8 @@ import {
 import { parseBackupName, type BackupName } from "./backup-name.ts";
 
 /**
- * Files that are not backups are ignored. All functions throw an Error if the storage does not
- * respond.
+ * A place that stores backups. It ignores files that are not backups. All methods throw an Error if
+ * the storage does not respond.
  */
 export interface BackupStorage {
   list(): Promise<readonly BackupName[]>;
@@ -31,7 +31,9 @@ export interface BackupStorage {
  */
 const DEADLINE_MS = 600_000;
 const DIRECTORY_MODE = 0o700;
-/** A file that a crash left while it was written (`replaceWithSlices`). */
+/**
+ * Matches the temporary file that a crash leaves while a backup is written (`replaceWithSlices`).
+ */
 const PARTIAL = /^(.*\.snap)\..*\.tmp$/;
 
 export function directoryStorage(

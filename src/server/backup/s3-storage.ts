@@ -22,13 +22,14 @@ import { parseBackupName } from "./backup-name.ts";
 import type { BackupStorage } from "./backup-storage.ts";
 
 /**
- * Backups are written and read in parts. S3 accepts no smaller ones, and 10,000 for each object.
+ * The size of the parts in which backups are written and read. S3 accepts no smaller parts, and at
+ * most 10,000 for each object.
  */
 const PART_BYTES = 5 * 1024 * 1024;
 const LIMITS = { timeoutMs: 60_000, bodyMaxBytes: PART_BYTES };
 /** The service can take minutes to join the parts. */
 const UPLOAD_LIMITS = { timeoutMs: 10 * 60_000, bodyMaxBytes: 65_536 };
-/** Services other than Amazon's ignore the region, but it is part of the signature. */
+/** The region for services other than Amazon's. They ignore it, but it is part of the signature. */
 const DEFAULT_REGION = "us-east-1";
 const NO_ARGUMENTS: ReadonlyMap<string, string> = new Map();
 const EMPTY = new Uint8Array(0);

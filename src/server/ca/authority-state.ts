@@ -67,7 +67,11 @@ export class AuthorityState {
     this.#options = options;
   }
 
-  /** @throws {RollcallError} `request/refused` before the authority was created */
+  /**
+   * The stored configuration of the authority.
+   *
+   * @throws {RollcallError} `request/refused` before the authority was created
+   */
   get configuration(): CaConfiguration {
     const configuration = this.#options.store.view().ca.configuration();
     if (configuration === undefined) throw uninitialized();
@@ -186,7 +190,11 @@ export class AuthorityState {
     return names.filter((name) => !isSameSetting(initialConfig[name], valueIn(stored, name)));
   }
 
-  /** @throws {RollcallError} `request/refused` if it has a `ModifyIndex` that is not current */
+  /**
+   * Stores the configuration of the authority.
+   *
+   * @throws {RollcallError} `request/refused` if it has a `ModifyIndex` that is not current
+   */
   async setConfiguration(configuration: CaConfiguration): Promise<void> {
     await this.#options.apply(caCommand.setConfiguration(configuration));
   }
@@ -231,7 +239,11 @@ export class AuthorityState {
   }
 }
 
-/** @throws {RollcallError} `request/refused` if the key cannot sign */
+/**
+ * Returns the signer for a stored key of the built-in provider.
+ *
+ * @throws {RollcallError} `request/refused` if the key cannot sign
+ */
 export function signerOf(key: CaProviderState | undefined): Signer {
   const signing = key && signingOf(key);
   if (signing === undefined) throw uninitialized();

@@ -45,7 +45,10 @@ export interface CaProvider {
 export interface DatacenterAuthority {
   /** Creates what the replicated state or the provider lacks, and renews what is due. */
   update(): Promise<void>;
-  /** Does what is due, and resolves when there may be more, or when the signal aborts. */
+  /**
+   * Does the authority's periodic work that is due, such as a renewal. Resolves when more may be
+   * due, or when the signal aborts.
+   */
   maintain(signal: AbortSignal): Promise<void>;
   /**
    * Stores a valid configuration, with another key if it requires one.

@@ -17,7 +17,10 @@ export interface CaSettings {
   /** Applies without `csrMaxPerSecond`. 0: no limit. */
   readonly csrMaxConcurrent: number;
   readonly key: KeySettings;
-  /** PEM texts from the operator. "": generated. */
+  /**
+   * The operator's own private key as PEM, or "" if the provider generates one. The same holds for
+   * the root certificate below.
+   */
   readonly privateKey: string;
   readonly rootCert: string;
   readonly canCrossSign: boolean;
@@ -138,7 +141,11 @@ function numberIn(config: Config, name: string, unset: number): number {
   return Math.max(0, number);
 }
 
-/** @returns nanoseconds */
+/**
+ * Returns a setting that is a duration, or else its default.
+ *
+ * @returns nanoseconds
+ */
 function durationIn(config: Config, name: string): number {
   const value = valueIn(config, name) ?? DEFAULT_CA_CONFIG[name];
   const number = typeof value === "bigint" ? Number(value) : value;

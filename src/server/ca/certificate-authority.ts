@@ -181,7 +181,7 @@ export class CertificateAuthority {
   }
 
   /**
-   * Concurrent callers share one update.
+   * Brings the authority up to date, if that is still needed. Concurrent callers share one update.
    *
    * @param isNeeded is called after the earlier changes
    */
@@ -216,7 +216,11 @@ export class CertificateAuthority {
     };
   }
 
-  /** @throws {RollcallError} `request/refused` for names that a certificate must not have */
+  /**
+   * Returns the SPIFFE ID that a certificate request asks for, and checks its names.
+   *
+   * @throws {RollcallError} `request/refused` for names that a certificate must not have
+   */
   #identify({ uris, dnsNames }: CertificateRequest): SpiffeId {
     const { datacenter } = this.#options;
     const [uri, ...others] = uris;
@@ -241,8 +245,9 @@ export class CertificateAuthority {
   }
 
   /**
-   * Vault copies the subject of a request, and TLS clients can accept its common name. Older agents
-   * of Consul send one that no host has.
+   * Returns the common names in the subject of a certificate. They matter because Vault copies the
+   * subject of a request, and TLS clients can accept a common name as a host. The name that older
+   * agents of Consul send is left out, because no host has it.
    */
   #hostsInSubject(pem: string): readonly string[] {
     const ofConsul = `.svc.default.${this.#state.trustDomain.slice(0, 8)}.consul`;
@@ -264,7 +269,11 @@ export class CertificateAuthority {
   }
 }
 
-/** @throws {RollcallError} `request/refused` with Consul's text */
+/**
+ * Checks a requested change of the CA's configuration, and returns the configuration to store.
+ *
+ * @throws {RollcallError} `request/refused` with Consul's text
+ */
 function nextConfiguration(current: CaConfiguration, given: NewConfiguration): CaConfiguration {
   const { Provider, State, ForceWithoutCrossSigning, ModifyIndex } = given;
   if (

@@ -12,7 +12,11 @@ import { withIntermediate, withoutUnusable } from "./intermediates.ts";
 
 /** The primary datacenter, as its servers respond to the replication token. */
 export interface PrimaryAuthority {
-  /** @param minIndex waits for a greater index; 0: does not wait */
+  /**
+   * Reads the roots of the primary datacenter.
+   *
+   * @param minIndex waits for a greater index; 0: does not wait
+   */
   roots(
     minIndex: number,
     signal?: AbortSignal,
@@ -26,7 +30,7 @@ export class IntermediateAuthority implements DatacenterAuthority {
   readonly #state: AuthorityState;
   readonly #providers: CaProviders;
   readonly #primary: PrimaryAuthority;
-  /** Index of the primary datacenter's roots that this one has. */
+  /** The index of the primary datacenter's roots when this datacenter last read them. */
   #rootsIndex = 0;
 
   constructor(

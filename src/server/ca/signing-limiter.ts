@@ -20,7 +20,11 @@ export class SigningLimiter {
     this.#clock = clock;
   }
 
-  /** @throws {RollcallError} `request/rate-limited` */
+  /**
+   * Signs a certificate once the configured limits allow it.
+   *
+   * @throws {RollcallError} `request/rate-limited`
+   */
   async run<T>(
     { csrMaxPerSecond, csrMaxConcurrent }: CaSettings,
     sign: () => Promise<T>,

@@ -12,9 +12,15 @@ import type { DatacenterOptions } from "./authority-state.ts";
 import { loginRequest, type AuthMethod } from "./vault-login.ts";
 import type { VaultSettings } from "./vault-settings.ts";
 
-/** Vault can need many seconds for an RSA key. */
+/**
+ * The limits of a request to Vault. The timeout is long because Vault can need many seconds to
+ * create an RSA key.
+ */
 const LIMITS = { timeoutMs: 20_000, bodyMaxBytes: 1024 * 1024 };
-/** An error quotes only the start of a response, which can be a whole page of a proxy. */
+/**
+ * The length of the longest quotation of a response in an error. The response can be a whole page
+ * of a proxy.
+ */
 const ERROR_MAX_CHARS = 400;
 const RENEWAL_MS = { min: 500, max: 60 * 60 * 1000 } as const;
 const LOOKUP = { method: "GET", path: "auth/token/lookup-self" } as const;
@@ -107,7 +113,11 @@ export class VaultClient {
     }
   }
 
-  /** @returns the seconds for which the token is valid */
+  /**
+   * Renews the token, if Vault allows that.
+   *
+   * @returns the seconds for which the token is valid
+   */
   async #renewOnce(): Promise<number> {
     const { ttl, creation_ttl, renewable } = await this.fields(LOOKUP);
     if (creation_ttl === 0) return Infinity;

@@ -105,7 +105,10 @@ export async function azureLogin(params: Params, cloud: Cloud): Promise<object> 
   };
 }
 
-/** Vault accepts at most 15 minutes by default. */
+/**
+ * The lifetime of the JWT for a login from Google Cloud. Vault accepts at most 15 minutes by
+ * default.
+ */
 const GCP_JWT_LIFETIME_S = 600;
 
 export async function gcpLogin(params: Params, context: LoginContext): Promise<object> {

@@ -136,7 +136,11 @@ export async function loginRequest(
   return { path: `auth/${method.mountPath}/login${name === undefined ? "" : `/${name}`}`, body };
 }
 
-/** @returns undefined if the parameters are the request */
+/**
+ * Returns the rule by which the login request of an auth method is derived from its parameters.
+ *
+ * @returns undefined if the parameters are the request
+ */
 function derivationOf(method: AuthMethod): Derivation | undefined {
   const { type } = method;
   if (LITERAL_TYPES.has(type)) return undefined;

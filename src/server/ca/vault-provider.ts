@@ -51,7 +51,11 @@ export class VaultProvider implements CaProvider {
   #isPrepared = false;
   #hasLostKey = false;
 
-  /** @param signal returns the signal that ends running requests */
+  /**
+   * Creates the provider for one configuration.
+   *
+   * @param signal returns the signal that ends running requests
+   */
   constructor(
     options: DatacenterOptions,
     state: AuthorityState,
@@ -249,7 +253,11 @@ export class VaultProvider implements CaProvider {
     };
   }
 
-  /** @returns "" if the mount has none; undefined if the mount does not exist */
+  /**
+   * Reads a certificate from a mount, as PEM.
+   *
+   * @returns "" if the mount has none; undefined if the mount does not exist
+   */
   async #readCertificate({ path, namespace }: Mount, name: string): Promise<string | undefined> {
     try {
       const pem = await this.#client.text({ method: "GET", path: `${path}/${name}`, namespace });

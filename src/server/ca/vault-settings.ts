@@ -26,7 +26,7 @@ export interface Mount {
 export interface VaultSettings {
   /** The URL of Vault, without a final slash. */
   readonly address: string;
-  /** "" with an auth method. */
+  /** The token for Vault, or "" if an auth method logs in instead. */
   readonly token: string;
   readonly authMethod: AuthMethod | undefined;
   /** The Vault namespace to which the token belongs. */
@@ -53,7 +53,11 @@ const VARIABLES: Readonly<Record<string, string>> = {
   TLSSkipVerify: "VAULT_SKIP_VERIFY",
 };
 
-/** @throws {RollcallError} `request/refused` */
+/**
+ * Reads the settings of the Vault provider from a CA configuration, and from environment variables.
+ *
+ * @throws {RollcallError} `request/refused`
+ */
 export function parseVaultSettings(
   given: Config,
   env: (name: string) => string | undefined = () => undefined,
@@ -167,7 +171,7 @@ function authMethodIn(config: Config): AuthMethod | undefined {
   return { type, mountPath: trimSlashes(mountPath), params: blockIn(block, "Params") ?? {} };
 }
 
-/** HCL writes a block as a list of one object. */
+/** Returns a setting that is a block. HCL writes a block as a list of one object. */
 function blockIn(config: Config, name: string): Config {
   const value = valueIn(config, name) ?? null;
   const block: unknown = Array.isArray(value) && value.length === 1 ? value[0] : value;

@@ -18,7 +18,7 @@ import type { ApplyResult, CommandStamp, Store } from "../state/index.ts";
 
 export interface RaftMember {
   readonly id: string;
-  /** `host:port` of its RPC port. */
+  /** The address of the server's RPC port, as `host:port`. */
   readonly address: string;
   readonly isVoter: boolean;
 }
@@ -107,7 +107,10 @@ export interface Consensus extends AsyncDisposable {
   markDamaged(reason: string): Promise<void>;
 }
 
-/** Term 1 is that of the bootstrap; the first election succeeds. */
+/**
+ * The only term of the log in memory. Term 1 is that of the bootstrap, and the first election
+ * succeeds.
+ */
 const TERM = 2;
 
 interface InMemoryConsensusOptions {
@@ -189,6 +192,8 @@ export const HEARTBEAT_INTERVAL_MS = 180;
 export const REPLICA_CONTACT_MS = 365 * 86_400_000;
 
 /**
+ * Returns the state of this server's log, as `Status.RaftStats` reports it.
+ *
  * @param excess why the state does not fit this server. Autopilot then promotes it no more than one
  *   that is behind
  */

@@ -70,7 +70,10 @@ const NOTHING_DONE: ApplyResult = {
   effects: { lockDelays: [], createdSessions: [], destroyedSessions: [], hasTombstone: false },
 };
 
-/** Skipped entries that are logged after each start, so that they cannot fill the disk. */
+/**
+ * The largest number of skipped entries that are logged after each start, so that the messages
+ * cannot fill the disk.
+ */
 const LOGGED_SKIPS_MAX = 100;
 
 export function createFsm({

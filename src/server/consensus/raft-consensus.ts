@@ -25,7 +25,10 @@ import type { ApplyResult, CommandChunk, CommandStamp } from "../state/index.ts"
 import { HEARTBEAT_INTERVAL_MS, type Consensus, type RaftMember } from "./consensus.ts";
 import type { RaftStorage } from "./raft-storage.ts";
 
-/** hashicorp/raft's defaults. `raft_multiplier` applies to all but the last. */
+/**
+ * The heartbeat timeout. This and the following timeouts are hashicorp/raft's defaults, and
+ * `raft_multiplier` applies to all but the last.
+ */
 const HEARTBEAT_TIMEOUT_MS = 1000;
 const ELECTION_TIMEOUT_MS = 1000;
 const LEASE_TIMEOUT_MS = 500;
@@ -96,7 +99,7 @@ export class RaftConsensus implements Consensus {
   #isClosed = false;
   #storage: RaftStorage | undefined;
   #raft: Raft<ApplyResult> | undefined;
-  /** Replaced by `bootstrap`, which restarts Raft. */
+  /** The subscription to Raft's events. `bootstrap` replaces it, because it restarts Raft. */
   #subscription: Disposable | undefined;
 
   constructor(options: RaftConsensusOptions) {

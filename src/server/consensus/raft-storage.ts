@@ -19,10 +19,17 @@ export interface RaftStorage {
   readonly snapshots: SnapshotStore;
 }
 
-/** Servers are identified by their IDs, as in version 3; earlier versions are not supported. */
+/**
+ * The version of the Raft protocol, in which servers are identified by their IDs. Earlier versions
+ * are not supported.
+ */
 const RAFT_PROTOCOL = 3;
 
-/** @throws {RollcallError} `disk/failed` */
+/**
+ * Opens the log and the snapshots in the data directory.
+ *
+ * @throws {RollcallError} `disk/failed`
+ */
 export async function openRaftStorage(
   { disk, clock }: Pick<Platform, "disk" | "clock">,
   logger: Logger,

@@ -6,7 +6,10 @@ import { requireLocalScope } from "../../model/index.ts";
 import { callerOf, requireOwnState, type DataplaneContext } from "./dataplane-context.ts";
 import type { BootstrapParams, ProxyQuery } from "./dataplane-proto.ts";
 
-/** ONLY APPEND: the index is the wire value minus one. */
+/**
+ * The kinds of services, each at the index of its wire value minus one. ONLY APPEND: the order is
+ * part of the wire format.
+ */
 const KINDS = [
   "",
   "connect-proxy",

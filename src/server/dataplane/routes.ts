@@ -26,9 +26,15 @@ import {
 } from "./dataplane-context.ts";
 import * as proto from "./dataplane-proto.ts";
 
-/** Watching servers, signing certificates and bootstrap parameters are supported; FIPS is not. */
+/**
+ * The features that a dataplane asks about. Watching servers, signing certificates and bootstrap
+ * parameters are supported, and FIPS is not.
+ */
 const FEATURES = [true, true, true, false].map((Supported, at) => ({ Name: at + 1, Supported }));
-/** Servers and roots change rarely, and the token of a stream must be checked again anyway. */
+/**
+ * The interval at which a watch of servers or roots looks for changes. Polling is enough because
+ * they change rarely, and the token of the stream must be checked again anyway.
+ */
 const WATCH_EVERY_MS = 2000;
 /** The transport of a DNS query, indexed by the value of its field `Protocol`. */
 const TRANSPORTS = [undefined, "tcp", "udp"] as const;

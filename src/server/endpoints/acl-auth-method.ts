@@ -164,6 +164,8 @@ function checkAuthMethod(context: EndpointContext, method: AclAuthMethod, logins
 }
 
 /**
+ * Checks a binding rule before it is written.
+ *
  * @param deleted stands for the stored rule if there is none with the ID
  * @returns the rule with the fields that an update may omit
  */

@@ -15,6 +15,8 @@ export function newId(
 }
 
 /**
+ * Checks that a text can be the ID of an ACL record, or the start of one.
+ *
  * @param prefix of the error text
  * @throws {RollcallError} `request/refused` for a text that is not an ID
  */
@@ -34,7 +36,11 @@ export function reportMissing({ gates }: EndpointContext, noun: string): void {
   throw new RollcallError("request/forbidden", `${noun} does not exist: ACL not found`);
 }
 
-/** @throws {RollcallError} `request/refused` if a server would drop them */
+/**
+ * Refuses templated policies while any server does not support them.
+ *
+ * @throws {RollcallError} `request/refused` if a server would drop them
+ */
 export function requireTemplateSupport({ gates }: EndpointContext, what: string): void {
   const blocker = gates.blockerOf("templated policies");
   if (blocker === undefined) return;

@@ -94,7 +94,11 @@ export const aclLoginHandlers: Pick<
   "ACL.ReplicationStatus": (context) => aclOf(context).replicationStatus(),
 };
 
-/** @throws {RollcallError} `request/forbidden` */
+/**
+ * Returns the auth method that a login names.
+ *
+ * @throws {RollcallError} `request/forbidden`
+ */
 function authMethodOf(
   { store }: EndpointContext,
   auth: { readonly AuthMethod: string } | null,
@@ -113,7 +117,11 @@ const encodeMeta = jsonEncoder(map(text()));
 const describeLogin = (title: string, meta: Readonly<Record<string, string>>): string =>
   Object.keys(meta).length === 0 ? title : `${title}: ${encodeMeta(meta)}`;
 
-/** @throws {RollcallError} `request/forbidden` if no binding rule gives the identity permissions */
+/**
+ * Creates the token of a login, with the permissions that the binding rules give its identity.
+ *
+ * @throws {RollcallError} `request/forbidden` if no binding rule gives the identity permissions
+ */
 async function createLoginToken(
   context: EndpointContext,
   logins: Logins,

@@ -67,7 +67,11 @@ const stubOf = (policy: AclPolicy): AclPolicyListStub => {
   return { ID, Name, Description, Datacenters, Hash, CreateIndex, ModifyIndex };
 };
 
-/** @returns the policy to update, or undefined for a new one */
+/**
+ * Checks a policy before it is written.
+ *
+ * @returns the policy to update, or undefined for a new one
+ */
 export function checkPolicy(
   policy: AclPolicy,
   lookup: RecordLookup<AclPolicy>,

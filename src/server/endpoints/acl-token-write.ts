@@ -135,6 +135,8 @@ function updatedToken({ store, platform }: EndpointContext, given: AclToken): Ac
 }
 
 /**
+ * Checks that a token may be deleted.
+ *
  * @throws {RollcallError} `request/refused` for the anonymous token, and the token of the request
  *   itself
  */

@@ -196,7 +196,11 @@ export const aclTokenHandlers: Handlers<"ACL.Token"> &
   })),
 };
 
-/** @returns the token as stored, with the current names of its links */
+/**
+ * Stores a token through Raft.
+ *
+ * @returns the token as stored, with the current names of its links
+ */
 export async function writeToken(context: EndpointContext, token: AclToken): Promise<AclToken> {
   valueOf(await context.apply(aclCommand.setToken(token)));
   return context.store.view().acl.token(token.AccessorID) ?? token;

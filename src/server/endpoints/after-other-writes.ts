@@ -4,8 +4,8 @@ import { SerialQueues } from "../../platform/index.ts";
 import type { EndpointContext } from "./handler.ts";
 
 /**
- * `mesh` is for all config entries and intentions, which depend on each other. The others are for
- * the record with an ID.
+ * The name of a queue of writes. `mesh` is for all config entries and intentions, which depend on
+ * each other. The others are each for the record with one ID.
  */
 type QueueName = "mesh" | `${"acl" | "query"} ${string}`;
 

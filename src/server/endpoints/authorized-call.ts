@@ -32,7 +32,11 @@ interface AuthorizedCall<M extends MethodName> {
 }
 type Reply<M extends MethodName> = Promise<Methods[M]["reply"]> | Methods[M]["reply"];
 
-/** @throws {RollcallError} `request/forbidden` */
+/**
+ * Authorizes a call, runs its handler, and filters the reply.
+ *
+ * @throws {RollcallError} `request/forbidden`
+ */
 export function callAuthorized<M extends MethodName>(
   call: AuthorizedCall<M>,
   signal: AbortSignal | undefined,

@@ -287,7 +287,7 @@ const COMBINE_GRAIN_MS = 100;
 
 /** Timeouts are extended by up to this fraction, so that many queries do not end at once. */
 const JITTER_FRACTION = 1 / 16;
-/** Long timeouts are rounded to whole seconds, so that many share a timer. */
+/** The step to which long timeouts are rounded, so that many queries share a timer. */
 const COARSE_GRAIN_MS = 1000;
 
 function timeoutOf(

@@ -183,13 +183,22 @@ function asStored({ gates }: WriteContext, entry: ConfigEntry): ConfigEntry {
   return { ...entry, Hash: hasHash ? configEntryHash(entry) : 0n };
 }
 
-/** @throws {RollcallError} `request/forbidden`, also without ACLs */
+/**
+ * Returns an entry if clients may write its kind. Only the controller of API gateways writes
+ * `bound-api-gateway`.
+ *
+ * @throws {RollcallError} `request/forbidden`, also without ACLs
+ */
 function writable(entry: ConfigEntry): ConfigEntry {
   if (entry.Kind !== "bound-api-gateway") return entry;
   throw new RollcallError("request/forbidden", "Permission denied: only writeable by controller");
 }
 
-/** @throws {RollcallError} `request/refused` */
+/**
+ * Returns a text as the kind of a config entry, if it is one.
+ *
+ * @throws {RollcallError} `request/refused`
+ */
 function requireKind(kind: string): ConfigEntryKind {
   if (!isConfigEntryKind(kind)) throw refused(`invalid config entry kind: ${kind}`);
   return kind;

@@ -22,7 +22,12 @@ export const expectedKeys = (view: ReadView, ops: readonly TxnOp[]): boolean[] =
     return existsAfter(ops.slice(0, index), Key) ?? view.key(Key) !== undefined;
   });
 
-/** @param exists see `expectedKeys` */
+/**
+ * Replaces each `get-or-empty` by an operation that all servers know, according to whether its key
+ * is expected to exist.
+ *
+ * @param exists see `expectedKeys`
+ */
 export const withoutGetOrEmpty = (
   ops: readonly TxnOp[],
   exists: readonly boolean[],

@@ -208,7 +208,7 @@ export interface AclContext {
   readonly replicationStatus: () => AclReplicationStatus;
   /** Whether `list` permission is required to read the keys under a prefix. */
   readonly requiresKeyList: boolean;
-  /** `acl.tokens.initial_management` of this server. */
+  /** The secret in this server's `acl.tokens.initial_management`. */
   readonly initialSecret: string;
   /** The file that allows another bootstrap. */
   readonly bootstrapReset: BootstrapReset;
@@ -223,6 +223,8 @@ export interface AclContext {
 /** The settings that a server sends to client agents with `auto_config`. */
 export interface AutoConfigContext {
   /**
+   * Checks the JWT with which a client agent requests its configuration.
+   *
    * @throws {RollcallError} `request/forbidden` if the JWT does not prove that the caller is the
    *   node
    */
@@ -270,6 +272,8 @@ export interface Datacenters {
    */
   names(): readonly string[];
   /**
+   * Runs a prepared query in another datacenter.
+   *
    * @throws {RollcallError} if no server of that datacenter responds, or the error of the one that
    *   does
    */
@@ -285,13 +289,21 @@ export const withAuthor = <C extends EndpointContext>(context: C, author: Author
   apply: (command, origin) => context.apply(command, { ...author, ...origin }),
 });
 
-/** @throws {RollcallError} `feature/disabled` */
+/**
+ * Returns the parts for the handlers of ACL methods, which exist only if access control is enabled.
+ *
+ * @throws {RollcallError} `feature/disabled`
+ */
 export function aclOf({ acl }: EndpointContext): AclContext {
   if (acl === undefined) throw new RollcallError("feature/disabled", "ACL support disabled");
   return acl;
 }
 
-/** @throws {RollcallError} `request/refused` */
+/**
+ * Returns the certificate authority, which exists only if the service mesh is enabled.
+ *
+ * @throws {RollcallError} `request/refused`
+ */
 export function caOf({ ca }: EndpointContext): CaContext {
   if (ca === undefined) throw refused("Connect must be enabled in order to use this endpoint");
   return ca;

@@ -140,7 +140,11 @@ function instancesQuery(
   };
 }
 
-/** @param of the method, and the argument that selects the checks */
+/**
+ * Returns a query for a list of checks, with the caller's filters applied.
+ *
+ * @param of the method, and the argument that selects the checks
+ */
 function checksQuery(
   of: readonly [method: string, argument: string],
   args: NodeMetaQuery,

@@ -37,7 +37,10 @@ import {
 } from "../state/index.ts";
 import type { HandlerContext } from "./handler.ts";
 
-/** A page ends after this much of the journals, of names and values, or of gaps. */
+/**
+ * The number of journal bytes after which a page ends, even if it is not full. The constants below
+ * limit its names and values, and its gaps.
+ */
 const SCAN_BYTES_MAX = 16 * 1024 * 1024;
 const PAGE_BYTES_MAX = 4 * 1024 * 1024;
 const GAPS_MAX = 1000;
@@ -76,7 +79,11 @@ interface Source {
   gap: { -readonly [K in keyof HistoryGap]: HistoryGap[K] } | undefined;
 }
 
-/** @throws {RollcallError} `request/bad` for an invalid cursor */
+/**
+ * Reads the page of the history that a request selects.
+ *
+ * @throws {RollcallError} `request/bad` for an invalid cursor
+ */
 export async function readPage(request: PageRequest): Promise<HistoryPage> {
   const { filter } = request;
   const Limit = Math.min(Math.max(1, filter.Limit), HISTORY_PAGE_ROWS_MAX);

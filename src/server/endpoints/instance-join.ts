@@ -14,7 +14,11 @@ export class InstanceJoin {
    */
   #checkCount = 0;
 
-  /** @param view must have recorded the dependencies of the instances; the join records none */
+  /**
+   * Creates a join over one view of the state.
+   *
+   * @param view must have recorded the dependencies of the instances; the join records none
+   */
   constructor(view: ReadView) {
     this.#view = view;
   }

@@ -47,6 +47,8 @@ const NO_MUTATION: IntentionMutation = {
 };
 
 /**
+ * Creates, updates or deletes one intention in its `service-intentions` entry.
+ *
  * @returns the ID of the intention; "" for a write by name
  * @throws {RollcallError} `request/refused`
  */

@@ -183,6 +183,8 @@ function readerOf(caller: ResolvedToken | undefined, prefix: string): KeyReader 
 const LOCK_INDEX_MAX = 2 ** 48;
 
 /**
+ * Checks the fields of a KV entry that a client wants to write.
+ *
  * @returns an error text for an entry that no client may write
  * @throws {LimitError} for a long key
  */
@@ -191,7 +193,11 @@ export function entryFault({ Key, LockIndex }: DirEntry): string | undefined {
   return LockIndex > LOCK_INDEX_MAX ? `Invalid LockIndex ${LockIndex}` : undefined;
 }
 
-/** @throws {RollcallError} if the request is invalid, or the key belongs to another datacenter */
+/**
+ * Checks a write of a key before it is proposed.
+ *
+ * @throws {RollcallError} if the request is invalid, or the key belongs to another datacenter
+ */
 function checkWrite(context: EndpointContext, op: KvsOp, entry: DirEntry): void {
   const { Key } = entry;
   if (Key === "" && op !== "delete-tree") throw refused("Must provide key");
@@ -236,9 +242,10 @@ const txnOp = (Verb: string, DirEnt: DirEntry): TxnOp => ({
 const NO_ENTRIES: readonly DirEntry[] = [];
 
 /**
- * `highestIndex` is read together with the entries, so that it matches them. Keys that the caller
- * may not read have no effect on it: otherwise it would tell their names, character by character.
- * The exception is a deleted key that is a prefix of readable ones.
+ * Returns the readable entries under a prefix, and the highest index of any change there. That
+ * index is read together with the entries, so that it matches them. Keys that the caller may not
+ * read have no effect on it, or it would reveal their names, character by character. The exception
+ * is a deleted key that is a prefix of readable ones.
  */
 function entriesUnder(
   view: ReadView,

@@ -15,7 +15,8 @@ type Context = Pick<EndpointContext, "apply" | "gates" | "platform" | "store"> &
 };
 
 /**
- * Does nothing if the migration is complete, or if a server cannot store the entries.
+ * Moves all intentions from the old table into config entries. Does nothing if the migration is
+ * complete, or if a server cannot store the entries.
  *
  * @throws {RollcallError} if the log does not accept a command; the next attempt starts again
  */

@@ -38,7 +38,11 @@ import { valueOf, type CommandOrigin, type EndpointContext } from "./handler.ts"
 type Args = Methods["Intention.Apply"]["args"];
 type Context = Pick<EndpointContext, "apply" | "platform" | "store">;
 
-/** @returns the ID of the intention; "" for a write by name */
+/**
+ * Creates, updates or deletes one intention in the table of Consul 1.8.
+ *
+ * @returns the ID of the intention; "" for a write by name
+ */
 export async function writeLegacyIntention(context: Context, args: Args): Promise<string> {
   const { Op, Intention: given } = args;
   const [field] = unenforceableFieldsOf(given);
@@ -176,7 +180,11 @@ function oneSiblingOf({ store }: Context, intention: Intention): readonly Intent
   return sibling === undefined ? [] : [sibling];
 }
 
-/** @throws {RollcallError} `request/refused`; nothing is changed then */
+/**
+ * Writes and deletes several intentions in one command.
+ *
+ * @throws {RollcallError} `request/refused`; nothing is changed then
+ */
 async function applyAll(
   { apply }: Context,
   current: readonly Intention[],

@@ -21,7 +21,10 @@ import { permissionKeyOf } from "./blocking-query.ts";
 
 type Predicate = (record: object) => boolean;
 
-/** Clients repeat the same expressions. A compiled one needs much more memory than its text. */
+/**
+ * The largest number of compiled filter expressions that are cached. Clients repeat the same
+ * expressions, but a compiled one needs much more memory than its text.
+ */
 const COMPILED_MAX = 256;
 const COMPILED_MAX_CHARS = 256 * 1024;
 
@@ -129,7 +132,11 @@ export function selectComparableNodes(
   return selectReadableNodes(caller);
 }
 
-/** @param requested see `Authorizer.allowsAll` */
+/**
+ * Returns the set of the nodes that a caller may read.
+ *
+ * @param requested see `Authorizer.allowsAll`
+ */
 export function selectReadableNodes(
   caller: ResolvedToken | undefined,
   requested?: string,

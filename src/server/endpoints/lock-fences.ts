@@ -46,7 +46,11 @@ export class LockFences implements StoreObserver {
     this.#lowest.clear();
   }
 
-  /** @param lock the current entry of the lock's key */
+  /**
+   * Whether a fencing number belongs to the present holder of a lock.
+   *
+   * @param lock the current entry of the lock's key
+   */
   isCurrent({ Key, Session, ModifyIndex }: DirEntry, fence: number): boolean {
     const lowest = this.#lowest.get(Key) ?? ModifyIndex;
     return Session !== "" && this.#accepts(fence, lowest, ModifyIndex);

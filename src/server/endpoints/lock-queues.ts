@@ -11,8 +11,8 @@ import type { LockReply } from "../../rpc/index.ts";
 import { escapeKeyPart, type ResultWaiter, type Store } from "../state/index.ts";
 
 /**
- * A session keeps its place for this time after its request has ended, so that the client can send
- * the next one.
+ * The time for which a session keeps its place in the queue after its request has ended, so that
+ * the client can send the next one.
  */
 const KEPT_MS = 10_000;
 

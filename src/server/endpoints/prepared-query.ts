@@ -110,7 +110,11 @@ export const preparedQueryHandlers: Handlers<"PreparedQuery"> = {
     execute(context, args.Query, args, (shuffled) => shuffled),
 };
 
-/** @returns the ID of the query */
+/**
+ * Creates, updates or deletes a prepared query.
+ *
+ * @returns the ID of the query
+ */
 async function write(
   context: EndpointContext,
   { Op, Query: given }: Methods["PreparedQuery.Apply"]["args"],
@@ -171,7 +175,10 @@ function requireExisting({ store }: EndpointContext, id: string): void {
   }
 }
 
-/** Does not check the datacenters, which may become known later. */
+/**
+ * Returns why a prepared query is invalid, or undefined. Its datacenters are not checked, because
+ * they may become known later.
+ */
 function faultOf({
   Name,
   Session,
@@ -200,7 +207,12 @@ function ttlFault(ttl: string): string | undefined {
   return ttlNs < 0 ? `DNS TTL '${ttlNs}', must be >=0` : undefined;
 }
 
-/** @throws {RollcallError} `request/not-found`, or `request/refused` for the ID of a template */
+/**
+ * Returns the prepared query for an ID or a name. A name can also match a template, which is then
+ * rendered.
+ *
+ * @throws {RollcallError} `request/not-found`, or `request/refused` for the ID of a template
+ */
 function resolve({ store }: EndpointContext, idOrName: string): PreparedQuery {
   const query = store.view().resolveQuery(idOrName);
   if (query !== undefined) return query;
@@ -311,7 +323,10 @@ function instanceRule(wanted: ServiceQuery): (instance: CheckServiceNode) => boo
     matchesTags(Service.Tags ?? []);
 }
 
-/** Tags are compared ignoring case. The service must not have the tags that start with `!`. */
+/**
+ * Returns the test for the tags that a query requires. A service must not have those that start
+ * with `!`. Case is ignored.
+ */
 function tagRule(tags: readonly string[]): (of: readonly string[]) => boolean {
   if (tags.length === 0) return () => true;
   const wanted = new Set<string>();

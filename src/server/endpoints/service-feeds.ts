@@ -31,9 +31,15 @@ import { TimerBuckets } from "./timer-buckets.ts";
  */
 const PAUSE_MS_PER_SUBSCRIBER = 1.25;
 const PAUSE_MAX_MS = 250;
-/** A feed with its blocking query, without its instances. Any name can have one. */
+/**
+ * The estimated memory of a feed with its blocking query, without its instances. A client can open
+ * a feed for any name.
+ */
 const FEED_BYTES = 4096;
-/** A token can expire, and a reload can change the default policy, without a command. */
+/**
+ * The interval at which the permissions of subscribers are checked again, because a token can
+ * expire, and a reload can change the default policy, without any command.
+ */
 const ACCESS_CHECK_MS = 5000;
 
 /**

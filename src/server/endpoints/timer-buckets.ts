@@ -52,7 +52,11 @@ export class TimerBuckets {
     for (const bucket of this.#buckets.values()) bucket.expire();
   }
 
-  /** @param delayMs from now; rounded up to a multiple of `grainMs` on the clock */
+  /**
+   * Adds a timeout to the bucket of its time, and returns that bucket.
+   *
+   * @param delayMs from now; rounded up to a multiple of `grainMs` on the clock
+   */
   add(waiting: Expiring, delayMs: number, grainMs: number): TimerBucket {
     const atMs = Math.ceil((this.#clock.now() + delayMs) / grainMs) * grainMs;
     let bucket = this.#buckets.get(atMs);

@@ -139,7 +139,10 @@ function requireDistinctTrees(ops: readonly TxnOp[]): void {
   const prefixes = ops
     .filter(({ KV }) => KV?.Verb === "get-tree")
     .map(({ KV }) => KV?.DirEnt.Key ?? "");
-  /** In the order of the keys, each tree follows those that contain it. */
+  /**
+   * The earlier trees that contain the current one. In the order of the keys, each tree follows
+   * those that contain it.
+   */
   let containing: readonly string[] = [];
   for (const prefix of prefixes.toSorted(compareKeys)) {
     containing = [...containing.filter((other) => startsWith(prefix, other)), prefix];
@@ -182,7 +185,11 @@ const accessFaults = (
     ? []
     : txnAccessFaults(caller, ops, { view: store.view(), pending: acl.pending });
 
-/** @returns undefined if all operations are valid and permitted */
+/**
+ * Returns the errors of the operations that are invalid or not permitted.
+ *
+ * @returns undefined if all operations are valid and permitted
+ */
 function validate(
   context: EndpointContext,
   ops: readonly TxnOp[],

@@ -14,8 +14,9 @@ import {
 import type { Network } from "../../platform/index.ts";
 
 /**
- * Loopback, unspecified and link-local addresses, and the metadata services of AWS (IPv6), Google
- * (IPv6), Alibaba and Azure outside of them.
+ * The networks that reach the server's own machine or its cloud: loopback, unspecified and
+ * link-local addresses, and the metadata services of AWS (IPv6), Google (IPv6), Alibaba and Azure,
+ * which lie outside of those.
  */
 const LOCAL_NETWORKS = `127.0.0.0/8 0.0.0.0/8 ::/127 169.254.0.0/16 fe80::/10
   fd00:ec2::254/128 fd20:ce::254/128 100.100.100.200/32 168.63.129.16/32`

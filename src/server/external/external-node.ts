@@ -36,7 +36,10 @@ import {
 import { DEFAULT_QUERY, type Answer, type Delegate, type QueryOptions } from "../../rpc/index.ts";
 import { NOT_PERMITTED, permittedAddresses } from "./check-targets.ts";
 
-/** Names, texts and intervals of consul-esm, so that nodes registered for it work unchanged. */
+/**
+ * The key in a node's `Meta` that requests a ping. This and the following constants have the values
+ * of consul-esm, so that nodes registered for it work unchanged.
+ */
 const PROBE_META = "external-probe";
 const NODE_HEALTH = { CheckID: EXTERNAL_NODE_HEALTH, Name: "External Node Status" } as const;
 const OUTPUTS = {
@@ -77,8 +80,8 @@ interface ActiveCheck {
   readonly running: RunningCheck;
   isCritical: boolean;
   /**
-   * Start of the critical state in the catalog. A partitioned server finds every check critical,
-   * but cannot write it.
+   * When this server first saw the check as critical in the catalog. Its own results do not count,
+   * because a partitioned server finds every check critical, but cannot write that.
    */
   knownCriticalSince: Instant | undefined;
 }

@@ -64,7 +64,10 @@ export function differenceOf(from: ServiceState, to: ServiceState): Frames | und
   return known.frames;
 }
 
-/** Clients compare names with their case. */
+/**
+ * Returns the key that identifies an instance in events. It keeps the case of names, as clients do
+ * when they compare them.
+ */
 const keyOf = ({ Node, Service }: CheckServiceNode): string =>
   `${Node.Node.length} ${Node.Node}${Service.ID}`;
 

@@ -9,7 +9,10 @@ import { peeringRoutes, type CounterpartOptions } from "./peering-routes.ts";
 import { SUBSCRIBE } from "./subscribe-proto.ts";
 import { Subscriptions, type SubscriptionsOptions } from "./subscriptions.ts";
 
-/** A request has a few names and a token. That of a peering contains certificates. */
+/**
+ * The size limit of a request, which has only a few names and a token. That of a peering contains
+ * certificates.
+ */
 const REQUEST_MAX_BYTES = 16_384;
 /** The memory budget applies instead. At this one, a client would wait without an error. */
 const ANY_NUMBER_OF_CALLS = 2 ** 31 - 1;

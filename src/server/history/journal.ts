@@ -36,9 +36,9 @@ const SEGMENT_BYTES = 256 * 1024;
 const BURST_SHARE = 1 / 4;
 const MINUTE_SHARE = 1 / 2;
 /**
- * A segment (one file of the history) gets no further entries once its age exceeds this fraction of
- * `history.retention`. Segments are deleted as a whole, so the entries of one segment must have
- * about the same age.
+ * The fraction of `history.retention` after which a segment (one file of the history) gets no
+ * further entries. Segments are deleted as a whole, so the entries of one segment must have about
+ * the same age.
  */
 export const SEGMENT_AGE_SHARE = 1 / 16;
 /**
@@ -119,9 +119,8 @@ export class Journal {
   readonly #options: JournalOptions;
   #queue: QueuedEntry[] = [];
   /**
-   * New entries wait in `#queue` until they are encoded. This is the time, in milliseconds since
-   * 1970, at which that queue last went from empty to not empty. The next new segment (file) uses
-   * it as its start time.
+   * When `#queue`, in which new entries wait until they are encoded, last went from empty to not
+   * empty, in milliseconds since 1970. The next new segment (file) uses it as its start time.
    */
   #queuedMs = 0;
   #offset = 0;

@@ -194,7 +194,11 @@ export function fnv1a(bytes: Uint8Array): bigint {
   return hash;
 }
 
-/** @returns undefined for an invalid page */
+/**
+ * Parses a leaf or a branch page.
+ *
+ * @returns undefined for an invalid page
+ */
 function parsePage(bytes: Buffer): Page | undefined {
   if (bytes.length < HEADER_BYTES) return undefined;
   const flags = bytes.readUInt16LE(8);

@@ -9,7 +9,11 @@ import { decodeLogEntry, type LogEntry } from "../../raft/wire/index.ts";
 import { BoltFile } from "./bolt-file.ts";
 import { damaged, decodeHardState, toEntry, type ConsulLog } from "./consul-log.ts";
 
-/** @throws {RollcallError} `wire/malformed`, `disk/failed` */
+/**
+ * Opens the log in Consul's BoltDB file.
+ *
+ * @throws {RollcallError} `wire/malformed`, `disk/failed`
+ */
 export function openBoltLog(disk: Disk, path: string): Promise<ConsulLog> {
   return BoltFile.open(disk, path, async (bolt) => ({
     hardState: decodeHardState(path, await bolt.values("conf"), (bytes) => bytes.readBigUInt64BE()),

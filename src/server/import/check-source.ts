@@ -30,7 +30,11 @@ interface CheckOptions {
   readonly skipsType: SkipsType;
 }
 
-/** @throws {RollcallError} `wire/malformed`, `disk/failed` */
+/**
+ * Decodes the snapshot and all entries of Consul, to find out whether a server could load them.
+ *
+ * @throws {RollcallError} `wire/malformed`, `disk/failed`
+ */
 export async function checkSource(
   source: ConsulSource,
   options: CheckOptions,
@@ -58,7 +62,11 @@ export async function checkSource(
   return { transactionId, hardState, lastIndex, sizeBytes, digest: digest.finish() };
 }
 
-/** @returns the chunks of the commands that later entries complete */
+/**
+ * Decodes Consul's snapshot, to find out whether a server could restore it.
+ *
+ * @returns the chunks of the commands that later entries complete
+ */
 async function checkSnapshot(
   { snapshot }: ConsulSource,
   { progress, skipsType }: CheckOptions,

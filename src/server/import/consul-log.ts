@@ -13,7 +13,10 @@ import { listNames } from "../consul-data-dir.ts";
 export interface ConsulLog extends AsyncDisposable {
   /** The vote is the address of the candidate. */
   readonly hardState: HardState;
-  /** Changes with each start of Consul, and with each change of term or vote. */
+  /**
+   * The ID of BoltDB's last transaction. It changes with each start of Consul, and with each change
+   * of term or vote.
+   */
   readonly transactionId: bigint;
   /** Yields the stored entries from this index on, in ascending order. Gaps are possible. */
   entries(from: Index): AsyncGenerator<Entry, void>;

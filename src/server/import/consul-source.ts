@@ -38,6 +38,8 @@ export interface ConsulSource extends AsyncDisposable {
 }
 
 /**
+ * Opens the newest snapshot and the log in Consul's Raft directory.
+ *
  * @param logger gets a warning for each part of the files that is left out
  * @throws {RollcallError} `wire/malformed`, `config/invalid`, `disk/failed`
  */
@@ -109,7 +111,10 @@ async function openLog(
   return { log: await openBoltLog(disk, boltPath), path: boltPath };
 }
 
-/** `<term>-<index>-<milliseconds>`. An incomplete snapshot has the suffix `.tmp`. */
+/**
+ * Whether a name is that of a complete snapshot: `<term>-<index>-<milliseconds>`. An incomplete one
+ * has the suffix `.tmp`.
+ */
 export const isSnapshotName = (name: string): boolean => /^\d+-\d+-\d+$/.test(name);
 
 /**

@@ -251,7 +251,9 @@ export class DataDirImport {
     await this.#requireUnlocked();
   }
 
-  /** Step 5. Each part can be repeated. */
+  /**
+   * Puts the imported files in place of Consul's (step 5). Each part can be repeated after a crash.
+   */
   async #complete(lastIndex: number): Promise<number> {
     const disk = this.#disk;
     const backup = this.#path(BACKUP_NAME);

@@ -4,8 +4,8 @@ import type { WalEntry } from "../../raft/wal/index.ts";
 
 const LOG_INTERVAL_MS = 5000;
 /**
- * V8 would keep hundreds of megabytes of used buffers. A collection is fast while the server has no
- * state.
+ * The amount of garbage after which a collection is forced. V8 would otherwise keep hundreds of
+ * megabytes of used buffers. A collection is fast while the server has no state.
  */
 const COLLECTION_INTERVAL_BYTES = 32 * 1024 * 1024;
 /** An upper bound for the space that an entry needs in the log besides its bytes. */
@@ -38,7 +38,11 @@ export class ImportProgress {
     this.reportGarbage(sizeOfEntry(entry));
   }
 
-  /** @param bytes approximate size of data that is no longer used */
+  /**
+   * Counts data that has become garbage, and forces a collection once there is enough.
+   *
+   * @param bytes approximate size of data that is no longer used
+   */
   reportGarbage(bytes: number): void {
     this.#garbageBytes += bytes;
     if (this.#garbageBytes < COLLECTION_INTERVAL_BYTES) return;

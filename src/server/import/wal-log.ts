@@ -55,7 +55,11 @@ interface SegmentInfo {
   readonly SealTime: string;
 }
 
-/** @throws {RollcallError} `wire/malformed`, `disk/failed` */
+/**
+ * Opens Consul's write-ahead log.
+ *
+ * @throws {RollcallError} `wire/malformed`, `disk/failed`
+ */
 export function openWalLog(disk: Disk, directory: string, logger: Logger): Promise<ConsulLog> {
   const path = join(directory, WAL_META_NAME);
   return BoltFile.open(disk, path, async (bolt) => {
@@ -145,8 +149,8 @@ function isHeaderOf({ BaseIndex, ID, Codec }: SegmentInfo, header: Buffer): bool
 }
 
 /**
- * "incomplete" also stands for the end of the data; `at` is the offset of the frame that was not
- * accepted.
+ * The result of reading a batch. "incomplete" also stands for the end of the data, and `at` is the
+ * offset of the frame that was not accepted.
  */
 type Batch =
   | Readonly<{ kind: "committed"; payloads: readonly Buffer[]; end: number }>
@@ -237,7 +241,11 @@ function hasEmptySector(bytes: Buffer, offset: number): boolean {
   return false;
 }
 
-/** @returns undefined for invalid bytes */
+/**
+ * Decodes a log entry in the format of hashicorp/raft-wal.
+ *
+ * @returns undefined for invalid bytes
+ */
 function decodeEntry(bytes: Buffer): LogEntry | undefined {
   let at = 0;
   const number = (): number => {

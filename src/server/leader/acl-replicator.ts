@@ -38,9 +38,12 @@ import {
 
 /** Maximum number of records in one request for their content, and of deletions in one command. */
 const READ_COUNT_MAX = 512;
-/** Limits of a log command, as in Consul. */
+/** The size limit of a log command with replicated records, as in Consul. */
 const COMMAND_BYTES_MAX = 256 * 1024;
-/** Two rounds of another loop. */
+/**
+ * The longest wait for the policies and roles to which new records link. It is as long as two
+ * rounds of the loops that replicate those.
+ */
 const LINKS_WAIT_MS = 1000;
 /** The errors for a reply above the limits of its sender or its receiver. */
 const TOO_LONG = /limit: reply_size/;
@@ -55,7 +58,11 @@ export interface AclReplicatorOptions extends SourceWatch {
   readonly token: () => string;
   /** Handles calls for the primary datacenter. */
   readonly delegate: Delegate;
-  /** @throws {RollcallError} the store's error */
+  /**
+   * Commits a command through Raft.
+   *
+   * @throws {RollcallError} the store's error
+   */
   readonly apply: (command: Command) => Promise<void>;
 }
 
@@ -252,11 +259,11 @@ export const replicationStatus = (
 interface Summary {
   readonly id: string;
   /**
-   * Two records with the same ID but different creation times are different. 0 if IDs are never
-   * used again.
+   * When the record was created, which distinguishes two records with the same ID. It is 0 for
+   * types whose IDs are never used again.
    */
   readonly createdMs: number;
-  /** Unique within the type; "" for records without a name. */
+  /** The name of the record, which is unique within its type, or "" if it has none. */
   readonly name: string;
   readonly hash: Uint8Array | null;
   readonly modifyIndex: number;

@@ -17,7 +17,11 @@ interface ControllerOptions {
   readonly platform: Pick<Platform, "clock" | "scheduler">;
   readonly logger: Logger;
   readonly store: Store;
-  /** @throws {RollcallError} the store's error */
+  /**
+   * Commits a command through Raft.
+   *
+   * @throws {RollcallError} the store's error
+   */
   readonly apply: (command: Command) => Promise<void>;
 }
 

@@ -24,9 +24,11 @@ import {
 } from "./plan-voter-change.ts";
 
 const HEALTH_INTERVAL_MS = 2000;
-/** A server that responded to Raft messages within this time is not dead. */
+/**
+ * The time within which a server must have responded to Raft messages so as not to count as dead.
+ */
 const RESPONSIVE_MS = 2000;
-/** Health checks between two rounds of promotions and removals. */
+/** The number of health checks between two rounds of promotions and removals. */
 const CHECKS_PER_CLEANUP = 5;
 
 const DIFFERENT = {
@@ -46,7 +48,11 @@ export interface AutopilotOptions {
   readonly consensus: Consensus;
   readonly config: () => AutopilotConfig;
   readonly servers: () => readonly KnownServer[];
-  /** @throws if the server does not respond in time */
+  /**
+   * Asks a server for the state of its Raft log.
+   *
+   * @throws if the server does not respond in time
+   */
   readonly statsOf: (server: KnownServer, timeoutMs: number) => Promise<RaftStats>;
   /**
    * Whether the state of a server differs from that of a majority, and it does not repair itself.

@@ -17,11 +17,18 @@ export interface CopyContext {
   readonly scheduler: Scheduler;
   readonly store: Store;
   readonly gates: Gates;
-  /** @throws {RollcallError} the store's error */
+  /**
+   * Commits a command through Raft.
+   *
+   * @throws {RollcallError} the store's error
+   */
   readonly apply: (command: Command) => Promise<void>;
 }
 
-/** Errors of Raft have a cause, and concern all commands. */
+/**
+ * Whether an error is the refusal of one entry. An error of Raft is not: it has a cause, and
+ * concerns all commands.
+ */
 export const isRefusal = (error: unknown): error is RollcallError =>
   error instanceof RollcallError &&
   error.cause === undefined &&
@@ -29,7 +36,10 @@ export const isRefusal = (error: unknown): error is RollcallError =>
 
 type Write = readonly [op: "upsert" | "delete", entry: ConfigEntry];
 
-/** An entry can depend on those of earlier kinds. All other kinds come after these. */
+/**
+ * The order in which kinds of entries are written, because an entry can depend on those of earlier
+ * kinds. All other kinds come after these.
+ */
 const KIND_ORDER = [
   "mesh",
   "proxy-defaults",

@@ -33,7 +33,11 @@ interface FederationStateOptions extends SourceWatch {
   readonly store: Store;
   /** Handles calls for all datacenters. */
   readonly delegate: Delegate;
-  /** @throws {RollcallError} the store's error */
+  /**
+   * Commits a command through Raft.
+   *
+   * @throws {RollcallError} the store's error
+   */
   readonly apply: (command: Command) => Promise<void>;
 }
 
@@ -77,7 +81,10 @@ export function maintainFederationStates(options: FederationStateOptions): Feder
   };
 }
 
-/** Indexes are compared, not contents: a Consul server drops the fields that it does not know. */
+/**
+ * Returns a text that changes whenever the gateways do. It has their indexes instead of their
+ * contents, because a Consul server drops the fields that it does not know.
+ */
 const versionOf = (gateways: readonly CheckServiceNode[]): string =>
   gateways
     .map(({ Node, Service, Checks }) =>

@@ -38,9 +38,16 @@ export interface InitialAclsOptions {
   readonly store: Store;
   readonly config: AclConfig;
   readonly gates: Gates;
-  /** Secondary datacenters replicate the records. */
+  /**
+   * Whether this is the primary datacenter. Only that one creates the records, and the others
+   * replicate them.
+   */
   readonly isPrimary: boolean;
-  /** @throws {RollcallError} the store's error */
+  /**
+   * Commits a command through Raft.
+   *
+   * @throws {RollcallError} the store's error
+   */
   readonly apply: (command: Command) => Promise<void>;
 }
 
@@ -85,7 +92,10 @@ const POLICIES: readonly BuiltInPolicy[] = [
     formatPolicy(globalRules("read")),
   ],
 ];
-/** Servers of Consul 1.8 refuse an update with any other text. */
+/**
+ * The rules of `global-management` as Consul 1.8 has them. Its servers refuse an update with any
+ * other text.
+ */
 const LEGACY_RULES = formatPolicy(
   globalRules("write").filter(({ resource }) => resource !== "mesh" && resource !== "peering"),
 );
@@ -117,7 +127,10 @@ async function createPolicies(
   }
 }
 
-/** Servers of Consul use this token to request their certificates. */
+/**
+ * Creates a new management token for the servers. Consul's servers use it to request their
+ * certificates.
+ */
 const replaceServerToken = ({ platform, apply }: InitialAclsOptions): Promise<void> =>
   apply(
     systemMetadataCommand(SYSTEM_METADATA.managementToken, createUuid(platform.random.bytes(16))),

@@ -12,14 +12,17 @@ import { everyAligned, type Clock, type Logger } from "../../platform/index.ts";
 import type { Store } from "../state/index.ts";
 
 const INTERVAL_MS = 250;
-/** Applying a transaction with this number of deletions takes a few milliseconds. */
+/** The number of keys that one transaction deletes. Applying it takes a few milliseconds. */
 const BATCH_SIZE = 128;
 /**
  * The largest number of expired keys that are deleted one by one, in a transaction. More keys are
  * deleted by ranges.
  */
 const TRANSACTION_KEYS_MAX = 512;
-/** Keys of one command if they are neighbors. It is applied within about ten milliseconds. */
+/**
+ * The number of neighboring keys that one command with ranges deletes. Applying it takes about ten
+ * milliseconds.
+ */
 const RANGES_WORK_MAX = 2048;
 
 interface KeyExpiryOptions {

@@ -39,10 +39,13 @@ const BATCH_LIMITS: BatchLimits<TxnOp> = {
 };
 /** Maximum number of keys in one request for permissions. */
 const AUTHORIZED_KEYS_MAX = 1000;
-/** Maximum blocking time; longer for sources that return all keys. */
+/**
+ * The wait time of a blocking query to a source that sends only changes. The next constant is for
+ * sources that return all keys.
+ */
 const WAIT_FOR_CHANGES_MS = 10_000;
 const WAIT_FOR_ALL_MS = 300_000;
-/** A response this much later than its blocking time counts as missing. */
+/** The delay beyond a query's wait time after which its response counts as missing. */
 const RESPONSE_GRACE_MS = 5000;
 /** Interval of full comparisons, in case the source was restored from a snapshot. */
 const FULL_SYNC_INTERVAL_MS = 600_000;
@@ -194,6 +197,8 @@ export class KvReplicator implements Disposable {
   }
 
   /**
+   * Refuses to delete all local keys because the source has none.
+   *
    * @throws {RollcallError} if the source is empty at first contact or after an outage, and there
    *   are keys here. The source may have lost its data, or the rule may be configured on the wrong
    *   side; this copy could be the only one left. During normal replication, deletions apply down
@@ -284,7 +289,7 @@ export class KvReplicator implements Disposable {
   }
 }
 
-/** Servers extend the blocking time by up to 1/16. */
+/** The largest factor by which servers extend the wait time of a blocking query. */
 const JITTER_FACTOR_MAX = 1 + 1 / 16;
 const hasNoAcls = (error: unknown): boolean =>
   error instanceof RollcallError && error.code === "feature/disabled";

@@ -79,10 +79,17 @@ export interface LeaderRoutinesOptions {
    * The certificate authority that the leader maintains. Undefined if the service mesh is disabled.
    */
   readonly ca: MaintainedCa | undefined;
-  /** Does nothing after the migration, and while a server prevents it. */
+  /**
+   * Moves the intentions of Consul 1.8 into config entries. Does nothing after the migration, and
+   * while a server prevents it.
+   */
   readonly migrateIntentions: () => Promise<void>;
   readonly verifier: Pick<Verifier, "startDaily" | "isWrong">;
-  /** @throws {RollcallError} the store's error */
+  /**
+   * Commits a command through Raft.
+   *
+   * @throws {RollcallError} the store's error
+   */
   readonly apply: (command: Command) => Promise<void>;
   /**
    * Applies a command unless it exceeds the storage quota. Replicated keys need this, because their
@@ -353,7 +360,7 @@ interface CaMaintenanceOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly ca: CaContext;
-  /** An authority that is not in use is not loaded. */
+  /** Whether the certificate authority is in use. Otherwise its code is not even loaded. */
   readonly isUsed: () => boolean;
 }
 

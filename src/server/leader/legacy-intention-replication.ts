@@ -19,6 +19,8 @@ import { isRefusal, type CopyContext } from "./copy-entries.ts";
 type Write = readonly [op: "update" | "delete", intention: Intention];
 
 /**
+ * Writes and deletes intentions until the local table equals the listed ones.
+ *
  * @throws {RollcallError} `request/refused` for the first intention that was refused; the others
  *   are written
  */

@@ -49,11 +49,14 @@ export interface MemberReconcilerOptions {
 }
 
 const RECONCILE_INTERVAL_MS = 60_000;
-/** Periodic reconciles during which a server that is alone in its pool deregisters no nodes. */
+/**
+ * The number of periodic reconciles during which a server that is alone in its pool deregisters no
+ * nodes.
+ */
 const ALONE_RECONCILES_MAX = 10;
 /**
- * Members can change faster than Raft commits. Further changes are left to the periodic reconcile,
- * as in Consul.
+ * The largest number of member changes that wait to be written, because members can change faster
+ * than Raft commits. Further changes are left to the periodic reconcile, as in Consul.
  */
 const WAITING_MAX = 8192;
 

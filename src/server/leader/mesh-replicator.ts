@@ -27,8 +27,8 @@ import {
 
 const INTENTIONS = "service-intentions";
 /**
- * Intentions have their own rounds. Only the primary datacenter exports services. Each leader binds
- * routes itself.
+ * The kinds of config entries that the main loop replicates. Intentions have their own rounds, only
+ * the primary datacenter exports services, and each leader binds routes itself.
  */
 const KINDS = Object.keys(CONFIG_ENTRIES).filter(
   (kind) => ![INTENTIONS, "exported-services", "bound-api-gateway"].includes(kind),
@@ -54,7 +54,11 @@ export interface MeshReplicatorOptions extends SourceWatch {
   readonly isMeshEnabled: boolean;
   /** Handles calls for the primary datacenter. */
   readonly delegate: Delegate;
-  /** @throws {RollcallError} the store's error */
+  /**
+   * Commits a command through Raft.
+   *
+   * @throws {RollcallError} the store's error
+   */
   readonly apply: (command: Command) => Promise<void>;
 }
 
@@ -77,7 +81,11 @@ function requireComplete<V extends object>(answer: Answer<V>): Answer<V> {
   );
 }
 
-/** @returns the index of the primary datacenter */
+/**
+ * Runs one round of the replication of config entries.
+ *
+ * @returns the index of the primary datacenter
+ */
 async function replicateEntries(round: Round): Promise<number> {
   const { call, query, blocking, store } = round;
   const args = { ...query, ...blocking, Kinds: KINDS };

@@ -9,14 +9,14 @@ import { DEFAULT_QUERY } from "../../rpc/index.ts";
 const ROUND_INTERVAL_MIN_MS = 500;
 const WAIT_MS = 300_000;
 /**
- * A restore lowers the index, and ends only the queries that are waiting. The query after a pause
- * must therefore end soon.
+ * The wait time of the first query after a pause. It is short because a restore at the source
+ * lowers its index, and ends only the queries that are waiting at that moment.
  */
 const WAIT_AFTER_PAUSE_MS = 2000;
 
 /**
- * A default query can be answered by a new leader that has not applied its log yet, and miss
- * records.
+ * The options of the queries to the source. They are consistent, because a default query can be
+ * answered by a new leader that has not applied its log yet, and miss records.
  */
 export const CONSISTENT_QUERY = { ...DEFAULT_QUERY, Consistency: "consistent" } as const;
 
@@ -29,7 +29,11 @@ export interface SourceWatch {
 export interface ReplicationRoundsOptions extends SourceWatch {
   readonly clock: Clock;
   readonly random: Random;
-  /** @param waitMs maximum blocking time */
+  /**
+   * Waits for changes at the source, and writes them here.
+   *
+   * @param waitMs maximum blocking time
+   */
   readonly round: (signal: AbortSignal, waitMs: number) => Promise<void>;
   /**
    * Called after each round that failed. The next one starts after a pause, which grows up to a

@@ -10,7 +10,7 @@ import { MILLISECOND, parseDuration } from "../../go/index.ts";
 import type { Clock, Instant, Logger } from "../../platform/index.ts";
 
 const TTL_MULTIPLIER = 2;
-/** A timer that fires later than this shows that the process was suspended. */
+/** The delay of a timer that shows that the process was suspended. */
 const LATE_MS = 2000;
 const DESTROY_ATTEMPTS = 6;
 const FIRST_RETRY_MS = 10_000;

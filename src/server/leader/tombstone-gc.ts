@@ -25,7 +25,11 @@ export class TombstoneGc implements Disposable {
   #expiredIndex = 0;
   #isLeader = false;
 
-  /** @param reap called only while this server leads */
+  /**
+   * Creates a collector without scheduled collections.
+   *
+   * @param reap called only while this server leads
+   */
   constructor(clock: Clock, logger: Logger, reap: (upToIndex: number) => Promise<void>) {
     this.#clock = clock;
     this.#logger = logger;

@@ -18,11 +18,19 @@ const INTERVAL_MS = 5000;
 interface VirtualIpOptions {
   readonly store: Store;
   readonly gates: Gates;
-  /** @throws {RollcallError} the store's error */
+  /**
+   * Commits a command through Raft.
+   *
+   * @throws {RollcallError} the store's error
+   */
   readonly apply: (command: Command) => Promise<void>;
 }
 
-/** @returns whether they are enabled */
+/**
+ * Sets the system metadata that enables virtual IPs, as far as the feature gates are open.
+ *
+ * @returns whether they are enabled
+ */
 export async function enableVirtualIps({
   store,
   gates,

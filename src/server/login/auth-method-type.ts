@@ -17,6 +17,8 @@ export interface Identity {
 /** Checks the credentials of logins with one auth method, and caches what it needs for that. */
 export interface Authenticator {
   /**
+   * Verifies the bearer token of a login, and returns the identity that it proves.
+   *
    * @throws {RollcallError} `request/refused` for invalid credentials, or if the provider does not
    *   respond
    */
@@ -34,7 +36,10 @@ export interface Authenticator {
 export interface BrowserLogin {
   /** Returns the page of the provider where the login starts. */
   authorizationUrl(params: AclOidcAuthUrlParams): Promise<string>;
-  /** `meta`: that of both requests. */
+  /**
+   * Completes a login with the code from the provider. Returns the identity, and the metadata of
+   * both requests of the login.
+   */
   complete(
     params: AclOidcCallbackParams,
   ): Promise<{ readonly identity: Identity; readonly meta: AclOidcCallbackParams["Meta"] }>;
@@ -49,6 +54,10 @@ export interface AuthMethodType {
   readonly selectable: TSchema;
   /** Returns the names that `BindName` can use. */
   readonly variablesOf: (settings: Settings) => readonly string[];
-  /** @param settings without faults */
+  /**
+   * Creates the authenticator for an auth method.
+   *
+   * @param settings without faults
+   */
   open(settings: Settings, platform: LoginPlatform): Authenticator;
 }

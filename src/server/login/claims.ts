@@ -11,7 +11,10 @@ import { mappingsOf, textOf, type Settings } from "./settings.ts";
 export interface Claims {
   readonly iss: string;
   readonly aud: readonly string[];
-  /** Seconds since 1970 UTC; 0 if missing. */
+  /**
+   * When the token expires, in seconds since 1970. Like the two times below, it is 0 if the claim
+   * is missing.
+   */
   readonly exp: number;
   readonly nbf: number;
   readonly iat: number;
@@ -20,6 +23,8 @@ export interface Claims {
 }
 
 /**
+ * Parses the payload of a JSON Web Token.
+ *
  * @throws {RollcallError} `request/refused` if a registered claim has another type than RFC 7519
  *   §4.1 requires
  */
@@ -63,7 +68,10 @@ interface Leeways {
   readonly notBefore: number;
   readonly clockSkew: number;
 }
-/** Values are in nanoseconds: 0 is the default, a negative one is no leeway. */
+/**
+ * The settings for tolerances, whose values are in nanoseconds. 0 selects the default, and a
+ * negative value means no tolerance.
+ */
 export const LEEWAYS = ["ExpirationLeeway", "NotBeforeLeeway", "ClockSkewLeeway"] as const;
 
 export function leewaysOf(settings: Settings): Leeways {
@@ -130,7 +138,11 @@ export function identityOf({ all }: Claims, settings: Settings): Identity {
   };
 }
 
-/** @param path a name, or a JSON Pointer (RFC 6901), such as `/user/name` */
+/**
+ * Returns the value of a claim, which can be nested in others.
+ *
+ * @param path a name, or a JSON Pointer (RFC 6901), such as `/user/name`
+ */
 function findClaim(claims: Readonly<Record<string, unknown>>, path: string): unknown {
   const steps = path.startsWith("/")
     ? path
@@ -149,8 +161,8 @@ function findClaim(claims: Readonly<Record<string, unknown>>, path: string): unk
 }
 
 /**
- * Numbers lose their fraction. A large one has lost digits already, and could be that of another
- * identity.
+ * Returns a string, boolean or number as text. A number loses its fraction. A very large one gives
+ * undefined, because it has lost digits already, and could be that of another identity.
  */
 function scalarText(value: unknown): string | undefined {
   if (typeof value === "string") return value;

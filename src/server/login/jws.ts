@@ -10,7 +10,7 @@ import { onThreads, type Clock } from "../../platform/index.ts";
 
 export interface Jws {
   readonly header: Readonly<Record<string, unknown>>;
-  /** JSON, unless the issuer signs other texts. */
+  /** The signed content as text. It is JSON, unless the issuer signs other texts. */
   readonly payload: string;
   /** The whole token, without white space. */
   readonly token: string;
@@ -31,7 +31,11 @@ const OPTIONS = { algorithms: [...CONFIGURABLE_ALGORITHMS, "EdDSA"] };
 
 const TOKEN_MAX_CHARS = 64 * 1024;
 
-/** @throws {RollcallError} `request/refused` with the text of Consul's library */
+/**
+ * Splits a signed token, and decodes its header and payload. Does not verify the signature.
+ *
+ * @throws {RollcallError} `request/refused` with the text of Consul's library
+ */
 export function parseJws(token: string): Jws {
   const parts = token.length > TOKEN_MAX_CHARS ? [] : token.replace(/\s+/g, "").split(".");
   if (parts.length !== 3) throw refused("square/go-jose: compact JWS format must have three parts");

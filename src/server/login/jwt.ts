@@ -203,7 +203,12 @@ function parse(token: string, prefix: string): Jws {
   }
 }
 
-/** @throws {RollcallError} `request/refused` if the provider does not respond, with the prefix */
+/**
+ * Verifies a signature with remote keys, and puts a prefix before the error if they cannot be
+ * loaded.
+ *
+ * @throws {RollcallError} `request/refused` if the provider does not respond, with the prefix
+ */
 function prefixed(prefix: string, keys: RemoteKeys, jws: Jws): Promise<boolean> {
   return keys.verifies(jws).catch((error: unknown) => {
     throw refused(prefix + messageOf(error));

@@ -17,11 +17,11 @@ import { isRecord, isSignedBy, type Jws, type KeySet } from "./jws.ts";
 import { CachedDocument, requestProvider, type ProviderRequest } from "./provider.ts";
 import { textOf } from "./settings.ts";
 
-/** OpenSSL uses no longer keys. */
+/** The length of the longest RSA key that OpenSSL uses. */
 const RSA_MAX_BITS = 16_384;
-/** jose verifies no signatures of shorter keys (RFC 7518 §3.3). */
+/** The length of the shortest RSA key whose signatures jose verifies (RFC 7518 §3.3). */
 export const RSA_MIN_BITS = 2048;
-/** An unknown key loads the keys again, but not more often than this. */
+/** The least time between two loads of the keys. A token with an unknown key causes such a load. */
 const RELOAD_INTERVAL_MS = 10_000;
 
 /** Returns undefined unless the text is a public key or a certificate, with a usable size. */
@@ -62,7 +62,11 @@ export class RemoteKeys {
   readonly #clock: Clock;
   readonly #keys: CachedDocument<KeySet>;
 
-  /** @param locate returns the address of the key set */
+  /**
+   * Creates a key set that is loaded at its first use.
+   *
+   * @param locate returns the address of the key set
+   */
   constructor(platform: LoginPlatform, locate: () => Promise<Source> | Source) {
     this.#clock = platform.clock;
     this.#keys = new CachedDocument(platform.clock, async () =>
@@ -70,7 +74,11 @@ export class RemoteKeys {
     );
   }
 
-  /** @throws {RollcallError} `request/refused` if the provider does not respond */
+  /**
+   * Whether one of the keys has signed a token. If none has, the keys are loaded again once.
+   *
+   * @throws {RollcallError} `request/refused` if the provider does not respond
+   */
   async verifies(jws: Jws): Promise<boolean> {
     const keys = await this.#keys.read();
     if (await isSignedBy(this.#clock, keys, jws)) return true;
@@ -80,6 +88,8 @@ export class RemoteKeys {
 }
 
 /**
+ * Downloads a JSON Web Key Set.
+ *
  * @throws {RollcallError} `request/refused` without the content of the response, which is not for
  *   the clients of this server
  */
@@ -128,13 +138,21 @@ export class Issuer {
     });
   }
 
-  /** @throws {RollcallError} `request/refused` if the provider does not respond */
+  /**
+   * Returns the issuer's discovery document, from the cache if it is recent.
+   *
+   * @throws {RollcallError} `request/refused` if the provider does not respond
+   */
   metadata(): Promise<IssuerMetadata> {
     return this.#metadata.read();
   }
 }
 
-/** @throws {RollcallError} `request/refused` without the content of the response */
+/**
+ * Downloads the discovery document of an OpenID Connect issuer.
+ *
+ * @throws {RollcallError} `request/refused` without the content of the response
+ */
 export async function fetchMetadata(
   platform: LoginPlatform,
   { url, ca }: Source,

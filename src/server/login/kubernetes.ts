@@ -58,7 +58,7 @@ interface ServiceAccount {
   readonly namespace: string;
   readonly name: string;
   readonly uid: string;
-  /** "" if the token does not belong to a pod. */
+  /** The node on which the token's pod runs, or "" if the token does not belong to a pod. */
   readonly node: string;
 }
 

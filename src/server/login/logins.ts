@@ -66,7 +66,11 @@ export class Logins {
     return bindingRuleFault(rule, typeOf(method.Type), settingsOf(method));
   }
 
-  /** @throws {RollcallError} `request/refused` */
+  /**
+   * Returns what the matching binding rules grant to an identity.
+   *
+   * @throws {RollcallError} `request/refused`
+   */
   bindingsOf(
     rules: readonly AclBindingRule[],
     { Type }: AclAuthMethod,
@@ -75,7 +79,11 @@ export class Logins {
     return bindingsOf(rules, typeOf(Type), identity);
   }
 
-  /** @throws {RollcallError} `request/refused` */
+  /**
+   * Verifies the bearer token of a login, and returns the identity that it proves.
+   *
+   * @throws {RollcallError} `request/refused`
+   */
   authenticate(method: LoginSettings, bearerToken: string): Promise<Identity> {
     return this.#use(method, (authenticator) => authenticator.authenticate(bearerToken));
   }
@@ -91,7 +99,11 @@ export class Logins {
     );
   }
 
-  /** @throws {RollcallError} `request/refused` */
+  /**
+   * Completes a login in the browser with the code from the provider.
+   *
+   * @throws {RollcallError} `request/refused`
+   */
   complete(
     method: AclAuthMethod,
     params: AclOidcCallbackParams,
@@ -122,7 +134,11 @@ export class Logins {
   }
 }
 
-/** @throws {RollcallError} `request/refused` for the types of later versions */
+/**
+ * Returns the implementation of a type of auth method.
+ *
+ * @throws {RollcallError} `request/refused` for the types of later versions
+ */
 function typeOf(name: string): AuthMethodType {
   const type = TYPES.get(name);
   if (type === undefined) throw refused(`no auth method registered with type: ${name}`);

@@ -17,7 +17,10 @@ export interface NodeAuthorization {
   readonly claimAssertions: readonly string[];
 }
 
-/** Other characters could change the meaning of an assertion, into which the name is inserted. */
+/**
+ * Matches the node names that may be inserted into an assertion. Other characters could change its
+ * meaning.
+ */
 const SAFE_NODE_NAME = /^[\w.-]+$/;
 const EXAMPLE = "fake";
 
@@ -70,14 +73,23 @@ export class NodeAuthorizer {
   readonly #logins: Logins;
   readonly #method: Parameters<Logins["authenticate"]>[0];
 
-  /** @param authorization without faults */
+  /**
+   * Creates the authorizer from the settings of `auto_config.authorization`.
+   *
+   * @param authorization without faults
+   */
   constructor(authorization: NodeAuthorization, logins: Logins) {
     this.#authorization = authorization;
     this.#logins = logins;
     this.#method = { Type: "jwt", Config: authorization.jwt };
   }
 
-  /** @throws {RollcallError} `request/forbidden`, with Consul's texts */
+  /**
+   * Checks that a JSON Web Token is valid, and that its claims satisfy the assertions for this
+   * node.
+   *
+   * @throws {RollcallError} `request/forbidden`, with Consul's texts
+   */
   async authorize(node: string, token: string): Promise<void> {
     const identity = await this.#logins
       .authenticate(this.#method, token)

@@ -47,7 +47,11 @@ export interface StateOwner {
 const keyOf = ({ method, clientSecret }: StateOwner): Uint8Array =>
   new Uint8Array(hkdfSync("sha256", clientSecret, "", `rollcall oidc state ${method}`, 32));
 
-/** @throws {RollcallError} `request/refused` if the state is too long */
+/**
+ * Encrypts the state of a login into the text of the `state` parameter.
+ *
+ * @throws {RollcallError} `request/refused` if the state is too long
+ */
 export function sealState(
   state: OidcState,
   owner: StateOwner,
@@ -70,6 +74,8 @@ function refuseLongState(parts: readonly string[]): void {
 }
 
 /**
+ * Decrypts a `state` parameter that `sealState` has created.
+ *
  * @throws {RollcallError} `request/refused` if the state is not from `sealState`, or has expired
  */
 export function openState(text: string, owner: StateOwner, nowMs: number): OidcState {

@@ -57,6 +57,8 @@ export class CachedDocument<T> {
   }
 
   /**
+   * Returns the document, and loads it again if it is older than `maxAgeMs`.
+   *
    * @throws {RollcallError} `request/refused` if the provider does not respond, and the last
    *   response is too old
    */

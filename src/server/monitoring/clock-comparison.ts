@@ -10,13 +10,19 @@ import { everyAligned, type Clock, type Logger } from "../../platform/index.ts";
 import { isConsul, type KnownServer } from "../../rpc/index.ts";
 
 const INTERVAL_MS = 30_000;
-/** Half of it is the largest error of a measurement. */
+/**
+ * The time limit for reading another server's clock. The error of a measurement is at most half of
+ * it.
+ */
 const TIMEOUT_MS = 4000;
-/** Certificates are valid from a minute before they were issued. */
+/**
+ * The largest difference between two clocks that is harmless, because certificates are valid from a
+ * minute before they were issued.
+ */
 const TOLERANCE_MS = 60_000;
 /**
- * A smaller change of an offset can be an error of the measurement, and must not cause a new
- * announcement.
+ * The least change of the offset that is announced. A smaller one can be an error of the
+ * measurement.
  */
 const CHANGE_MIN_MS = 10_000;
 

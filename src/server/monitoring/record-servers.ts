@@ -10,7 +10,10 @@ import { runsConsul } from "../feature-gates.ts";
 import type { ServerSetup } from "../start/server-setup.ts";
 import type { Store } from "../state/index.ts";
 
-/** A server that has not responded this long after the duration is reported as missing. */
+/**
+ * The time after the end of a recording within which a server must respond, or is reported as
+ * missing.
+ */
 const TIMEOUT_MS = 5000;
 
 type RecordServersOptions = ServerSetup & Viewer & Readonly<{ rpc: RpcPool; store: Store }>;

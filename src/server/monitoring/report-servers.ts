@@ -12,8 +12,9 @@ import type { ServerSetup } from "../start/server-setup.ts";
 import type { Store } from "../state/index.ts";
 
 /**
- * A server whose disk hangs must still report its condition, so it waits less long for its disk
- * than the others wait for it.
+ * The time for which a server waits for its disk while it prepares its report. It is shorter than
+ * the others wait for that report, because a server whose disk hangs must still report its
+ * condition.
  */
 const DISK_TIMEOUT_MS = 1000;
 const LIMITS = { timeoutMs: 2000 };

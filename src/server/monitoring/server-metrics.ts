@@ -45,7 +45,10 @@ export class ServerMetrics {
     return oldest === undefined ? 0 : this.#timing.clock.now() - oldest;
   }
 
-  /** Entries from before the start of this server count as appended at the start. */
+  /**
+   * The age of the oldest entry in the log. Entries from before the start of this server count as
+   * appended at the start.
+   */
   get oldestLogAgeMs(): number {
     this.#removeOldMarks();
     const [oldest] = this.#appendMarks;

@@ -7,7 +7,7 @@ import { messageOf } from "../../errors/index.ts";
 import type { AclRecording } from "../../model/index.ts";
 import type { AclRecordQuery, CallOptions, KnownServer, Methods } from "../../rpc/index.ts";
 
-/** A server that does not respond is reported as missing. */
+/** The time within which a server must respond, or is reported as missing. */
 const TIMEOUT_MS = 5000;
 /** The recording of a caller that stops calling ends at the latest after this time. */
 const DURATION_MAX_MS = 600_000;

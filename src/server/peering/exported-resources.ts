@@ -30,7 +30,7 @@ export interface Content {
    * version that it has.
    */
   readonly bytes: Uint8Array | undefined;
-  /** Changes whenever the resource must be sent again. */
+  /** A hash that changes whenever the resource must be sent again. */
   readonly version: string;
 }
 
@@ -86,7 +86,10 @@ const OWN_ADDRESSES = resource(RESOURCE_TYPE.addresses, "server-addrs", null, (v
   return contentOf(Items.length === 0 ? undefined : TEXT_LIST.encode({ Items }));
 });
 
-/** Proxies and gateways are never exported as they are. */
+/**
+ * Returns the resource with the instances of an exported service. It never contains proxies or
+ * gateways as they are.
+ */
 const serviceResource = (name: string): Resource =>
   resource(RESOURCE_TYPE.instances, name, "instances", (view) => {
     const all = name.endsWith(SIDECAR_SUFFIX) ? [] : instancesOf(view, name);

@@ -31,7 +31,11 @@ export class Exporter implements Disposable {
   /** The resources that may have changed, in the order in which they will be evaluated. */
   readonly #changed = new Set<Tracked>();
 
-  /** @param wake called while a command commits, if `next` may have a result now */
+  /**
+   * Creates the exporter for one stream to a peer.
+   *
+   * @param wake called while a command commits, if `next` may have a result now
+   */
   constructor(
     store: Store,
     names: Readonly<Record<"peer" | "datacenter", string>>,

@@ -27,7 +27,11 @@ import { instancesOf } from "./peering-server.ts";
 import { parseAddress } from "./peering-token.ts";
 import { INSTANCE_LIST, RESOURCE_TYPE, ROOTS, TEXT_LIST, toInstanceMessage } from "./resources.ts";
 
-/** @throws {Error} if the resource is invalid */
+/**
+ * Returns the commands that store one resource that a peer has sent.
+ *
+ * @throws {Error} if the resource is invalid
+ */
 export function importCommands(view: ReadView, peering: Peering, update: Update): Command[] {
   const { type, id, bytes } = update;
   switch (type) {
@@ -122,7 +126,10 @@ function register(PeerName: string, { Node, Service, Checks }: CheckServiceNode)
   return { type: "Register", body: { ...ZERO_REGISTRATION, ...node, Service, Checks, PeerName } };
 }
 
-/** Records have null instead of an empty map, and maps without a prototype. */
+/**
+ * Converts a map of a message into that of a record, which is null if it is empty, and has no
+ * prototype.
+ */
 const mapOf = <T>(map: Readonly<Record<string, T>>): Record<string, T> | null =>
   Object.keys(map).length === 0 ? null : Object.assign(Object.create(null) as typeof map, map);
 
@@ -179,7 +186,10 @@ function toInstance(message: Instance, PeerName: string, name: string): CheckSer
 const sameCertificates = (a: readonly string[], b: readonly string[]): boolean =>
   a.length === b.length && a.every((pem, at) => pem.trim() === b[at]?.trim());
 
-/** Proxies would reject their whole configuration for an invalid certificate. */
+/**
+ * Returns the command that stores a peer's trust bundle, if it has changed. Its certificates are
+ * checked, because proxies would reject their whole configuration for an invalid one.
+ */
 function importRoots(view: ReadView, peering: Peering, bytes: Uint8Array): Command[] {
   const roots = ROOTS.decode(bytes);
   const { TrustDomain, RootPEMs, ExportedPartition } = roots;

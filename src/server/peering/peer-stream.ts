@@ -27,7 +27,7 @@ const SILENT_HEARTBEATS = 3;
  * receives all resources again.
  */
 const RESYNC_HEARTBEATS = 4;
-/** Changes within this time are sent together. */
+/** The time for which changes are collected, so that they are sent together. */
 const EXPORT_DELAY_MS = 20;
 /** The exporter waits while the peer has not acknowledged this much. */
 const WINDOW_BYTES = 256 * 1024;
@@ -90,7 +90,11 @@ export class PeerStream {
   #state: "open" | "terminating" | "ended" = "open";
   #resolve: (error: GrpcError | undefined) => void = () => {};
 
-  /** @param former the stream that this one replaces, which must have been closed */
+  /**
+   * Starts to exchange resources with a peer over a transport.
+   *
+   * @param former the stream that this one replaces, which must have been closed
+   */
   constructor(
     server: PeeringServer,
     { peering, status }: { readonly peering: Peering; readonly status: StreamStatus },

@@ -29,7 +29,10 @@ export class PeeringDuty implements Disposable {
     this.#server = server;
   }
 
-  /** Call it at the start, and after each change of a peering. */
+  /**
+   * Starts a link for each new peering, and ends those of deleted ones. Call it at the start, and
+   * after each change of a peering.
+   */
   update(): void {
     const { peerings } = this.#server.store.view();
     for (const [id, link] of this.#links) {

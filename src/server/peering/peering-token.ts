@@ -42,7 +42,11 @@ const fromJson = jsonDecoder(PeeringToken, { unknown: "ignore" });
 export const encodeToken = (token: PeeringToken): string =>
   Buffer.from(toJson(token)).toString("base64");
 
-/** @throws {RollcallError} `request/refused` with Consul's text */
+/**
+ * Decodes a peering token, and checks its certificates and addresses.
+ *
+ * @throws {RollcallError} `request/refused` with Consul's text
+ */
 export function decodeToken(encoded: string): PeeringToken {
   const token = withPrefix("failed to decode token", () => fromJson(decodeBase64(encoded)));
   const { CA, ManualServerAddresses, ServerAddresses } = token;

@@ -36,7 +36,7 @@ import {
 } from "./peering-server.ts";
 import { decodeToken, encodeToken, parseAddress } from "./peering-token.ts";
 
-/** A label of DNS, in lower case. */
+/** Matches a valid name of a peer: a DNS label in lower case. */
 const PEER_NAME = /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/;
 /**
  * The time for which the exchange of secrets is retried, while mesh gateways get their route to the
@@ -50,7 +50,11 @@ const EXCHANGE_TIMEOUT_MS = 10_000;
 type Secrets = Partial<SecretsWriteRequest>;
 type Meta = Readonly<Record<string, string>> | null;
 
-/** @param createCa creates the certificate authority, if no leader has done so */
+/**
+ * Returns the handlers of the methods that change peerings.
+ *
+ * @param createCa creates the certificate authority, if no leader has done so
+ */
 export function peeringWrites(server: PeeringServer, createCa: () => Promise<void>): PeeringWrites {
   return {
     generateToken: (args) => createCa().then(() => generateToken(server, args)),

@@ -31,7 +31,11 @@ function codecOf<Message>(name: string) {
   const type = { name, file: STREAM_RESOURCES.request.file };
   return {
     encode: (message: Message): Uint8Array => encode(type, message as object),
-    /** @throws {GrpcError} */
+    /**
+     * Decodes a message of this type.
+     *
+     * @throws {GrpcError}
+     */
     decode: (bytes: Uint8Array): Message => decode<Message>(type, bytes),
   };
 }

@@ -25,7 +25,8 @@ import { CopiedTags, sizeOfCommand, storageDemandsOf, withShortOutputs } from ".
 import type { StorageDemand, Store } from "../state/index.ts";
 
 /**
- * A full cluster grows a little beyond its quota, and its own snapshot must still be restorable.
+ * The factor by which a restored state may exceed the quota. A full cluster grows a little beyond
+ * its quota, and its own snapshot must still be restorable.
  */
 const RESTORE_FACTOR = 1.1;
 const ADVICE = "give the servers more memory, or raise limits.storage_max_bytes";
@@ -37,16 +38,16 @@ const ADVICE = "give the servers more memory, or raise limits.storage_max_bytes"
  */
 const overdraftMaxOf = (quotaBytes: number): number => Math.max(0.01 * quotaBytes, 65_536);
 /**
- * A status brings a short output and the tags of its service, which need no room until the state
- * exceeds the quota by this many overdrafts. Without this end, a writer of many checks could fill
- * the memory. The leader then drops outputs, and refuses longer tags.
+ * The excess over the quota, in overdrafts, up to which a check's new status may bring a short
+ * output and the tags of its service without needing room. Without this limit, a writer of many
+ * checks could fill the memory. Beyond it, the leader drops outputs, and refuses longer tags.
  */
 const STATUS_OVERDRAFTS = 5;
 
 /**
- * A nearly full leader reaps tombstones early once they use this part of the quota. Fewer are not
- * worth it: each early reaping raises the index of all prefixes, so their watches return once
- * without a change.
+ * The share of the quota that tombstones must use before a nearly full leader reaps them early.
+ * Fewer are not worth it: each early reaping raises the index of all prefixes, so their watches
+ * return once without a change.
  */
 const TOMBSTONE_SHARE = 0.05;
 
@@ -121,7 +122,11 @@ export class StorageQuota {
     return `its state of ${SizeBytes} bytes exceeds its storage quota of ${QuotaBytes} bytes`;
   }
 
-  /** @throws {LimitError} `storage` if a state of this size is too large to restore */
+  /**
+   * Checks that the state of a snapshot fits into the quota.
+   *
+   * @throws {LimitError} `storage` if a state of this size is too large to restore
+   */
   requireRoomForState(sizeBytes: number): void {
     const { QuotaBytes } = this.usage;
     if (sizeBytes <= RESTORE_FACTOR * QuotaBytes) return;

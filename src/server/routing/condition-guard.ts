@@ -15,10 +15,10 @@ import {
 import type { Consensus } from "../consensus/consensus.ts";
 
 /**
- * An ordinary election ends within this time, multiplied by `raft_multiplier`. A server that loses
- * contact with the leader wakes its blocking queries, so that they are routed again. It does so
- * only once its state is older than this time, so that a short election does not wake them all for
- * nothing.
+ * The time within which an ordinary election ends, to be multiplied by `raft_multiplier`. A server
+ * that loses contact with the leader wakes its blocking queries, so that they are routed again. It
+ * does so only once its state is older than this time, so that a short election does not wake them
+ * all for nothing.
  */
 const ELECTION_MS = 3000;
 

@@ -46,8 +46,8 @@ import type { LocalReads } from "./local-reads.ts";
 const APPLY_WAIT_MS = 200;
 const APPLY_POLL_MS = 10;
 /**
- * A follower forwards all updates of network coordinates at this interval, so that they wake the
- * leader only once. The delay is harmless, because the leader collects coordinates for seconds
+ * The interval at which a follower forwards all updates of network coordinates, so that they wake
+ * the leader only once. The delay is harmless, because the leader collects coordinates for seconds
  * before it stores them.
  */
 const COORDINATES_EVERY_MS = 1000;

@@ -19,7 +19,7 @@ import {
   type LimitedCall,
 } from "../../rpc/index.ts";
 
-/** A burst may contain as many calls as the rate allows in this many seconds. */
+/** The size of a burst, as the number of seconds for which the rate allows that many calls. */
 const BURST_S = 10;
 /**
  * The rate limit is shared fairly among callers, which are distinguished by ACL token and address.

@@ -39,7 +39,11 @@ export interface ArchiveContent {
   readonly nowMs: number;
 }
 
-/** @throws {Error} if the length of the state differs from `meta.Size` */
+/**
+ * Yields the bytes of an archive, while it compresses the state.
+ *
+ * @throws {Error} if the length of the state differs from `meta.Size`
+ */
 export async function* writeArchive(content: ArchiveContent): AsyncGenerator<Uint8Array, void> {
   // `pipeline` forwards an error of any stage to the last one, which throws it here.
   const zipped = pipeline(
@@ -76,7 +80,7 @@ async function* tarOf({ meta, state, nowMs }: ArchiveContent): AsyncGenerator<Ui
   yield Buffer.alloc(2 * BLOCK_BYTES);
 }
 
-/** Limit for the files other than the state. */
+/** The size limit for each file of an archive other than the state. */
 const SMALL_FILE_BYTES_MAX = 1_048_576;
 
 /** Receives the state, whose checksum is verified only when `readArchive` resolves. */
@@ -89,6 +93,8 @@ export interface StateSink {
 }
 
 /**
+ * Reads and verifies an archive, passes its state to a sink, and returns its metadata.
+ *
  * @throws {RollcallError} `request/refused` for an invalid archive. Errors of the archive's source
  *   and the sink pass through.
  */
@@ -292,7 +298,11 @@ function encodeMeta(meta: SnapshotMetaJson): Uint8Array {
   return Buffer.from(`${JSON.stringify(ordered)}\n`);
 }
 
-/** @throws {RollcallError} `request/refused` */
+/**
+ * Parses the file `meta.json` of an archive.
+ *
+ * @throws {RollcallError} `request/refused`
+ */
 function decodeMeta(bytes: Uint8Array): SnapshotMetaJson {
   const decodeError = (detail: string): RollcallError =>
     refused(`failed to decode snapshot metadata: ${detail}`);

@@ -42,7 +42,11 @@ export function createTokenCatchUp(
   });
 }
 
-/** @returns undefined if access control is disabled */
+/**
+ * Creates the token resolver and the other parts that the handlers of ACL methods use.
+ *
+ * @returns undefined if access control is disabled
+ */
 export function createAclContext(
   setup: ServerSetup,
   options: AclOptions & { readonly tokenCatchUp: TokenCatchUp },

@@ -19,6 +19,8 @@ export interface AutoConfigContextOptions {
 }
 
 /**
+ * Checks the settings with which a server authorizes `auto_config` requests.
+ *
  * @throws {RollcallError} `config/invalid` with Consul's text for invalid settings of
  *   `auto_config.authorization.static`
  */
@@ -31,7 +33,11 @@ export async function requireValidAutoConfig({
   if (fault !== undefined) throw invalidConfig(fault);
 }
 
-/** @returns undefined if `auto_config.authorization` is not enabled */
+/**
+ * Creates the parts that answer the `auto_config` requests of client agents.
+ *
+ * @returns undefined if `auto_config.authorization` is not enabled
+ */
 export function createAutoConfigContext({
   config,
   currentConfig,

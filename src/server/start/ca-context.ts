@@ -36,7 +36,11 @@ function primaryAuthority(
   };
 }
 
-/** @returns undefined if the service mesh is disabled */
+/**
+ * Creates the access to the mesh's certificate authority, whose code is loaded at its first use.
+ *
+ * @returns undefined if the service mesh is disabled
+ */
 export function createCaContext(
   setup: ServerSetup,
   { store, raft: { consensus, gates }, writes, delegate }: CaOptions,
@@ -82,6 +86,8 @@ export function createCaContext(
 }
 
 /**
+ * Checks the configured provider and settings of the certificate authority.
+ *
  * @throws {RollcallError} `config/invalid` if the certificate authority cannot be created with
  *   `connect.ca_config`
  */

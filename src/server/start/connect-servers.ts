@@ -73,7 +73,11 @@ export interface Wan {
   readonly fireEvent: (event: EventFire) => Promise<void>;
 }
 
-/** @param tokens undefined if access control is disabled */
+/**
+ * Creates the router and the functions with which this server calls other datacenters.
+ *
+ * @param tokens undefined if access control is disabled
+ */
 export function connectDatacenters(
   { platform, logger, meter, config: { datacenter }, pool, gateways, scope }: ServerSetup,
   rpc: RpcPool,

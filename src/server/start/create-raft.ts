@@ -38,7 +38,11 @@ export interface RaftParts {
 
 export type OnApplied = (index: number, effects: ApplyEffects) => void;
 
-/** @param onApplied called for each command that has taken effect */
+/**
+ * Creates the replicated log of a server, with its transport and its state machine.
+ *
+ * @param onApplied called for each command that has taken effect
+ */
 export function createRaft(
   setup: ServerSetup,
   state: LocalState,
@@ -240,7 +244,11 @@ export interface Writes {
   readonly apply: EndpointContext["apply"];
   /** Applies a command unless it exceeds the storage quota. The writes of clients use this. */
   readonly applyWithinQuota: EndpointContext["apply"];
-  /** @throws {RollcallError} the store's error */
+  /**
+   * Applies a command, and throws if the state store refuses it.
+   *
+   * @throws {RollcallError} the store's error
+   */
   readonly applyOrThrow: (command: Command) => Promise<void>;
 }
 

@@ -80,7 +80,11 @@ export function createSnapshots(
   });
 }
 
-/** @returns undefined if no backups are configured */
+/**
+ * Creates the schedule of backups.
+ *
+ * @returns undefined if no backups are configured
+ */
 export function createBackups(
   { platform, logger, config, nodeId }: ServerSetup,
   consensus: Consensus,

@@ -34,11 +34,15 @@ interface PortOptions {
   readonly snapshots: Snapshots;
   readonly verifier: Verifier;
   readonly feeds: ServiceFeeds;
-  /** Connections are closed until it returns true. */
+  /** Whether the port accepts connections yet. Until it does, they are closed. */
   readonly isOpen: () => boolean;
 }
 
-/** @throws {RollcallError} `net/bind` */
+/**
+ * Opens port 8300, and connects it to the handlers of RPC, gRPC, Raft and snapshots.
+ *
+ * @throws {RollcallError} `net/bind`
+ */
 export function openRpcPort(setup: ServerSetup, options: PortOptions): Promise<RpcPort> {
   const { platform, logger, meter, memory, config, tls, gateways, recorder, scope } = setup;
   const { store, raft, delegate, requestLimits, snapshots, feeds, isOpen } = options;

@@ -20,7 +20,11 @@ export interface PeerListener {
    * certificate authority.
    */
   serverName(): string | undefined;
-  /** @throws {RollcallError} `net/dial` */
+  /**
+   * Returns the certificate that this server presents to peers.
+   *
+   * @throws {RollcallError} `net/dial`
+   */
   certificate(): Promise<Pick<TlsContext, "cert" | "key">>;
   /** Takes ownership of a connection whose handshake has used that certificate. */
   accept(socket: Duplex, from: string): void;
@@ -30,7 +34,11 @@ export interface PeeringParts extends PeeringContext {
   /** Runs the leader's duty until the result is disposed. */
   lead(): Disposable;
   gauges(): readonly Gauge[];
-  /** @param hasState see `Condition`; default: true */
+  /**
+   * Creates the listener for the connections of peers.
+   *
+   * @param hasState see `Condition`; default: true
+   */
   createListener(options: CounterpartOptions, hasState?: () => boolean): PeerListener;
 }
 

@@ -8,12 +8,21 @@ import { History } from "../history/index.ts";
 import type { Store } from "../state/index.ts";
 import type { ServerSetup } from "./server-setup.ts";
 
-/** A command without a stamp gets the time of this server, if its state is at most this old. */
+/**
+ * The greatest age of this server's state at which a command without a stamp gets the server's own
+ * time. With an older state, the command may be from the past.
+ */
 const LIVE_AGE_MS = 1000;
-/** Longer than a server waits for its disk. */
+/**
+ * The time within which each server must purge its history. It is longer than a server waits for
+ * its disk.
+ */
 const PURGE_TIMEOUT_MS = 6000;
 
-/** Call it before `consensus` enters the scope, so that the history stops after Raft. */
+/**
+ * Creates the history of this server. Call it before `consensus` enters the scope, so that the
+ * history stops after Raft.
+ */
 export function recordHistory(setup: ServerSetup, store: Store, consensus: Consensus): History {
   const { platform, logger, meter, config, scope, lookup } = setup;
   const history = new History({

@@ -17,8 +17,8 @@ interface UsageOptions {
 }
 
 /**
- * Call it after the RPC pool and before the port enter the scope: at a stop, the record hands over
- * its rows after the last call.
+ * Creates this server's record of usage. Call it after the RPC pool and before the port enter the
+ * scope, because at a stop the record hands over its rows after the last call.
  */
 export function recordUsage(setup: ServerSetup, options: UsageOptions): ServerUsage {
   const { config, logger, lookup, pool, recorder, scope } = setup;

@@ -3,7 +3,11 @@ import type { AutopilotRequest } from "../../model/index.ts";
 import { AUTOPILOT_KEY, indexRow } from "./tables.ts";
 import type { WriteTx } from "./write-tx.ts";
 
-/** @returns false if the compare of a compare-and-set failed */
+/**
+ * Stores the configuration of autopilot.
+ *
+ * @returns false if the compare of a compare-and-set failed
+ */
 export function applyAutopilot(tx: WriteTx, { Config, CAS }: AutopilotRequest): boolean {
   const known = tx.tables.autopilot.get(AUTOPILOT_KEY);
   if (CAS && known?.ModifyIndex !== Config.ModifyIndex) return false;

@@ -37,11 +37,17 @@ const CHUNKS_MAX = 65_536;
 
 export interface CommandChunk {
   readonly data: Uint8Array;
-  /** undefined if the command was not split. */
+  /**
+   * The position of the chunk in its command, for the entry's `extensions`. Undefined if the
+   * command was not split.
+   */
   readonly extensions: Uint8Array | undefined;
 }
 
 /**
+ * Splits an encoded command into the data of log entries. Only large KV commands need more than
+ * one.
+ *
  * @param drawOperation returns 64 random bits; called only for a command that is split, since it
  *   costs a system call
  * @param commandBytes the length without the stamp, which changes neither the limit nor the number
@@ -96,7 +102,11 @@ function encodeChunkPosition({ operation, sequence, count }: ChunkPosition): Uin
   return new Uint8Array(writeFields(fields.filter(([number]) => number !== 2 || sequence > 0)));
 }
 
-/** @throws {RollcallError} `wire/malformed` */
+/**
+ * Decodes the position of a chunk from the extensions of its entry.
+ *
+ * @throws {RollcallError} `wire/malformed`
+ */
 function decodeChunkPosition(extensions: Uint8Array): ChunkPosition {
   const fields = [0n, 0n, 0n, 0n];
   for (const { number, value } of readFields(extensions)) {
@@ -222,7 +232,11 @@ export function writeChunkingState(into: MsgpackWriter, state: ChunkingState): v
   }
 }
 
-/** @throws {RollcallError} `wire/malformed` */
+/**
+ * Reads the chunks of incomplete commands from a snapshot.
+ *
+ * @throws {RollcallError} `wire/malformed`
+ */
 export function readChunkingState(from: MsgpackReader): ChunkingState {
   const state = new Map<bigint, Map<number, ChunkInfo>>();
   for (let fields = from.mapHeader(); fields > 0; fields -= 1) {

@@ -16,8 +16,8 @@ export interface CommandStamp {
   /** The leader's clock, in milliseconds since 1970. */
   readonly wallMs: number;
   /**
-   * "" without ACLs, for the leader's own commands, and for calls that need no token, such as a
-   * login.
+   * The accessor of the caller's token. It is "" without ACLs, for the leader's own commands, and
+   * for calls that need no token, such as a login.
    */
   readonly accessorId: string;
   /**
@@ -82,6 +82,8 @@ function encodeAuthor(accessorId: string, source: string): Buffer {
 }
 
 /**
+ * Decodes the stamp that follows the body of a command.
+ *
  * @param start the end of the command's body
  * @returns undefined if the command has no stamp, or an invalid one, or one of another version
  */

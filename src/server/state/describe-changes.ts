@@ -63,13 +63,14 @@ interface Selection {
 type Versions<R> = Readonly<Record<"before" | "after", R | undefined>>;
 
 /**
- * Longer names are cut, except those of keys, config entries and intentions. Consul limits none.
+ * The length to which names are cut in the history, except those of keys, config entries and
+ * intentions. Consul limits none.
  */
 export const NAME_MAX_CHARS = 500;
 
 /**
- * Keys that expire within this time are not recorded: millions of them would only displace the
- * others.
+ * The TTL up to which the changes of a key are not recorded. Millions of short-lived keys would
+ * only displace the others.
  */
 const SHORT_TTL_MS = 3_600_000;
 
@@ -85,7 +86,11 @@ const ACL_TABLES = [
   ["aclBindingRules", "binding-rule", "ID"],
 ] as const;
 
-/** @param index of the command */
+/**
+ * Describes the records that one command has changed, for the history.
+ *
+ * @param index of the command
+ */
 export function describeChanges(
   tables: Tables,
   index: number,
@@ -186,8 +191,9 @@ function describeRecord(
 }
 
 /**
- * Tokens and auth methods have secrets. Only the links of an updated token are kept, so that an
- * undo can name the tokens that have lost one.
+ * Describes the change of an ACL record. Tokens and auth methods have secrets, so their values are
+ * not kept. An exception is the links of an updated token, so that an undo can name the tokens that
+ * have lost one.
  */
 function describeAclObject(
   [, type, field]: (typeof ACL_TABLES)[number],

@@ -65,7 +65,7 @@ import { setManualVirtualIps } from "./mesh/virtual-ip-write.ts";
 import type { WriteTx } from "./write-tx.ts";
 
 type BodyCodec<T> = Pick<Codec<T>, "read" | "write"> & {
-  /** A protobuf body extends to the end of the command, so no stamp can follow it. */
+  /** Marks a protobuf body. It extends to the end of the command, so no stamp can follow it. */
   readonly isProtobuf?: true;
 };
 
@@ -118,7 +118,10 @@ const DEREGISTER = msgpackCodec(
 
 type BodyOf<T, C = Command> = C extends Command ? (T extends C["type"] ? C["body"] : never) : never;
 
-/** Type 41, the checkpoint of Consul's log verifier, has the ignore flag and no effect. */
+/**
+ * The row of each log command. Type 41, the checkpoint of Consul's log verifier, has the ignore
+ * flag and no effect.
+ */
 // oxfmt-ignore
 export const COMMANDS: { readonly [T in Command["type"]]: CommandRow<BodyOf<T>> } = {
   Register: row(0, msgpackCodec(RegisterRequest), register, demand.ofRegistration, "fsm.register"),
@@ -177,7 +180,11 @@ export const COMMANDS: { readonly [T in Command["type"]]: CommandRow<BodyOf<T>> 
   ExpireKeys: row(120, msgpackCodec(ExpireKeysRequest), expireKeys, demand.nothing, "fsm.kvs", { op: "expire" }),
 };
 
-/** @throws {RollcallError} if the command is refused; the caller then rolls back */
+/**
+ * Applies a command of any type within a transaction, and returns its result.
+ *
+ * @throws {RollcallError} if the command is refused; the caller then rolls back
+ */
 export const applyCommand = (tx: WriteTx, { type, body }: Command): ApplyValue =>
   (COMMANDS[type] as CommandRow<unknown>).apply(tx, body) ?? null;
 
@@ -198,15 +205,21 @@ const TYPE_BY_CODE: ReadonlyMap<number, Command["type"]> = new Map(
   (Object.keys(COMMANDS) as Command["type"][]).map((type) => [COMMANDS[type].code, type]),
 );
 
-/** Raft keeps the encoded commands in memory and drops the oldest first. */
+/**
+ * The memory for encoded commands. An arena suits them, because Raft keeps them in memory and drops
+ * the oldest first.
+ */
 const commandArena = new ByteArena(65_536);
 const decodedBytes = new ByteArena();
-/** Shared by all commands, so that its buffer grows only once. */
+/** The writer for all commands. They share one, so that its buffer grows only once. */
 const writer = new MsgpackWriter();
 
 export const encodeCommand = (command: Command): Uint8Array => encodeStamped(command).encoded;
 
-/** `commandBytes` is the length without the stamp. Limits apply to it. */
+/**
+ * Encodes a command, followed by its stamp. `commandBytes` is the length without the stamp, to
+ * which the size limits apply.
+ */
 export function encodeStamped(
   command: Command,
   stamp?: CommandStamp,
@@ -238,6 +251,8 @@ export function faultOfCommand(encoded: Uint8Array, skipsType?: SkipsType): stri
 }
 
 /**
+ * Returns the type of an encoded command, from its first byte.
+ *
  * @returns undefined for an unknown type that may be ignored, or is skipped
  * @throws {RollcallError} `wire/malformed`, also for other unknown types
  */

@@ -183,7 +183,11 @@ export class OrderedSet<R> {
   readonly #compare: Compare<R>;
   readonly #tree: Tree<undefined, R>;
 
-  /** @param compare returns 0 only for the same member */
+  /**
+   * Creates a set that is ordered by `compare`.
+   *
+   * @param compare returns 0 only for the same member
+   */
   constructor(compare: Compare<R>, tree = new BTree<R, undefined>(undefined, compare)) {
     this.#compare = compare;
     this.#tree = tree;

@@ -45,7 +45,7 @@ import {
 import { dependency, isOfNode } from "./watch-registry.ts";
 
 const RANGE_WORK = 8;
-/** Expired ranges must fit into one log entry. */
+/** The limit for the keys in the expired ranges of one command, which must fit into a log entry. */
 const RANGES_MAX_CHARS = 256 * 1024;
 const ID_PREFIX = /^[0-9a-f]{2}[0-9a-f-]*$/i;
 
@@ -103,8 +103,8 @@ export class IndexView {
 }
 
 /**
- * A result with more dependencies depends on the whole catalog, instead of single nodes. Each
- * dependency of a blocking query needs memory.
+ * The largest number of dependencies of one result. With more, it depends on the whole catalog
+ * instead of single nodes, because each dependency of a blocking query needs memory.
  */
 const SEPARATE_DEPENDENCIES_MAX = 64;
 
@@ -339,7 +339,11 @@ export class ReadView extends IndexView {
     this.#dependencies.add(dependency.serviceChecks(foldCase(name)));
     return this.#tables.checks.index("byService").values(joinKey(foldCase(name), ""));
   }
-  /** @param state "any" for all checks */
+  /**
+   * Returns the checks that have a status.
+   *
+   * @param state "any" for all checks
+   */
   checksInState(state: string): HealthCheck[] {
     if (state === "any") {
       this.#dependencies.add(dependency.allChecks());
@@ -493,7 +497,11 @@ export class ReadView extends IndexView {
     return this.table("federationStates").rows.values().map(decodeFederationState);
   }
 
-  /** @param key one of `SYSTEM_METADATA` */
+  /**
+   * Returns a value of the system metadata, or undefined if it is not set.
+   *
+   * @param key one of `SYSTEM_METADATA`
+   */
   systemMetadata(key: string): string | undefined {
     return this.table("systemMetadata").get(key)?.Value || undefined;
   }

@@ -13,13 +13,13 @@ const HEADER_BYTES = 24;
 const ARRAY_BYTES = 48;
 const VIEW_BYTES = 104;
 /**
- * Decoded maps have no prototype, so V8 stores them as hash tables. Keys that are integers need a
- * second table.
+ * The memory of a hash table. Decoded maps have no prototype, so V8 stores them as such tables.
+ * Keys that are integers need a second one.
  */
 const TABLE_BYTES = 176;
 const TABLE_ENTRY_BYTES = 40;
 const DIGIT_NINE = 0x39;
-/** Shorter texts are not searched for wide characters. */
+/** The length up to which a text is not searched for wide characters. */
 const SHORT_TEXT_CHARS = 64;
 /**
  * Matches a character beyond Latin-1. One such character makes V8 use two bytes for each character

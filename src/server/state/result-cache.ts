@@ -23,7 +23,10 @@ export interface ResultWaiter {
 
 export class CachedResult<T extends object> implements Watch {
   readonly dependencies: readonly string[];
-  /** Created for the first waiter: most results never have one. */
+  /**
+   * The queries that wait for this result to change. The set is created for the first one, because
+   * most results never have a waiter.
+   */
   #waiters: Set<ResultWaiter> | undefined;
   #isStale = false;
   #value: T | undefined;
@@ -81,8 +84,8 @@ export class CachedResult<T extends object> implements Watch {
 }
 
 /**
- * A result with its entry and dependencies, or an item of a list with its share of the short
- * encodings.
+ * The estimated memory of a result with its cache entry and dependencies, and also of one item of a
+ * list with its share of the short encodings.
  */
 const RECORD_BYTES = 1024;
 const TEXT_BYTES = 128;
@@ -128,7 +131,10 @@ type Generation = Map<string, Entry>;
  * this size.
  */
 const BYTES_PER_STEP = 512;
-/** Size of the dropped results that keep their values for waiters, in generations. */
+/**
+ * The limit for the results that were dropped from the cache but keep their values for waiters, as
+ * a multiple of one generation's size.
+ */
 const WATCHED_GENERATIONS = 4;
 
 export class ResultCache {
@@ -241,7 +247,11 @@ export class ResultCache {
     this.#youngBytes = 0;
   }
 
-  /** @returns false if there is nothing left to drop */
+  /**
+   * Drops the next result of the generation that is being discarded.
+   *
+   * @returns false if there is nothing left to drop
+   */
   #dropNext(): boolean {
     // One iterator for the whole generation: a new one would have to skip all deleted entries.
     const { done, value } = this.#dropper.next();

@@ -18,9 +18,10 @@ import type { OpaqueTableName, Tables } from "./tables.ts";
 
 export interface StorageDemand {
   /**
-   * "data" stops at the first threshold, and "cluster" at the second. "denial" and "maintenance"
-   * take access or traffic away: see the overdraft. "status" is what the state machine adds to a
-   * known check with its next status.
+   * The purpose of the bytes, which selects their threshold of the quota. "data" stops at the first
+   * threshold, and "cluster" at the second. "denial" and "maintenance" take access or traffic away,
+   * and may overdraw the quota. "status" is what the state machine adds to a known check with its
+   * next status.
    */
   readonly use: "data" | "cluster" | "denial" | "maintenance" | "status";
   readonly bytes: number;
@@ -79,7 +80,10 @@ export const ofVirtualIp: StorageRule<model.ServiceVirtualIp> = (body, tables) =
   return ofCluster(growthOf(body.ManualIPs ?? [], known?.manual ?? []));
 };
 
-/** Existing peerings continue, so that their deletions and the health of their instances arrive. */
+/**
+ * The rule for the write of a peering. Existing peerings continue even in a full storage, so that
+ * their deletions and the health of their instances arrive.
+ */
 export const ofPeering: StorageRule<model.PeeringWriteRequest> = ({ Peering }, tables) =>
   new ReadView(tables).peerings.byId(Peering?.ID ?? "") ? [] : ofCluster(growthOf(Peering));
 
@@ -90,8 +94,9 @@ export const ofPeering: StorageRule<model.PeeringWriteRequest> = ({ Peering }, t
 export const ofBody: StorageRule<object> = (body) => [{ use: "data", bytes: growthOf(body) }];
 
 /**
- * Index entries double the size of most records. An equal record adds nothing, although a
- * development server, which stores commands without encoding them, can hold it in a smaller form.
+ * Estimates by how many bytes the state grows if `next` replaces `known`. Index entries double the
+ * size of most records. An equal record adds nothing, although a development server, which stores
+ * commands without encoding them, can hold it in a smaller form.
  */
 const growthOf = (next: object | null | undefined, known?: object): number =>
   next && known && sameRecord(next, known) ? 0 : 2 * (sizeOfRecord(next) - sizeOfRecord(known));
@@ -177,7 +182,7 @@ function growthOfService(node: string, given: model.NodeService, view: ReadView)
 const namesOf = ({ Kind, Service, Proxy, Connect }: model.NodeService): string =>
   JSON.stringify([Kind, Service, Proxy.DestinationServiceName, Connect.Native]);
 
-/** An output of up to this length counts as a part of the status. */
+/** The length up to which a check's output counts as a part of its status. */
 export const SHORT_LENGTH = 256;
 
 function demandsOfCheck(given: model.HealthCheck, view: ReadView, use: Use): StorageDemand[] {

@@ -39,6 +39,8 @@ export interface RestoredState {
 /** Sees every change, just before the blocking queries that depend on it. */
 export interface StoreObserver {
   /**
+   * Called with the changes of each command that was applied.
+   *
    * @param stamp undefined under a leader that writes none, and beside servers that close the gate
    *   `stamps`
    * @returns whether results that contain the recorded changes are stale
@@ -53,7 +55,10 @@ export interface StoreObserver {
   restored(index: number): void;
 }
 
-/** A cache key contains texts of the request, and the dependencies repeat them. */
+/**
+ * The number of copies of a cache key that the size of a result includes. The key contains texts of
+ * the request, and the dependencies repeat them.
+ */
 const CACHE_KEY_COPIES = 4;
 /**
  * The base of the size limit for one generation of cached results, to which a multiple of the
@@ -78,7 +83,11 @@ export class Store {
   #restoreCount = 0;
   #cacheMaxBytes: number;
 
-  /** @param cacheBytes see `limitCache` */
+  /**
+   * Creates a store, which is empty unless it gets tables.
+   *
+   * @param cacheBytes see `limitCache`
+   */
   constructor(tables: Tables = emptyTables(), cacheBytes = Infinity) {
     this.#tables = tables;
     this.#listed = listTables(tables);
@@ -103,6 +112,8 @@ export class Store {
   }
 
   /**
+   * Reports each applied command and each restore to an observer, until the result is disposed.
+   *
    * @param onFailure gets the errors of `applied`; without it, `apply` throws them. The command
    *   takes effect in both cases.
    */
@@ -117,6 +128,8 @@ export class Store {
   }
 
   /**
+   * Applies a committed command: all of its changes, or none if it is refused.
+   *
    * @param index of the command in the log; increases with each call
    * @param stamp for the observers. Its presence also shows that the leader was a Rollcall server
    */

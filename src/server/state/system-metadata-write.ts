@@ -13,7 +13,11 @@ export const systemMetadataCommand = (Key: string, Value: string): Command => ({
   body: { Datacenter: "", Op: "upsert", Entry: { Key, Value, CreateIndex: 0, ModifyIndex: 0 } },
 });
 
-/** @returns true for an upsert, null for a delete */
+/**
+ * Applies log command 31, which sets or deletes a key of the system metadata.
+ *
+ * @returns true for an upsert, null for a delete
+ */
 export function applySystemMetadata(tx: WriteTx, request: SystemMetadataRequest): true | null {
   const { Key = "", Value = "" } = request.Entry ?? {};
   const op: string = request.Op;

@@ -102,7 +102,7 @@ export class Table<R, I extends string = never> {
   propertiesOf(kind: string): readonly PropertyCount[] {
     return this.#counts.values(joinKey(kind, ""));
   }
-  /** Changes when a property gets its first record, or loses its last one. */
+  /** A counter that changes whenever a property gets its first record, or loses its last one. */
   get propertyChanges(): number {
     return this.#propertyChanges;
   }
@@ -110,7 +110,11 @@ export class Table<R, I extends string = never> {
     return new Table(this.#schema, this);
   }
 
-  /** @returns the record that it replaces */
+  /**
+   * Stores a record under its key.
+   *
+   * @returns the record that it replaces
+   */
   put(record: R): R | undefined {
     return this.putAt(this.#schema.key(record), record);
   }
@@ -147,7 +151,11 @@ export class Table<R, I extends string = never> {
     else this.putAt(key, previous);
   }
 
-  /** @returns the removed record */
+  /**
+   * Removes the record with a key, if there is one.
+   *
+   * @returns the removed record
+   */
   remove(key: string): R | undefined {
     const previous = this.#primary.get(key);
     if (previous === undefined) return undefined;

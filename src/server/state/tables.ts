@@ -89,7 +89,10 @@ const folded =
   (record: OpaqueRecord): string =>
     foldCase(getText(record, field));
 
-/** Source and destination: unique among intentions. */
+/**
+ * Returns the source and the destination of an intention as one key, which is unique among
+ * intentions.
+ */
 const intentionEnds = (intention: OpaqueRecord): string =>
   ["SourceNS", "SourceName", "DestinationNS", "DestinationName"]
     .map((field) => joinKey(folded(field)(intention), ""))
@@ -97,11 +100,15 @@ const intentionEnds = (intention: OpaqueRecord): string =>
 
 const NONE: readonly string[] = [];
 const TOMBSTONE_BYTES = 56;
-/** Keys of the only records in their tables. */
+/** The key of the only record in the table of autopilot. */
 export const AUTOPILOT_KEY = "autopilot";
 export const CA_CONFIG_KEY = "";
 
-/** @param peer "" for a local service */
+/**
+ * Returns the key of a service in the table of virtual IPs.
+ *
+ * @param peer "" for a local service
+ */
 export const virtualIpKeyOf = (peer: string, service: string): string =>
   joinKey(foldCase(peer), foldCase(service));
 
@@ -152,7 +159,10 @@ const SERVICES: TableRow<ServiceRecord, "byName" | "byMesh" | "byAddress", strin
  * name and a long list of tags, as JSON.
  */
 export const counted = { kind: "kind", tag: "tag", tagList: "list of tags" };
-/** Counting a tag takes a microsecond. One write can delete instances with millions of them. */
+/**
+ * The largest number of tags of one instance that are counted one by one. Counting a tag takes a
+ * microsecond, and one write can delete instances with millions of them.
+ */
 const COUNTED_TAGS_MAX = 16;
 function tagProperties(service: string, tags: readonly string[]): readonly Property[] {
   if (tags.length > COUNTED_TAGS_MAX) {
@@ -276,7 +286,7 @@ export const TABLES = {
       compare: (a, b) => a.Index - b.Index || compareTexts(a.Key, b.Key),
     },
   }),
-  /** `byPrefix` has only the templates. */
+  /** The prepared queries. The index `byPrefix` has only the templates. */
   preparedQueries: table(7, "PreparedQuery", msgpackCodec(PreparedQuery), {
     indexRow: "prepared-queries",
     key: (query) => foldCase(query.ID),

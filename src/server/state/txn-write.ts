@@ -161,7 +161,10 @@ const KV_OPERATIONS: Readonly<Record<string, KvOperation>> = {
   },
 };
 
-/** An object would convert each decoded verb to a property name, which takes longer. */
+/**
+ * The operations as a Map. An object would convert each decoded verb to a property name, which
+ * takes longer.
+ */
 const OPERATION_OF_VERB = new Map(Object.entries(KV_OPERATIONS));
 
 function applyKvOp(

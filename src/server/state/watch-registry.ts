@@ -43,8 +43,8 @@ export interface Watch {
   /** Called once, after which the registry has removed the watch. */
   expire(): void;
   /**
-   * Called once, when all watches that the same change affects have expired: whoever wakes may read
-   * any of them again.
+   * Called once, after all watches that the same change affects have expired. A query that wakes
+   * may read any of their results again.
    */
   wake(): void;
 }

@@ -31,9 +31,9 @@ export interface ApplyEffects {
 export interface RecordChange {
   readonly table: { get(key: string): unknown; restore(key: string, previous: unknown): void };
   readonly key: string;
-  /** undefined: there was no record. */
+  /** The record before the change, or undefined if there was none. */
   readonly previous: unknown;
-  /** undefined: the record was removed. */
+  /** The record after the change, or undefined if it was removed. */
   readonly next: unknown;
   /** Whether `removeAll` removed the record. */
   readonly isRecursive?: boolean;
@@ -154,7 +154,10 @@ export class WriteTx {
     this.#bumpTable(name);
   }
 
-  /** Does nothing if the record does not exist. */
+  /**
+   * Deletes an opaque record, and raises the index of its table. Does nothing if the record does
+   * not exist.
+   */
   deleteOpaque(name: OpaqueTableName, key: string): void {
     const removed = this.remove(this.tables[name], key);
     if (removed !== undefined) this.#bumpTable(name);

@@ -222,6 +222,8 @@ class ReportBuilder {
   }
 
   /**
+   * Judges whether one record was used in the period of the report.
+   *
    * @param unseenUse a method of `UnseenUses`. It can be expensive, and is called only for a record
    *   without a use.
    */

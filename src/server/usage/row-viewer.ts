@@ -18,7 +18,11 @@ export class RowViewer {
   readonly #options: ViewerOptions;
   readonly #authorizer: Authorizer | undefined;
 
-  /** @param authorizer undefined if access control is disabled */
+  /**
+   * Creates the viewer for one caller.
+   *
+   * @param authorizer undefined if access control is disabled
+   */
   constructor(options: ViewerOptions, authorizer: Authorizer | undefined) {
     this.#options = options;
     this.#authorizer = authorizer;

@@ -8,13 +8,16 @@
  * matters.
  */
 
-/** Servers save their tables, and note which servers still exist, this often. */
+/** The interval at which servers save their tables, and note which servers still exist. */
 export const SAVE_INTERVAL_MS = 600_000;
-/** Beyond this number, the oldest runs are dropped, and the record begins after them. */
+/**
+ * The largest number of runs that are kept. Beyond it, the oldest are dropped, and the record
+ * begins after them.
+ */
 const RUNS_MAX = 2000;
 
 export interface Run {
-  /** A secret of the servers: it permits the hand-over of rows. */
+  /** The ID of the run. Only servers know it, and it permits the hand-over of rows. */
   readonly id: string;
   readonly serverId: string;
   readonly name: string;
@@ -63,6 +66,8 @@ export class ServerRuns implements KnownRuns {
   }
 
   /**
+   * Adds the runs that another server knows.
+   *
    * @param rows whether the table has also received the rows of the sender. Without them, its saved
    *   runs are not complete here.
    */

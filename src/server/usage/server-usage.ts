@@ -109,7 +109,10 @@ export class ServerUsage implements AsyncDisposable {
     this.#run = { id, serverId, name: nodeName, startMs: 0, seenMs: 0, state: "open" };
   }
 
-  /** Call it before the server receives calls. It only warns of a file that cannot be used. */
+  /**
+   * Loads the saved table, and begins a new run. Call it before the server receives calls. A file
+   * that cannot be used causes only a warning.
+   */
   async start(): Promise<void> {
     const { platform, nodeId } = this.#options;
     if (this.#isEnabled) await this.#load();
@@ -237,7 +240,7 @@ export class ServerUsage implements AsyncDisposable {
     });
   }
 
-  /** Call it after the last call has ended. */
+  /** Ends this server's run, and saves its table. Call it after the last call has ended. */
   async [Symbol.asyncDispose](): Promise<void> {
     const wasRunning = this.#saveTimer !== undefined;
     this.#saveTimer?.[Symbol.dispose]();

@@ -34,7 +34,12 @@ export function* encodeRows(rows: readonly Row[]): Generator<string, void> {
 export const encodeSummary = ({ runs, floorMs, runId, nowMs }: Summary): string =>
   JSON.stringify({ format: FORMAT, runs, floorMs, runId, nowMs });
 
-/** @throws {Error} if the text is invalid; `lines` throws too */
+/**
+ * Parses the summary of a table. Its rows are parsed line by line, while the caller iterates over
+ * `lines`.
+ *
+ * @throws {Error} if the text is invalid; `lines` throws too
+ */
 export function decodeTable(text: string): { summary: Summary; lines: Iterable<readonly Row[]> } {
   const lines = text.trimEnd().split("\n");
   const summary = JSON.parse(lines.pop() ?? "") as Summary & { readonly format?: number };

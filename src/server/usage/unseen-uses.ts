@@ -18,7 +18,7 @@ const DELETED_TOKEN =
   "A token was used in the period and then deleted, as after a login, and it may have had this policy.";
 
 export interface UnseenUseSources {
-  /** A view is valid only until the next step of a report. */
+  /** Returns a view of the state, which is valid only until the next step of a report. */
   readonly view: () => ReadView;
   readonly hasOtherDatacenters: boolean;
   /** Returns undefined for an expired token. */
@@ -30,7 +30,11 @@ export class UnseenUses {
   readonly #caller: Authorizer | undefined;
   #registered: Readonly<Record<"service" | "node", readonly string[]>> | undefined;
 
-  /** @param caller undefined if access control is disabled */
+  /**
+   * Creates the search for one caller.
+   *
+   * @param caller undefined if access control is disabled
+   */
   constructor(sources: UnseenUseSources, caller: Authorizer | undefined) {
     this.#sources = sources;
     this.#caller = caller;
@@ -55,7 +59,11 @@ export class UnseenUses {
     return this.#sources.view().key(key)?.Session ? LOCKED : "";
   }
 
-  /** @param group the first two segments of the prefix, with which the servers record its keys */
+  /**
+   * Returns why the keys under a prefix may be in use without recorded calls, or "".
+   *
+   * @param group the first two segments of the prefix, with which the servers record its keys
+   */
   ofPrefix(prefix: string, group = prefix): string {
     const view = this.#sources.view();
     if (view.keysAfter(prefix, "").next().done === true) return NOT_FOUND;
@@ -69,6 +77,8 @@ export class UnseenUses {
   }
 
   /**
+   * Returns why a policy may be in use without recorded calls, or "".
+   *
    * @param isDeletedTokenUsed whether the period has a use by a deleted token. The rows do not tell
    *   which policies such a token had.
    */

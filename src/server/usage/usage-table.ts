@@ -7,7 +7,7 @@
  */
 import { DAY_MS, USAGE_DAYS } from "../../model/index.ts";
 
-/** A call within this time after the last use of its row changes nothing. */
+/** The precision of a row's last use. A call within this time after that use changes nothing. */
 export const RESOLUTION_MS = 60_000;
 /** The agent or the accessor of merged rows. */
 export const MANY = "*";
@@ -17,16 +17,17 @@ export const MANY = "*";
  */
 export const VISIT = "visit ";
 
-/** Measured on Node 24, without the characters of the names. */
+/** The memory of a row without the characters of its names, as measured on Node 24. */
 const ROW_BYTES = 224;
 const AGENT_BYTES = 288;
 /**
- * A token with only merged rows. The share does not include these, because their number is that of
- * the tokens in the state.
+ * The estimated memory of a token that has only merged rows. The table's share of the memory does
+ * not include these, because their number is that of the tokens in the state.
  */
 const TOKEN_BYTES = 1024;
 /**
- * A full table is merged down to this part of its share, so that not each new row causes a merge.
+ * The part of its share down to which a full table is merged, so that not each new row causes a
+ * merge.
  */
 const MERGED_RATIO = 0.95;
 /**
@@ -38,7 +39,8 @@ const DELETED_RATIO = 0.25;
 export interface LastUse {
   lastMs: number;
   /**
-   * Bit N is set if there was a use N days before the day of `lastMs`. Days begin at midnight UTC.
+   * The days with a use, as bits. Bit N is set if there was a use N days before the day of
+   * `lastMs`. Days begin at midnight UTC.
    */
   days: bigint;
   isDns: boolean;
@@ -46,9 +48,9 @@ export interface LastUse {
   watchRound: number;
 }
 export interface Row extends Readonly<LastUse> {
-  /** "" if ACLs are disabled. */
+  /** The accessor of the token that made the calls, or "" if ACLs are disabled. */
   readonly accessor: string;
-  /** `node NAME`, `address IP`, `MANY`, or "" if the server does not know the caller. */
+  /** The caller: `node NAME`, `address IP`, `MANY`, or "" if the server does not know it. */
   readonly agent: string;
   /**
    * The thing that was used: the subject of a `UsingCall`, a collective subject that starts with

@@ -65,7 +65,11 @@ const setAuthMethods = commandBuilder(
 );
 
 export const aclCommand = {
-  /** @param resetIndex of the previous bootstrap, to allow another one; 0 for the first */
+  /**
+   * Creates the first management token.
+   *
+   * @param resetIndex of the previous bootstrap, to allow another one; 0 for the first
+   */
   bootstrap: commandBuilder(
     "ACLBootstrap",
     struct("ACLTokenBootstrapRequest", { Token: AclToken, ResetIndex: int() }),

@@ -28,7 +28,11 @@ type AclTableName = "aclTokens" | "aclPolicies" | "aclRoles" | "aclBindingRules"
 export class AclView {
   readonly #table: (name: AclTableName) => Tables[AclTableName];
 
-  /** @param table returns a table, and adds the dependency on it */
+  /**
+   * Creates a view that reads the ACL tables through `table`.
+   *
+   * @param table returns a table, and adds the dependency on it
+   */
   constructor(table: (name: AclTableName) => Tables[AclTableName]) {
     this.#table = table;
   }
@@ -123,7 +127,12 @@ export class AclView {
     return Policies === role.Policies ? role : { ...role, Policies };
   }
 
-  /** @returns `links` itself if all are current */
+  /**
+   * Returns links with the current names of their targets, and without those whose target was
+   * deleted.
+   *
+   * @returns `links` itself if all are current
+   */
   #currentLinks(
     name: "aclPolicies" | "aclRoles",
     links: readonly AclLink[] | null,

@@ -347,8 +347,8 @@ function invalidateCheck(tx: WriteTx, check: HealthCheck): void {
 }
 
 /**
- * Health results contain the node and its checks, so their change affects every service on the
- * node.
+ * Raises the index of every service on a node. Health results contain the node and its checks, so a
+ * change of these affects all its services.
  */
 function bumpServicesOfNode(tx: WriteTx, node: string): void {
   // Once per command, which can change thousands of checks. Services that it adds later have its

@@ -84,7 +84,11 @@ export class CopiedTags {
   }
 }
 
-/** @param pendingBytes the largest copy from a service that is not stored yet */
+/**
+ * Estimates the storage that the copy of a service's name and tags adds to one check.
+ *
+ * @param pendingBytes the largest copy from a service that is not stored yet
+ */
 function demandOf(
   write: CatalogWrite,
   { CheckID, ServiceID }: HealthCheck,

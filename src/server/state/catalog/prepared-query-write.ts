@@ -45,6 +45,8 @@ function putQuery(tx: WriteTx, query: PreparedQuery): void {
 }
 
 /**
+ * Checks the session to which a prepared query is bound, if it has one.
+ *
  * @throws {RollcallError} `request/refused` if the query is bound to a session that does not exist
  */
 export function requireQuerySession(

@@ -13,7 +13,10 @@ export interface KeyPageOptions {
   readonly separator?: string;
   /** A text that each name on the page must contain. */
   readonly search?: string;
-  /** Other keys have no effect on the page. Undefined: the caller may read all. */
+  /**
+   * The keys that the caller may read. Others have no effect on the page. Undefined if the caller
+   * may read all.
+   */
   readonly readable: ReadableKeys | undefined;
 }
 export interface ReadableKeys {

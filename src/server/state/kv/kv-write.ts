@@ -17,7 +17,11 @@ import type { WriteTx } from "../write-tx.ts";
 
 const EMPTY = new Uint8Array();
 
-/** @returns false if the condition of the operation was not met */
+/**
+ * Applies an operation on a key.
+ *
+ * @returns false if the condition of the operation was not met
+ */
 export function applyKvs(tx: WriteTx, { Op, DirEnt }: KvsRequest): boolean {
   const known = tx.tables.kv.get(DirEnt.Key);
   switch (Op) {
@@ -70,8 +74,8 @@ function requireSession(tx: WriteTx, id: string, { mustExist }: { mustExist: boo
 }
 
 /**
- * Does nothing if the entry would not change: ModifyIndex stays the same and no blocking query
- * returns.
+ * Stores an entry, unless it equals the stored one. Then its `ModifyIndex` stays the same, and no
+ * blocking query returns.
  */
 function put(tx: WriteTx, wanted: DirEntry, known: DirEntry | undefined, Session: string): void {
   const { Key, Flags, Value, LockIndex, ExpiresAt } = wanted;

@@ -14,7 +14,11 @@ import type { WriteTx } from "../write-tx.ts";
 /** Upper limit of a session's LockDelay. */
 const LOCK_DELAY_MAX_NS = 60e9;
 
-/** @returns the session's ID; null for a destroy */
+/**
+ * Creates or destroys a session.
+ *
+ * @returns the session's ID; null for a destroy
+ */
 export function applySession(tx: WriteTx, request: SessionRequest): string | null {
   switch (request.Op) {
     case "create":

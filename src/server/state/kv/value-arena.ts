@@ -11,7 +11,10 @@ import type { DirEntry } from "../../../model/index.ts";
 import { ByteArena, KEPT_FIELDS } from "../../../msgpack/index.ts";
 
 export const VALUE_CHUNK_BYTES = 65_536;
-/** Longer values use no large chunks: they need few ArrayBuffers for their size. */
+/**
+ * The size of the longest value that is stored in a large chunk. Longer values need few
+ * ArrayBuffers for their size anyway.
+ */
 const VALUE_MAX_BYTES = 4096;
 
 export class ValueArena {

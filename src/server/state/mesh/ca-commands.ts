@@ -25,7 +25,7 @@ const leafRequest = commandBuilder(
 );
 
 export const caCommand = {
-  /** Conditional if the configuration has a `ModifyIndex`. */
+  /** Stores the configuration. If it has a `ModifyIndex`, that must be the current one. */
   setConfiguration: (Config: CaConfiguration): Command =>
     request({ ...PLAIN, Op: "set-config", Config }),
   setProviderState: (ProviderState: CaProviderState): Command =>

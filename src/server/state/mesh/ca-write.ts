@@ -9,6 +9,9 @@ const ROOTS = "connect-ca-roots";
 const PROVIDER = "connect-ca-builtin";
 
 /**
+ * Applies log command 13, which changes the configuration, the roots or the provider state of the
+ * CA.
+ *
  * @returns for conditional operations whether they were applied; for `increment-provider-serial`
  *   the serial number
  */

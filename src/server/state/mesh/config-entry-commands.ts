@@ -41,6 +41,8 @@ const protocolField = (entry: ConfigEntry): OpaqueRecord =>
   "Config" in entry ? { Protocol: globalProtocolOf(entry) ?? "" } : {};
 
 /**
+ * Builds the command that writes or deletes a config entry.
+ *
  * @param op `upsert-cas` writes the entry only if the stored one has its `ModifyIndex`, or does not
  *   exist with 0
  * @param isValidated false: the state machine validates the change against the other entries

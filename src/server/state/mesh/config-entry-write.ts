@@ -29,7 +29,11 @@ const CONTROLLED_KINDS: ReadonlySet<string> = new Set(["api-gateway", "http-rout
 
 const OPS = ["upsert", "upsert-cas", "upsert-with-status-cas", "delete", "delete-cas"];
 
-/** @returns whether it was applied; null for `delete` */
+/**
+ * Applies log command 22, which writes or deletes a config entry.
+ *
+ * @returns whether it was applied; null for `delete`
+ */
 export function applyConfigEntry(tx: WriteTx, request: OpaqueRecord): boolean | null {
   const entry = getRecord(request, "Entry");
   const table = tx.tables.configEntries;
@@ -87,6 +91,8 @@ function asValidated(entry: OpaqueRecord): OpaqueRecord {
 }
 
 /**
+ * Returns an entry as it is written over the stored one.
+ *
  * @throws {RollcallError} `request/refused` if the entry gives a source of intentions another ID
  */
 function overStored(tx: WriteTx, entry: OpaqueRecord): OpaqueRecord {
@@ -141,7 +147,11 @@ function requireValidChange(tx: WriteTx, request: OpaqueRecord): void {
   }
 }
 
-/** @returns true for an upsert, null for a delete */
+/**
+ * Applies log command 30, which writes or deletes the federation state of a datacenter.
+ *
+ * @returns true for an upsert, null for a delete
+ */
 export function applyFederationState(tx: WriteTx, request: OpaqueRecord): true | null {
   const state = getRecord(request, "State");
   const op = getText(request, "Op");

@@ -30,6 +30,8 @@ export class IntentionView {
   readonly #read: (table: TableName) => Tables[TableName];
 
   /**
+   * Creates a view that reads the intentions wherever they are stored.
+   *
    * @param format returns the system metadata `intention-format`
    * @param read returns a table, and adds the dependency on it
    */

@@ -68,7 +68,10 @@ function putIntention(tx: WriteTx, intention: OpaqueRecord): void {
   });
 }
 
-/** Exact names take precedence over wildcards, in the destination first, then in the source. */
+/**
+ * Returns the precedence of an intention, from 1 to 9. Exact names rank above wildcards, in the
+ * destination first, then in the source.
+ */
 function precedence(intention: OpaqueRecord): number {
   const destination = exactParts(intention, "DestinationNS", "DestinationName");
   const source = exactParts(intention, "SourceNS", "SourceName");

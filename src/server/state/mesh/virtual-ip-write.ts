@@ -30,7 +30,9 @@ import type { WriteTx } from "../write-tx.ts";
 /** The offset at which the virtual IPs are used up: that of the address 255.255.255.254. */
 const END_OFFSET = 0x0fff_fffe;
 const GATEWAY = "terminating-gateway";
-/** A service has a virtual IP while it has one of these entries. */
+/**
+ * The kinds of config entries that give a service a virtual IP, for as long as it has one of them.
+ */
 const ENTRY_KINDS = [
   "service-defaults",
   "service-intentions",

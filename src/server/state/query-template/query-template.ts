@@ -18,6 +18,8 @@ export const isTemplate = ({ Template }: PreparedQuery): boolean => Template.Typ
 
 export interface CompiledQuery {
   /**
+   * Returns the query that the template gives for a name.
+   *
    * @throws {RollcallError} `request/refused` if an expression fails, or the rendered query is too
    *   large
    */
@@ -27,13 +29,21 @@ export interface CompiledQuery {
 /** Starts the error of an invalid template. */
 export const INVALID_TEMPLATE = "failed compiling template";
 const PREFIX_MATCH = "name_prefix_match";
-/** A template can repeat a long name many times. */
+/**
+ * The limit for all texts of a rendered query together. It is needed because a template can repeat
+ * a long name many times.
+ */
 const RENDERED_CHARS = 64 * LIMITS.query_template_size.value;
 
-/** Weak, because expressions need up to 300 times the memory of their text. */
+/**
+ * The compiled form of each template. The references are weak, because expressions need up to 300
+ * times the memory of their text.
+ */
 const compiled = new WeakMap<PreparedQuery, WeakRef<CompiledQuery>>();
 
 /**
+ * Parses the expressions of a template, or returns the cached result.
+ *
  * @throws {RollcallError} `request/refused` with Consul's text for an invalid template;
  *   {LimitError}
  */
@@ -63,7 +73,10 @@ export function requireValidTemplate(query: PreparedQuery): void {
   }
 }
 
-/** An escaped dollar, a variable, or a group of the regular expression. */
+/**
+ * Matches the parts of a template that need no operators: an escaped dollar, a variable, or a group
+ * of the regular expression.
+ */
 const PLAIN_PART = /\$\$|\$\{ *(?:(?:name|agent)\.[a-z]+|match\( *(?:0|[1-9][0-9]{0,8}) *\)) *\}/g;
 
 /**

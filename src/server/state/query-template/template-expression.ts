@@ -29,7 +29,10 @@ export interface Scope {
   readonly variables: Readonly<Record<string, string>>;
   /** Functions with one integer argument. */
   readonly functions: Readonly<Record<string, (argument: number) => string>>;
-  /** Characters that all expressions may still produce together, also those of nested texts. */
+  /**
+   * The number of characters that all expressions may still produce together, including those of
+   * nested texts.
+   */
   charsLeft: number;
 }
 export type TextTemplate = readonly Part[];
@@ -55,12 +58,18 @@ type Step = Readonly<{ operator: Operator; operand: Expression }>;
 /** Limits the recursion of the parser and the evaluation. */
 const DEPTH_MAX = 50;
 
-/** @throws {RollcallError} `request/refused`, `parse error: syntax error` */
+/**
+ * Parses a text with expressions in `${…}`.
+ *
+ * @throws {RollcallError} `request/refused`, `parse error: syntax error`
+ */
 export function parseTemplate(text: string): TextTemplate {
   return new Parser(text).parse();
 }
 
 /**
+ * Evaluates the expressions of a parsed text, and returns the result.
+ *
  * @throws {RollcallError} `request/refused` for a name that is not in the scope, for an invalid
  *   number, and for a text that is too long
  */
@@ -168,7 +177,10 @@ const OPERATORS: readonly (readonly Operator[])[] = [
   ["+", "-"],
   ["*", "/", "%"],
 ];
-/** `-x` means `0 - x`, and `!x` means `false == x`. */
+/**
+ * The unary operators, each as a binary one with a fixed left operand: `-x` means `0 - x`, and `!x`
+ * means `false == x`.
+ */
 const PREFIXES: readonly (readonly [prefix: string, left: Value, Operator])[] = [
   ["-", { kind: "int", value: 0n }, "-"],
   ["!", { kind: "bool", value: false }, "=="],
@@ -192,7 +204,11 @@ class Parser {
     return this.#parseParts(undefined);
   }
 
-  /** @param end the quote that ends a string, which is consumed; undefined for the whole text */
+  /**
+   * Parses plain text and expressions, up to the end of a string or of the whole text.
+   *
+   * @param end the quote that ends a string, which is consumed; undefined for the whole text
+   */
   #parseParts(end: '"' | undefined): TextTemplate {
     const parts: Part[] = [];
     // A text that grows by `+=` keeps 32 bytes for each character.

@@ -17,6 +17,8 @@ export type Operator = Arithmetic | Ordering | "==" | "!=" | "&&" | "||";
 const INT_MIN = -(2n ** 63n);
 
 /**
+ * Applies a binary operator, after it has converted the operands to a common kind.
+ *
  * @param position of the calculation, for the error text
  * @throws {RollcallError} `request/refused` for an operand that cannot be converted, and for an
  *   impossible calculation
@@ -64,7 +66,7 @@ const ORDERINGS: Readonly<Record<Ordering, (a: Value["value"], b: Value["value"]
 };
 const isOrdering = (operator: Operator): operator is Ordering => operator in ORDERINGS;
 
-/** Division truncates towards zero, as in Go. */
+/** The arithmetic on integers. Division truncates toward zero, as in Go. */
 const INTS: Readonly<Record<Arithmetic, (a: bigint, b: bigint) => bigint>> = {
   "+": (a, b) => a + b,
   "-": (a, b) => a - b,
@@ -80,6 +82,8 @@ const FLOATS: Readonly<Record<Exclude<Arithmetic, "%">, (a: number, b: number) =
 };
 
 /**
+ * Converts a value to another kind.
+ *
  * @throws {RollcallError} `request/refused` between booleans and numbers, and with Go's text for a
  *   text that is not of this kind
  */
@@ -111,7 +115,10 @@ export function parseFloat64(text: string): Parsed<number> {
   return { error: `strconv.ParseFloat: parsing ${goQuote(text)}: ${reason}` };
 }
 
-/** Values out of range become the lowest int64, as on amd64. */
+/**
+ * Converts a float to an integer by dropping its fraction. A value out of range becomes the lowest
+ * int64, as on amd64.
+ */
 function truncateToInt64(value: number): bigint {
   if (!Number.isFinite(value)) return INT_MIN;
   const whole = BigInt(Math.trunc(value));

@@ -58,6 +58,8 @@ interface DecodeOptions {
 type Slices = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
 /**
+ * Decodes a snapshot into a new set of tables.
+ *
  * @param options.requireRoom gets the estimated memory of the state after each step, and can throw
  *   to stop the decoding
  * @throws {RollcallError} `wire/malformed`, also for records of an unknown type that is not skipped
@@ -210,7 +212,8 @@ function readRecord(
 }
 
 /**
- * Nearly every byte is a msgpack number, so a number means another format, whose end is unknown.
+ * Moves past a record of an unknown type. A number is refused: nearly every byte is a msgpack
+ * number, so the record has another format, whose end is unknown.
  */
 function skipRecord(from: MsgpackReader): void {
   const value = codecOf(any).read(from);

@@ -32,7 +32,10 @@ export const CODEC = {
   registration: msgpackCodec(RegisterRequest),
 };
 
-/** A slice ends with the record that reaches one of these limits. */
+/**
+ * The size at which a slice of the snapshot ends, after the record that reaches it. The next
+ * constant limits its number of records.
+ */
 export const SLICE_BYTES = 65_536;
 export const SLICE_RECORDS = 256;
 
@@ -103,8 +106,8 @@ function* registrationsOf({ nodes, services, checks }: Tables): Generator<WriteR
 }
 
 /**
- * Characters of a node's record that the registrations of its services and checks repeat, as in
- * Consul.
+ * The size up to which the registrations of a node's services and checks repeat the whole record of
+ * that node, as in Consul.
  */
 const NODE_MAX_CHARS = 4096;
 

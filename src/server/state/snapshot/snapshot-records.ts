@@ -73,7 +73,10 @@ interface Format {
 
 const ANY: Format = { codec: codecOf(any), schema: anyJson() };
 const typed = (schema: TSchema): Format => ({ codec: msgpackCodec(schema), schema });
-/** Records of the other types are shown as they are stored. */
+/**
+ * The JSON format of each type of record that has its own. Records of the other types are shown as
+ * they are stored.
+ */
 const FORMATS: ReadonlyMap<number, Format> = new Map<number, Format>([
   [RECORD_TYPE.registration, typed(RegisterRequest)],
   [TABLES.kv.code, typed(DirEntry)],

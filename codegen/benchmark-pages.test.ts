@@ -1,6 +1,6 @@
 /**
  * The pages with figures of the benchmark are generated from bench/results.json. To update them:
- * `node bench/run.mjs --pages`.
+ * `node scripts/run-typescript.mjs bench/run.ts --pages`.
  */
 import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -18,7 +18,7 @@ function generate(results: string): string[] {
   try {
     mkdirSync(join(output, "bench"));
     writeFileSync(join(output, "bench/results.json"), results);
-    execFileSync(process.execPath, [inCheckout("bench/run.mjs"), "--pages", `--output=${output}`]);
+    execFileSync(process.execPath, [inCheckout("bench/run.ts"), "--pages", `--output=${output}`]);
     return PAGES.map((page) => readFileSync(join(output, page), "utf8"));
   } finally {
     rmSync(output, { recursive: true });

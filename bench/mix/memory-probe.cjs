@@ -9,8 +9,9 @@ const { createServer } = require("node:net");
 /** Another thread frees the buffers after a collection. */
 const FREE_MS = 100;
 
+/** @param {import("node:net").Socket} socket */
 function answer(socket) {
-  globalThis.gc();
+  globalThis.gc?.();
   const { heapUsed, arrayBuffers, rss } = process.memoryUsage();
   const descriptors = readdirSync("/proc/self/fd").length;
   socket.end(JSON.stringify({ heap: heapUsed, buffers: arrayBuffers, descriptors, resident: rss }));
@@ -18,7 +19,7 @@ function answer(socket) {
 
 createServer((socket) => {
   socket.on("error", () => {});
-  globalThis.gc();
+  globalThis.gc?.();
   setTimeout(answer, FREE_MS, socket);
 })
   .listen(`${__dirname}/../../${process.pid}`)

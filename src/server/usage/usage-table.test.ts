@@ -60,7 +60,7 @@ test("the deleted tokens that were used last keep their rows, and the others bec
   expect(namesOf(table, "*")).toEqual(["node a: service web"]);
 });
 
-test("the fleet of R14 with 2,000 agents fits the share of a server with 1 GiB", () => {
+test("a fleet of 2,000 agents fits the share of a server with 1 GiB", () => {
   const shareBytes = testMemory(256 * MIB).cache("usage");
   const table = new UsageTable(shareBytes);
   // Each agent has its own token, calls without a subject, and watches one popular service and

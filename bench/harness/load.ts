@@ -1,0 +1,123 @@
+/** Measures rates with wrk and dnsperf, for clusters that run side by side. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import type { Agent, Cluster } from "./cluster.ts";
+import { runCommand, type Command } from "./processes.ts";
+import type { HttpRequest } from "./requests.ts";
+import type { Context, ProductName, Row } from "./workload.ts";
+
+const SCRIPT = fileURLToPath(new URL("requests.lua", import.meta.url));
+export const WARM_UP_SECONDS = 2;
+export const SAMPLE_SECONDS = 1;
+
+/** The line that requests.lua prints at the end of a run of wrk. */
+type WrkReport = Record<"count" | "errors" | "seconds" | "bytes" | "p50Ms" | "p99Ms", number>;
+
+/** One sample of a case. Its other fields are saved as details. */
+interface Measurement {
+  readonly value: number;
+  /** The values that the same load yields for other rows, by the ID of the row. */
+  readonly otherRows?: Readonly<Record<string, number>>;
+}
+
+/** A row that `measureInTurns` can measure. */
+export interface Case extends Row {
+  /** The products that lack the feature. */
+  readonly without?: readonly ProductName[];
+  readonly measure: (cluster: Cluster, seconds: number) => Promise<Measurement>;
+}
+
+/** Repeats the requests, each connection one at a time. Rejects if any of them fails. */
+export async function loadHttp(
+  { url, cluster }: Agent,
+  requests: readonly HttpRequest[],
+  connections: number,
+  seconds: number,
+) {
+  const file = join(cluster.directory, "requests");
+  const lines = requests.map(
+    ({ method = "GET", path, body = "" }) => `${method}\t${path}\t${body.toString()}\n`,
+  );
+  writeFileSync(file, lines.join(""));
+  const command: Command = [
+    "wrk",
+    "-t1",
+    `-c${connections}`,
+    `-d${seconds}s`,
+    "--timeout=20s",
+    "-s",
+    SCRIPT,
+    url,
+  ];
+  const cpuBefore = cluster.cpuSeconds();
+  const output = await runCommand(command, { REQUESTS: file });
+  const result: WrkReport = JSON.parse(output.trim().split("\n").at(-1) ?? "");
+  const { count, errors, p50Ms, p99Ms } = result;
+  if (errors > 0 || count === 0) throw new Error(`${errors} of ${count} requests failed`);
+  const cpuUs = ((cluster.cpuSeconds() - cpuBefore) * 1e6) / count;
+  return { value: count / result.seconds, count, cpuUs, p50Ms, p99Ms, bytes: result.bytes / count };
+}
+
+/**
+ * Repeats a question over UDP with EDNS, 64 at a time. Rejects if a response is an error, or over 1
+ * % are lost.
+ */
+export async function loadDns({ address, cluster }: Agent, question: string, seconds: number) {
+  const file = join(cluster.directory, "questions");
+  writeFileSync(file, `${question}\n`);
+  const flags = `-p 8600 -l ${seconds} -t 1 -e -c 8 -q 64`.split(" ");
+  const cpuBefore = cluster.cpuSeconds();
+  const output = await runCommand(["dnsperf", "-s", address, "-d", file, ...flags]);
+  const numberAfter = (label: string) =>
+    Number(new RegExp(`${label}\\s+([\\d.]+)`).exec(output)?.[1]);
+  const count = numberAfter("Queries completed:");
+  if (numberAfter("NOERROR") !== count || numberAfter("Queries lost:") > count / 100) {
+    throw new Error(`queries failed: ${output.slice(-500)}`);
+  }
+  const cpuUs = ((cluster.cpuSeconds() - cpuBefore) * 1e6) / count;
+  return {
+    value: numberAfter("Queries per second:"),
+    count,
+    cpuUs,
+    bytes: numberAfter(", response"),
+  };
+}
+
+/**
+ * Warms each cluster up with each case, and then measures the rounds. A sample that fails is
+ * repeated once.
+ *
+ * @param cases the cases, by the ID of their row
+ */
+export async function measureInTurns(
+  { rounds, rowIds, inOrder, record, fail }: Context,
+  clusters: readonly Cluster[],
+  cases: Readonly<Record<string, Case>>,
+) {
+  for (let round = 0; round <= rounds; round++) {
+    for (const [id, { measure, without = [] }] of Object.entries(cases)) {
+      if (rowIds?.includes(id) === false) continue;
+      for (const cluster of inOrder(round, clusters)) {
+        const { name } = cluster.product;
+        if (without.includes(name)) continue;
+        if (round === 0) {
+          await measure(cluster, WARM_UP_SECONDS).catch(() => {});
+          continue;
+        }
+        await measure(cluster, SAMPLE_SECONDS)
+          .catch(async ({ message }: Error) => ({
+            ...(await measure(cluster, SAMPLE_SECONDS)),
+            repeatedAfter: message,
+          }))
+          .then(
+            ({ value, otherRows = {}, ...details }) => {
+              record(id, name, value, details);
+              for (const [other, figure] of Object.entries(otherRows)) record(other, name, figure);
+            },
+            (error) => fail(id, name, error),
+          );
+      }
+    }
+  }
+}

@@ -1,0 +1,47 @@
+/**
+ * The process of one workload, which run.ts starts. It appends each sample to `samplesFile` at
+ * once, so that a crash loses none.
+ */
+import { appendFileSync } from "node:fs";
+import { messageOf } from "../../scripts/message-of.mjs";
+import { required } from "../../scripts/required.mjs";
+import { WORKLOADS } from "../workloads/index.ts";
+import { stopAll } from "./processes.ts";
+import type { SavedSample } from "./results.ts";
+import type { Context, ProductName, Task } from "./workload.ts";
+
+/** The argument of this process. */
+interface Argument extends Task {
+  readonly name: string;
+  readonly samplesFile: string;
+}
+
+const { name, samplesFile, ...task }: Argument = JSON.parse(required(process.argv[2], "the task"));
+const round = (_: string, value: unknown) =>
+  typeof value === "number" ? Number(value.toPrecision(5)) : value;
+
+function save(sample: SavedSample) {
+  const line = `${JSON.stringify(sample, round)}\n`;
+  appendFileSync(samplesFile, line);
+  process.stderr.write(line);
+}
+
+const fail: Context["fail"] = (row, product, error) =>
+  save({ row, product, error: messageOf(error) });
+
+function record(row: string, product: ProductName, value: number, details = {}) {
+  if (Number.isFinite(value) && value > 0) save({ row, product, value, ...details });
+  else fail(row, product, new Error(`measured ${value}`));
+}
+
+const inOrder: Context["inOrder"] = (round, list) => (round % 2 === 1 ? list : list.toReversed());
+
+try {
+  const workload = WORKLOADS.find((one) => one.name === name);
+  await required(workload, `the workload ${name}`).run({ ...task, inOrder, record, fail });
+} catch (error) {
+  console.error(error);
+  save({ error: messageOf(error) });
+}
+await stopAll();
+process.exit();

@@ -1,0 +1,181 @@
+/**
+ * The keys and locks of the mix. Each belongs to an application, whose token has access only to the
+ * prefix of its team.
+ */
+import { required } from "../../scripts/required.mjs";
+import { forEachConcurrently, inTurn, times, type Load } from "./load.ts";
+import type { SecureAgent } from "./secure-agent.ts";
+import type { SecureCluster } from "./secure-cluster.ts";
+import type { Application, Rates } from "./start-mix.ts";
+import { WatchedState, type Watcher } from "./watched-state.ts";
+
+const VALUE_BYTES = 256;
+const WATCHERS_PER_KEY = 10;
+const RENEW_INTERVAL_S = 10;
+/** The sessions outlast an election and the restart of their agent. */
+const SESSION = { TTL: "120s", LockDelay: "0s", NodeChecks: [] };
+
+const valueOf = (version: number) => String(version).padEnd(VALUE_BYTES, " ");
+function entryOf(text: string) {
+  const [entry]: [{ Value: string; Session?: string }] = JSON.parse(text);
+  return entry;
+}
+const versionOf = (text: string) => atob(entryOf(text).Value).trim();
+
+interface WatchedKey extends Pick<Application, "team" | "token"> {
+  readonly Key: string;
+  readonly path: string;
+  readonly watched: WatchedState;
+  /** The version of the last write that has started. */
+  startedVersion: number;
+  /** The version of the last write that was acknowledged. */
+  writtenVersion: number;
+}
+
+export class Keys {
+  #load;
+  #agents;
+  #applications;
+  #keys: WatchedKey[];
+  #watchedKeys: WatchedKey[] = [];
+
+  constructor(
+    load: Load,
+    agents: readonly SecureAgent[],
+    applications: readonly Application[],
+    count: number,
+  ) {
+    this.#load = load;
+    this.#agents = agents;
+    this.#applications = applications;
+    this.#keys = times(count, (i) => {
+      const { team, token } = inTurn(applications, i);
+      const Key = `${team}/config/${i}`;
+      const path = `/v1/kv/${Key}`;
+      const watched = new WatchedState(load, path, versionOf);
+      return { Key, path, team, token, watched, startedVersion: 0, writtenVersion: 0 };
+    });
+  }
+
+  create(cluster: SecureCluster) {
+    const Value = btoa(valueOf(0));
+    return cluster.transact(this.#keys.map(({ Key }) => ({ KV: { Verb: "set", Key, Value } })));
+  }
+
+  watch(watcherCount: number) {
+    this.#watchedKeys = this.#keys.slice(0, Math.ceil(watcherCount / WATCHERS_PER_KEY));
+    return forEachConcurrently(this.#watchedKeys, ({ team, watched }) => {
+      const readers = this.#applications.filter((application) => application.team === team);
+      const watchers = times(WATCHERS_PER_KEY, (i) => ({
+        agent: inTurn(this.#agents, i),
+        token: inTurn(readers, i).token,
+      }));
+      return watched.start("0", watchers);
+    });
+  }
+
+  run({ keyReads, keyWrites, watchedKeyWrites }: Rates) {
+    const load = this.#load;
+    const unwatchedKeys = this.#keys.slice(this.#watchedKeys.length);
+    load.repeat("KV read", keyReads, () => this.#read(load.pick(this.#keys)));
+    load.repeat("KV write", keyWrites, () => this.#change(load.pick(unwatchedKeys)));
+    load.repeat("KV change", watchedKeyWrites, () => this.#change(load.pick(this.#watchedKeys)));
+  }
+
+  async #read(key: WatchedKey) {
+    const { path, token, writtenVersion } = key;
+    const { text } = await this.#load.pick(this.#agents).http.send({ path, token });
+    const version = Number(versionOf(text));
+    if (version >= writtenVersion && version <= key.startedVersion) return;
+    this.#load.onWrong(`${path}: read version ${version} after version ${writtenVersion}`);
+  }
+
+  #change(key: WatchedKey) {
+    const { watched } = key;
+    return watched.enqueue(() =>
+      watched.change(String(++key.startedVersion), () => this.#write(key)),
+    );
+  }
+
+  async #write(key: WatchedKey) {
+    const { path, token, startedVersion } = key;
+    const agent = this.#load.pick(this.#agents);
+    await this.#load.write(agent, { path, token, body: valueOf(startedVersion) });
+    key.writtenVersion = startedVersion;
+  }
+}
+
+interface Contender extends Watcher {
+  /** The ID of its session; "" until that is created. */
+  session: string;
+}
+
+interface Lock {
+  readonly path: string;
+  readonly watched: WatchedState;
+  /** The first contender holds the lock. */
+  readonly contenders: [Contender, Contender];
+}
+
+/** Each lock has two contenders. Both watch it, as the locks of Consul's Go client do. */
+export class Locks {
+  #load;
+  #locks: Lock[];
+
+  constructor(
+    load: Load,
+    agents: readonly SecureAgent[],
+    applications: readonly Application[],
+    count: number,
+  ) {
+    this.#load = load;
+    this.#locks = times(count, (i) => {
+      const { team, token } = inTurn(applications, i);
+      const path = `/v1/kv/${team}/locks/${i}`;
+      const watched = new WatchedState(load, path, (text) => entryOf(text).Session ?? "");
+      const contender = (place: number) => ({ agent: inTurn(agents, place), token, session: "" });
+      return { path, watched, contenders: [contender(i), contender(i + 1)] };
+    });
+  }
+
+  create() {
+    return forEachConcurrently(this.#locks, async (lock) => {
+      for (const contender of lock.contenders) {
+        const request = { path: "/v1/session/create", token: contender.token, body: SESSION };
+        const { text } = required(await this.#load.write(contender.agent, request), "a session");
+        const { ID }: { ID: string } = JSON.parse(text);
+        contender.session = ID;
+      }
+      const [holder] = lock.contenders;
+      await this.#send(lock, "acquire", holder);
+      await lock.watched.start(holder.session, lock.contenders);
+    });
+  }
+
+  run({ lockHandovers }: Rates) {
+    const load = this.#load;
+    const contenders = this.#locks.flatMap((lock) => lock.contenders);
+    load.repeat("renewal", contenders.length / RENEW_INTERVAL_S, (count) => {
+      const { agent, token, session } = inTurn(contenders, count);
+      return agent.http.send({ method: "PUT", path: `/v1/session/renew/${session}`, token });
+    });
+    load.repeat("handover", lockHandovers, () => {
+      const lock = load.pick(this.#locks);
+      return lock.watched.enqueue(() => this.#handOver(lock));
+    });
+  }
+
+  async #handOver(lock: Lock) {
+    const { path, watched, contenders } = lock;
+    const [holder, next] = contenders;
+    const early = await this.#send(lock, "acquire", next);
+    if (early?.text.trim() === "true") this.#load.onWrong(`${path}: two sessions hold the lock`);
+    await watched.change("", () => this.#send(lock, "release", holder));
+    await watched.change(next.session, () => this.#send(lock, "acquire", next));
+    contenders.reverse();
+  }
+
+  #send({ path }: Lock, verb: "acquire" | "release", { agent, token, session }: Contender) {
+    return this.#load.write(agent, { path: `${path}?${verb}=${session}`, token });
+  }
+}

@@ -1,0 +1,233 @@
+/**
+ * Three servers and some client agents, with ACLs that deny by default, mutual TLS and encrypted
+ * gossip. Applications use plain HTTP to the agent on their machine. Consul and Rollcall get the
+ * same configuration.
+ */
+import { execFile } from "node:child_process";
+import { randomBytes, randomUUID } from "node:crypto";
+import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { promisify } from "node:util";
+
+import { nonEmpty, required } from "../../scripts/required.mjs";
+import type { Limits } from "../harness/control-group.ts";
+import type { Command } from "../harness/processes.ts";
+import { retry } from "./load.ts";
+import { SecureAgent } from "./secure-agent.ts";
+
+const SERVERS = 3;
+const TRANSACTION_OPERATIONS = 64;
+const START_LIMIT_MS = 120_000;
+const REMOVE_ALL = { recursive: true, force: true, maxRetries: 3 };
+/** DNS uses the default token. */
+const DNS_RULES = 'node_prefix "" { policy = "read" } service_prefix "" { policy = "read" }';
+
+/** Each cluster has its own addresses, so that several can run at once. */
+let lastSubnet = 12;
+
+export interface SecureClusterOptions {
+  /** The program, and its arguments before `agent`. */
+  readonly command: Command;
+  /** The directory that receives the logs, and `files` with everything else. */
+  readonly directory: string;
+  /** The number of client agents. */
+  readonly clients: number;
+  /** Additional configuration of all agents. */
+  readonly config?: object;
+  /** The limits of each agent. By default, there are none. */
+  readonly limits?: Limits;
+}
+
+export class SecureCluster {
+  managementToken = randomUUID();
+  readonly servers: readonly [SecureAgent, ...SecureAgent[]];
+  readonly clients: readonly SecureAgent[];
+  #options;
+  /**
+   * In production each agent has its own disk. Here the servers share one, and the clients keep
+   * their files in memory.
+   */
+  #clientsDirectory = mkdtempSync("/dev/shm/mix-");
+  #dnsToken = randomUUID();
+  gossipKey = randomBytes(32).toString("base64");
+
+  constructor(options: SecureClusterOptions) {
+    this.#options = options;
+    const subnet = ++lastSubnet;
+    const agents = Array.from({ length: SERVERS + options.clients }, (_, i) => {
+      const address = `127.9.${subnet}.${i + 1}`;
+      return i < SERVERS
+        ? new SecureAgent("server", i + 1, address, options.limits)
+        : new SecureAgent("client", i + 1 - SERVERS, address, options.limits);
+    });
+    process.on("exit", () => rmSync(this.#clientsDirectory, REMOVE_ALL));
+    this.servers = nonEmpty(agents.slice(0, SERVERS));
+    this.clients = agents.slice(SERVERS);
+  }
+
+  get agents() {
+    return [...this.servers, ...this.clients];
+  }
+
+  async start() {
+    await this.createAuthority();
+    this.spawnServers();
+    await this.completeStart();
+  }
+
+  /** Creates the certificate authority, and the certificates of the agents. */
+  async createAuthority() {
+    mkdirSync(this.pathOf(""), { recursive: true });
+    await this.#run("tls", "ca", "create");
+    await this.createCertificates();
+  }
+
+  spawnServers() {
+    for (const server of this.servers) this.#spawn(server);
+  }
+
+  async killServers() {
+    await Promise.all(this.servers.map((server) => server.stop("SIGKILL")));
+  }
+
+  /**
+   * Creates the tokens of the agents, starts the client agents, and waits until all agents are
+   * alive in the catalog.
+   */
+  async completeStart() {
+    await retry(START_LIMIT_MS, () => this.manage("GET", "/v1/acl/token/self"));
+    await this.manage("PUT", "/v1/acl/policy", { Name: "dns", Rules: DNS_RULES });
+    await this.createToken({ SecretID: this.#dnsToken, Policies: [{ Name: "dns" }] });
+    for (const { name, token } of this.agents) {
+      const NodeIdentities = [{ NodeName: name, Datacenter: "dc1" }];
+      await this.createToken({ SecretID: token, NodeIdentities });
+    }
+    for (const client of this.clients) this.#spawn(client);
+    await Promise.all(this.agents.map((agent) => this.#waitUntilReady(agent)));
+  }
+
+  /** Sends a request with the management token, and returns the decoded response. */
+  async manage<T = unknown>(
+    method: string,
+    path: string,
+    body?: unknown,
+    agent = this.servers[0],
+  ): Promise<T> {
+    const { text } = await agent.http.send({ method, path, body, token: this.managementToken });
+    return JSON.parse(text === "" ? "null" : text);
+  }
+
+  /** Applies any number of operations, in several transactions. */
+  async transact(operations: readonly object[]) {
+    const leader = await this.findLeader();
+    for (let at = 0; at < operations.length; at += TRANSACTION_OPERATIONS) {
+      const part = operations.slice(at, at + TRANSACTION_OPERATIONS);
+      await this.manage("PUT", "/v1/txn", part, leader);
+    }
+  }
+
+  async createToken(token: object) {
+    return (await this.manage<{ SecretID: string }>("PUT", "/v1/acl/token", token)).SecretID;
+  }
+
+  async findLeader() {
+    const address = await this.manage("GET", "/v1/status/leader");
+    return required(
+      this.servers.find((server) => address === `${server.address}:8300`),
+      "the leader",
+    );
+  }
+
+  /** Returns the Raft term of a server. Each election raises it. */
+  async readTerm(server = this.servers[0]) {
+    type Self = { Stats: { raft: { term: string } } };
+    const { Stats } = await this.manage<Self>("GET", "/v1/agent/self", "", server);
+    return Number(Stats.raft.term);
+  }
+
+  /** Creates or replaces the certificates of the agents, and their keys. */
+  async createCertificates() {
+    for (const role of ["server", "client"]) {
+      await this.#run("tls", "cert", "create", `-${role}`);
+      for (const end of [".pem", "-key.pem"]) {
+        renameSync(this.pathOf(`dc1-${role}-consul-0${end}`), this.pathOf(role + end));
+      }
+    }
+  }
+
+  async restart(agent: SecureAgent) {
+    await agent.stop("SIGTERM");
+    this.#spawn(agent);
+    await this.#waitUntilReady(agent);
+  }
+
+  async stop() {
+    await Promise.all(this.agents.map((agent) => agent.stop("SIGKILL")));
+    for (const { group } of this.agents) group?.remove();
+    for (const directory of [this.pathOf(""), this.#clientsDirectory]) {
+      rmSync(directory, REMOVE_ALL);
+    }
+  }
+
+  pathOf(name: string) {
+    return join(this.#options.directory, "files", name);
+  }
+
+  #run(...words: string[]) {
+    const [program, ...args] = [...this.#options.command, ...words];
+    return promisify(execFile)(program, args, { cwd: this.pathOf("") });
+  }
+
+  #spawn(agent: SecureAgent) {
+    const { command, directory } = this.#options;
+    const file = this.pathOf(`${agent.name}.json`);
+    writeFileSync(file, JSON.stringify(this.#configOf(agent)));
+    const log = join(directory, `${agent.name}.log`);
+    agent.start([...command, "agent", `-config-file=${file}`], log);
+  }
+
+  #waitUntilReady(agent: SecureAgent) {
+    return retry(START_LIMIT_MS, async () => {
+      type Checks = { CheckID: string; Status: string }[];
+      const checks = await this.manage<Checks>("GET", `/v1/health/node/${agent.name}`, "", agent);
+      const isAlive = checks.some((c) => c.CheckID === "serfHealth" && c.Status === "passing");
+      if (!isAlive) throw new Error(`${agent.name} is not alive in the catalog`);
+    });
+  }
+
+  #configOf({ name, role, address, token }: SecureAgent) {
+    const isServer = role === "server";
+    const tokens = {
+      agent: token,
+      default: this.#dnsToken,
+      ...(isServer && { initial_management: this.managementToken }),
+    };
+    return {
+      node_name: name,
+      bind_addr: address,
+      client_addr: address,
+      data_dir: isServer ? this.pathOf(name) : join(this.#clientsDirectory, name),
+      retry_join: this.servers.map((server) => server.address),
+      retry_interval: "1s",
+      leave_on_terminate: false,
+      log_level: "WARN",
+      disable_update_check: true,
+      ports: { https: 8501 },
+      limits: { http_max_conns_per_client: 10_000 },
+      encrypt: this.gossipKey,
+      acl: { enabled: true, default_policy: "deny", tokens },
+      tls: {
+        defaults: {
+          ca_file: this.pathOf("consul-agent-ca.pem"),
+          cert_file: this.pathOf(`${role}.pem`),
+          key_file: this.pathOf(`${role}-key.pem`),
+          verify_incoming: true,
+          verify_outgoing: true,
+        },
+        internal_rpc: { verify_server_hostname: true },
+      },
+      ...(isServer && { server: true, bootstrap_expect: SERVERS }),
+      ...this.#options.config,
+    };
+  }
+}

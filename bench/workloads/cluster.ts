@@ -1,0 +1,94 @@
+/** Durable writes, transactions and linearizable reads in a cluster of three servers. */
+import assert from "node:assert/strict";
+import { startClusters, type Cluster } from "../harness/cluster.ts";
+import { loadHttp, measureInTurns, type Case } from "../harness/load.ts";
+import { send, sendAll, type HttpRequest } from "../harness/requests.ts";
+import { KEYS, range, VALUE, type KvApi } from "../harness/workload-data.ts";
+import type { Comparison } from "../harness/workload.ts";
+
+let lastVersion = 0;
+/** Each key alternates between two new values, so that every write is a change. */
+const newValues = () => range(2).map(() => String(++lastVersion).padEnd(VALUE.length, "x"));
+const writes = (kv: KvApi) => newValues().flatMap((value) => KEYS.map((key) => kv.put(key, value)));
+const transaction = (kv: KvApi, group: number, value: string) =>
+  kv.putAll(range(64).map((i) => [`txn/${group}/${i}`, value]));
+const transactions = (kv: KvApi) =>
+  newValues().flatMap((value) => range(20).map((group) => transaction(kv, group, value)));
+const consistentReads = (kv: KvApi) => KEYS.map((key) => kv.get(key, "consistent"));
+
+async function prepare(cluster: Cluster) {
+  const { kv } = cluster;
+  const { url } = await cluster.leader();
+  await sendAll(
+    url,
+    KEYS.map((key) => kv.put(key, VALUE)),
+    64,
+  );
+  assert.equal(kv.resultsOf(await send(url, transaction(kv, 0, VALUE))).length, 64);
+  const read = await send((await cluster.follower()).url, kv.get("txn/0/63", "consistent"));
+  assert.equal(kv.valueOf(read), VALUE);
+}
+
+const rate = (
+  title: string,
+  role: "leader" | "follower",
+  connections: number,
+  requestsOf: (kv: KvApi) => HttpRequest[],
+) => ({
+  title,
+  unit: "/s",
+  better: "higher" as const,
+  measure: async (cluster: Cluster, seconds: number) =>
+    loadHttp(await cluster[role](), requestsOf(cluster.kv), connections, seconds),
+});
+
+const followerReads = rate(
+  "Consistent read at a follower, 64 clients",
+  "follower",
+  64,
+  consistentReads,
+);
+
+const cases: Record<string, Case> = {
+  "write-1": rate("Durable write, 1 client", "leader", 1, writes),
+  "write-64": rate("Durable write, 64 clients", "leader", 64, writes),
+  transaction: rate("Transaction of 64 writes, 4 clients", "leader", 4, transactions),
+  "follower-read-1": rate(
+    "Consistent read at a follower, 1 client",
+    "follower",
+    1,
+    consistentReads,
+  ),
+  "follower-read-64": {
+    ...followerReads,
+    async measure(cluster, seconds) {
+      const { program } = await cluster.leader();
+      const before = program.exactCpuSeconds();
+      const sample = await followerReads.measure(cluster, seconds);
+      const leaderUs = ((program.exactCpuSeconds() - before) * 1e6) / sample.count;
+      return { ...sample, otherRows: { "follower-read-leader": leaderUs } };
+    },
+  },
+};
+
+export const clusterWorkload: Comparison = {
+  name: "cluster",
+  title: "Three servers",
+  describe: () =>
+    `Values have 256 B. Writes go to the leader, and a majority syncs each before its response.`,
+  limitSeconds: 240,
+  compares: ["previous", "etcd", "bare"],
+  rows: {
+    ...cases,
+    "follower-read-leader": {
+      title: "CPU of the leader for each of these reads",
+      unit: "µs",
+      better: "lower",
+    },
+  },
+  async run(context) {
+    const clusters = await startClusters(context.products, context.directory, { servers: 3 });
+    for (const cluster of clusters) await prepare(cluster);
+    await measureInTurns(context, clusters, cases);
+  },
+};

@@ -1,0 +1,27 @@
+/** All workloads, in the order of the page. */
+import type { Comparison, Workload } from "../harness/workload.ts";
+import { clusterWorkload } from "./cluster.ts";
+import { coldWorkload } from "./cold.ts";
+import { failoverWorkload } from "./failover.ts";
+import { fleetWorkload } from "./fleet.ts";
+import { idleWorkload } from "./idle.ts";
+import { mixWorkload } from "./mix.ts";
+import { overloadWorkload } from "./overload.ts";
+import { serverWorkload } from "./server.ts";
+import { sizingWorkload } from "./sizing.ts";
+import { smallWorkload } from "./small.ts";
+import { startWorkload } from "./start.ts";
+
+export const COMPARISONS: readonly Comparison[] = [
+  mixWorkload,
+  fleetWorkload,
+  smallWorkload,
+  serverWorkload,
+  overloadWorkload,
+  clusterWorkload,
+  failoverWorkload,
+  startWorkload,
+  idleWorkload,
+  coldWorkload,
+];
+export const WORKLOADS: readonly Workload[] = [...COMPARISONS, sizingWorkload];

@@ -206,7 +206,7 @@ export class CacheFile implements SavedResults, AsyncDisposable {
       await platform.disk.replace(this.#path, withChecksum(text), { mode: 0o600 });
     } catch (error) {
       this.#isChanged = true;
-      // A full disk can still delete.
+      // The file still has revoked results. Delete it, which works even on a full disk.
       if (hasRevoked) await platform.disk.remove(this.#path);
       throw error;
     }

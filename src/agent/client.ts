@@ -223,7 +223,7 @@ function forwardSnapshots(
   { platform: { clock }, config: { datacenter }, tls }: ClientOptions,
   current: () => RemoteServer,
 ): Snapshots {
-  // A server treats an empty datacenter as an unknown one.
+  // A server treats an empty datacenter as an unknown one, so name the agent's own.
   const withDatacenter = (request: SnapshotOptions): SnapshotOptions => ({
     ...request,
     datacenter: request.datacenter === "" ? datacenter : request.datacenter,

@@ -149,7 +149,7 @@ export function withMaxStale(delegate: Delegate): Delegate {
       return reply.then((stale) => {
         const { meta } = stale as Partial<Answer<object>>;
         if (meta === undefined || meta.LastContactMs <= MaxStaleMs) return stale;
-        // The query has waited already.
+        // The stale query has waited already, so its repetition must not block again.
         const again = { ...args, Consistency: "default", MinQueryIndex: 0 };
         return delegate.call(method, again, options).then((current) => {
           const { value, meta: leaders } = current as Answer<object>;

@@ -163,7 +163,7 @@ export class CollectorMetrics implements Disposable {
 
   [Symbol.dispose](): void {
     this.#subscription?.[Symbol.dispose]();
-    // A later report must not subscribe again.
+    // Leave a placeholder, so that a later report does not subscribe again.
     this.#subscription = { [Symbol.dispose]: () => {} };
   }
 }

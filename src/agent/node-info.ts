@@ -66,7 +66,7 @@ export async function loadNodeId(
     if (source.dataDir !== "") await writeIdFile(disk, source.dataDir, id);
   }
   if (!hasRaft(source)) return id;
-  // A server starts with a full disk too.
+  // A failure is only logged, because a server must start with a full disk too.
   await repairCopies(disk, logger, source, id).catch((error: unknown) =>
     logger.warn("Could not store the node ID", { error: messageOf(error) }),
   );

@@ -60,7 +60,7 @@ function announceQuota({ config, platform, logger }: Base, { pools }: Cluster): 
   const tags = pools.lan.member(config().nodeName)?.tags ?? {};
   const next = { ...tags, ...quotaTag(config(), platform.host) };
   if (next[QUOTA_TAG] === tags[QUOTA_TAG]) return;
-  // The tags have changed also if the broadcast times out.
+  // The local tags have changed even if the broadcast times out, so a failure is only logged.
   pools.lan
     .setTags(next)
     .catch((error) =>

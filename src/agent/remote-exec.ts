@@ -132,7 +132,7 @@ export class RemoteExec implements AsyncDisposable {
   #argvOf([program, ...rest]: readonly string[], command: string): Argv {
     if (program !== undefined) return [program, ...rest];
     const shell = this.#options.platform.host.env("SHELL") || "/bin/sh";
-    // One pipe for stdout and stderr keeps their order.
+    // The outer shell joins stdout and stderr into one pipe, which keeps their order.
     return ["/bin/sh", "-c", 'exec "$@" 2>&1', "sh", shell, "-c", command];
   }
 

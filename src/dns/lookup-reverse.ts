@@ -63,7 +63,7 @@ export class ReverseLookup {
   ): Promise<string | undefined> {
     const text = ipText(address);
     const { value } = await delegate.call("Catalog.ServiceNodes", instancesAtQuery(dns, text));
-    // The result also contains services with a matching tagged address.
+    // The result also contains services with a matching tagged address, which must not count.
     return value.ServiceNodes.find(({ ServiceAddress }) => ServiceAddress === text)?.ServiceName;
   }
 }

@@ -98,7 +98,8 @@ const emptyNonTerminal = ({ datacenter }: Scope): Lookup => ({
 
 const parseServiceLookup = inScope((name, scope) => {
   const [first = "", second = ""] = name;
-  // Every service has a name below this one, such as _web._tcp.service.consul.
+  // `_tcp.service` has no records, but every service has a name below it, such as
+  // `_web._tcp.service.consul`.
   if (name.length === 1 && first === "_tcp") return emptyNonTerminal(scope);
   const isRfc2782 = name.length === 2 && first.startsWith("_") && second.startsWith("_");
   const service = isRfc2782 ? first.slice(1) : (name.at(-1) ?? "");

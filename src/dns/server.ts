@@ -145,7 +145,7 @@ function limitOutstanding(handle: Handle): Handle {
   let count = 0;
   return (message, transport, client, token) => {
     if (count >= CONNECTIONS_MAX * OUTSTANDING_MAX) return undefined;
-    // The message is a part of a larger buffer.
+    // Copy the message, because it is a view that would keep a larger buffer in memory.
     const reply = handle(Buffer.from(message), transport, client, token);
     if (!(reply instanceof Promise)) return reply;
     const weight = Math.ceil(message.length / BYTES_PER_QUERY);

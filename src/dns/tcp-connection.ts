@@ -57,7 +57,7 @@ export class Connection {
       this.#pending = this.#pending.length === 0 ? chunk : Buffer.concat([this.#pending, chunk]);
       this.#handleMessages();
     });
-    // A client can close its side before it has all replies.
+    // A client can close its side before it has all replies, so ours must stay open.
     stream.allowHalfOpen = true;
     stream.once("end", () => this.#handleMessages());
     stream.on("drain", () => {

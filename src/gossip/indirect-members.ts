@@ -86,7 +86,7 @@ export class IndirectMembers implements Disposable {
     const body = { SeqNo: series.number, Node: name, ...source };
     packets.sendAlone(addressOf(member), [{ kind: "ping", body }], "none");
     series.timer = clock.after(profile.probeIntervalMs, () => {
-      // A suspect may have failed altogether.
+      // The silence of a suspect does not count, because it may have failed altogether.
       if (member.state === "alive") series.lostCount += 1;
       this.#ping(name, series);
     });

@@ -51,7 +51,7 @@ export async function joinAll(addresses: readonly string[], options: JoinOptions
     }
   }
   if (joinedCount === 0 && failures.length > 0) throw allFailed(failures);
-  // The only success may be the exchange with this node itself.
+  // Log the failures even after a success, which may be only the exchange with this node itself.
   for (const reason of failures) logger.warn(`memberlist: ${reason}`);
   return joinedCount;
 }

@@ -233,7 +233,8 @@ export class Prober implements Disposable {
     if (this.#probe !== probe) return;
     const { profile, onAck } = this.#options;
     this.#end(probe, "acked");
-    // A later ack was probably delayed by an event loop.
+    // An ack after the probe timeout was probably delayed by an event loop, so it is no measurement
+    // of the round trip.
     if (rttMs < profile.probeTimeoutMs) onAck(probe.target, rttMs, payload);
   }
 
@@ -246,7 +247,7 @@ export class Prober implements Disposable {
     this.#probe = undefined;
     const tookMs = clock.now() - probe.startedAt;
     meter.sample("memberlist.probeNode", tookMs);
-    // Scheduled first: the callback below may stop this node.
+    // Schedule the next probe first, because the callback below may stop this node.
     this.#arm(Math.max(0, profile.probeIntervalMs - tookMs));
     const { name } = probe.target;
     switch (outcome) {

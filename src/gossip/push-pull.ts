@@ -89,7 +89,7 @@ export class PushPulls {
     try {
       await this.exchange(addressOf(peer), "refresh");
     } catch (error) {
-      // The next exchange may be with another member.
+      // A failure is only logged, because the next exchange may be with another member.
       logger.warn(`memberlist: Push/Pull with ${peer.name} failed: ${messageOf(error)}`);
     }
   }
@@ -144,7 +144,7 @@ export class PushPulls {
     if (isJoin) delegate.checkMerge(members);
     for (const member of members) {
       membershipDriver.receive(memberMessageOf(member, membership.local.name));
-      // Each of thousands of new members causes an event.
+      // Each of thousands of new members causes an event, so let other work run in between.
       if (!scheduler.mayStart("normal")) yield;
     }
     if (userState.length > 0) delegate.mergeRemoteState(userState, isJoin);

@@ -42,7 +42,8 @@ async function collectInTime<Item, Result>(
       stopped.throwIfAborted();
       using deadline = deadlineSignal(clock, timeoutMs, { signal: stopped });
       const { signal } = deadline;
-      // A lookup of a host name cannot be canceled.
+      // The lookup of a host name cannot be canceled, so stop waiting for it when the signal
+      // aborts.
       const aborted = new Promise<never>((_, reject) => signal.addEventListener("abort", reject));
       return await Promise.race([ask(item, signal), aborted]).finally(() => deadline.abort());
     }),

@@ -69,7 +69,7 @@ export class Suspicion {
   constructor(by: string, memberCount: number, settings: SuspicionSettings, now: Instant) {
     const { suspicionMult, suspicionMaxTimeoutMult, probeIntervalMs } = settings;
     const expected = suspicionMult - 2;
-    // Neither the suspect nor this node can confirm.
+    // Neither the suspect nor this node can confirm, so only `memberCount - 2` members can.
     this.expected = memberCount - 2 < expected ? 0 : expected;
     this.#minMs = suspicionMinMs({ mult: suspicionMult, memberCount, probeIntervalMs });
     this.#maxMs = suspicionMaxTimeoutMult * this.#minMs;
@@ -169,7 +169,7 @@ export class SuspicionQueue {
   confirm(name: string, by: string): boolean {
     const entry = this.#byName.get(name);
     if (entry?.suspicion.confirm(by) !== true) return false;
-    // A confirmation makes the deadline earlier.
+    // A confirmation makes the deadline earlier, so the entry moves up in the heap.
     this.#rise(entry);
     return true;
   }

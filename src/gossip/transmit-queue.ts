@@ -75,13 +75,13 @@ export class TransmitQueue {
       }
     }
     this.#length -= taken.length;
-    // Oldest first, so that most are appended in the next tier.
+    // Insert the oldest message first, so that most are simply appended to the next tier.
     for (const entry of taken.toReversed()) {
       entry.transmitCount += 1;
       if (entry.transmitCount < transmitLimit) this.#insert(entry);
       else this.#removeKey(entry);
     }
-    // Last, because the callback may add messages.
+    // Call the callbacks last, because they may add messages.
     for (const { transmitCount, onDone } of taken) {
       if (transmitCount >= transmitLimit) onDone?.();
     }

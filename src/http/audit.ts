@@ -24,7 +24,7 @@ export async function withAudit(
   { audit, request, route, isWrite, described }: AuditOptions,
   handle: () => HttpResponse | Promise<HttpResponse>,
 ): Promise<HttpResponse> {
-  // Before the handler: a logout deletes the token.
+  // Resolve the token before the handler runs, because a logout deletes it.
   const accessor = isWrite ? await accessorOf(request) : undefined;
   const report = async (status: number, error: string, result?: unknown): Promise<void> => {
     const isDenied = status === 403 || request.denial !== "" || DENIED_KEYRING.test(error);

@@ -57,7 +57,8 @@ export function isBlocked(
       : blockEndpoints.some((prefix) => foldCase(other).startsWith(foldCase(prefix)));
   if (isPathBlocked(path)) return true;
   if (path.startsWith(KV)) {
-    // The response tells whether the lock's key has this fencing number.
+    // The response tells whether the lock's key has this fencing number, so that key must not be
+    // blocked either.
     if (query.has("lock") && isPathBlocked(`${KV}${query.get("lock")}`)) return true;
     const isTree = TREE_PARAMETERS.some((name) => query.has(name));
     return isTree && isTreeBlocked(blockEndpoints, path.slice(KV.length));

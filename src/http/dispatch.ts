@@ -157,7 +157,7 @@ export class Dispatcher {
     const use = request?.use;
     if (use && !response.stream) recorder.usage?.end(use, response.status === 403);
 
-    // A stream can outlast the start of a recording.
+    // A streamed response is always counted, because it can last until a recording starts.
     const isCounted = recorder.isRecording || response.stream !== undefined;
     const options: ResponseOptions = {
       extraHeaders: settings.extraHeaders,

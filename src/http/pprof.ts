@@ -26,7 +26,7 @@ export function encodeCpuProfile({ nodes, startTime, endTime }: Profiler.Profile
   for (const { id, callFrame, hitCount = 0 } of nodes) {
     if (hitCount === 0 || callFrame.functionName === "(idle)") continue;
     const stack: Runtime.CallFrame[] = [];
-    // The root is not a function.
+    // The root of the profile, which has no parent, is not a function, and is left out.
     for (let at = byId.get(id); at !== undefined && parents.has(at.id); at = parents.get(at.id)) {
       stack.push(at.callFrame);
     }

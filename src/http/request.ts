@@ -216,7 +216,7 @@ const OPEN_OBJECT = 0x7b;
 /** Estimates the memory of a JSON text after decoding. Braces in strings count as objects too. */
 export function estimateDecodedBytes(json: Uint8Array): number {
   let count = 0;
-  // A body with more values is refused before it is decoded.
+  // Stop counting at the limit, because a body with more values is refused before it is decoded.
   for (
     let at = 0;
     count < LIMITS.request_values.value && (at = json.indexOf(OPEN_OBJECT, at) + 1) > 0;

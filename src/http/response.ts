@@ -199,7 +199,7 @@ const compressionQueues = Array.from({ length: 4 }, () => new SerialQueue());
 function compress(bytes: Uint8Array): Encoded | Promise<Encoded> {
   if (bytes.length < GZIP_ASYNC_MIN_BYTES) return encodedBytes(gzipSync(bytes));
   if (compressionCount < COMPRESSIONS_MAX) return compressInThread(bytes);
-  // Level 0 only copies the bytes.
+  // Too many compressions are running. Level 0 only copies the bytes into the gzip format.
   return encodedBytes(gzipSync(bytes, { level: 0 }));
 }
 
@@ -208,7 +208,7 @@ async function compressInThread(bytes: Uint8Array): Promise<Encoded> {
   try {
     const queue = compressionQueues.shift() as SerialQueue;
     compressionQueues.push(queue);
-    // A constant of this module would load zlib at each start.
+    // Promisify `gzip` only here, because a constant of this module would load zlib at each start.
     return encodedBytes(await queue.run(() => promisify(gzip)(bytes)));
   } finally {
     compressionCount -= 1;
@@ -294,7 +294,8 @@ export function cachedJsonBody<V extends object, T extends TSchema>(
     if (known !== undefined) return known;
     const json: Json = (variant) => encode(select(value), variant);
     const body = new CachedBody(json, value);
-    // Has no effect on a frozen value.
+    // Cache the body on its value. `Reflect.defineProperty` just has no effect if the value is
+    // frozen.
     Reflect.defineProperty(value, cached, { value: body });
     return body;
   };

@@ -51,7 +51,7 @@ export function resolveTarget(exchange: Exchange, rules: TargetRules): Target | 
   if (exchange.headers.host === undefined && exchange.httpVersionMinor === 1) {
     return rejectHost(exchange, "missing required Host header");
   }
-  // Proxies and the agent could choose different ones.
+  // With several Host headers, a proxy and the agent could choose different ones.
   if (exchange.hostCount > 1) return rejectHost(exchange, "too many Host headers");
   const target = parseTarget(exchange.url, rules);
   if (target.kind === "target") return target;

@@ -79,7 +79,7 @@ const encodeAtOnce = (encoding: LargeEncoding): Promise<Encoded> => encoding(asy
 
 function allHeaders({ headers }: HttpResponse, options: ResponseOptions): string[] {
   const own = options.generation === "current" ? headers : withoutNewHeaders(headers);
-  // Faster than `concat` or two spreads.
+  // Copying and pushing is faster than `concat` or two spreads.
   const all = own.slice();
   for (const text of options.extraHeaders) all.push(text);
   if (options.negotiates) all.push("Vary", "Accept-Encoding");

@@ -60,7 +60,8 @@ export class DiskWriter {
     try {
       await appended;
     } catch (error) {
-      // Truncated before they were durable: the core has truncated them too.
+      // A failure is harmless if the entries were truncated before they were durable, because the
+      // core has truncated them too.
       if (!wasAppended || isStored()) throw error;
     }
   }

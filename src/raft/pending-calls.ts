@@ -46,7 +46,8 @@ export class PendingCalls<Result> {
   startUntilApplied(begin: (call: CallId) => void): Promise<AppliedCall<Result>> {
     return this.#add(begin, (resolve) => ({
       done: () => {},
-      // Register now: leadership can be lost before a later microtask.
+      // Register for the result at once, because the leadership can be lost before a later
+      // microtask.
       accepted: (at) => {
         const applied = this.#resultAt(at);
         resolve(applied.then((result) => ({ index: at.index, result })));

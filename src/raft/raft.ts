@@ -576,7 +576,7 @@ class RaftServer<Result> implements Raft<Result> {
       const peer = this.#peer(to);
       if (peer === undefined) throw new Error(`unknown address of ${to}`);
       const { index } = this.#core.state.log.snapshot;
-      // The newest snapshot may have been set aside.
+      // The newest snapshot may have been set aside as damaged. Then take a new one before sending.
       this.#snapshotter.takeThrough(index);
       if ((this.#options.snapshots.newest?.index ?? 0) < index) await this.#snapshotter.idle();
       const { response, lastIndex } = await sendNewestSnapshot(this.#options, peer, term);

@@ -148,7 +148,7 @@ export class AclClient implements PermissionSource {
     if (cached?.found === undefined) return this.#waitForRefresh(id);
     if (clock.now() >= cached.refreshAt) {
       if (config().acl.downPolicy !== "async-cache") return this.#waitForRefresh(id);
-      // A failure is logged, and an unknown token is cached.
+      // The refresh logs its own failure, and caches an unknown token, so its error can be ignored.
       this.#refresh(id).catch(() => {});
     }
     return this.#permissionsOf(cached);
@@ -159,7 +159,7 @@ export class AclClient implements PermissionSource {
     const sizeBytes = isFirstOfValidToken ? 0 : TOKEN_BYTES + 2 * id.length;
     if (!this.#waiting.grow(sizeBytes)) throw this.#waiting.exceeded();
     const resolved = await this.#refresh(id).finally(() => this.#waiting.shrink(sizeBytes));
-    // Thousands of requests can wait for one token.
+    // Thousands of requests can wait for one token, so the scheduler spreads their continuations.
     await this.#options.scheduler.wait("normal", clientOfToken(id));
     return resolved;
   }
@@ -169,7 +169,7 @@ export class AclClient implements PermissionSource {
     let { found } = cached;
     if (found === undefined || isExpired(found.token, clock.wallMs())) throw tokenNotFound();
     const { defaultPolicy } = config().acl;
-    // A reload can change the default policy.
+    // A reload can change the default policy, and the permissions must then be computed again.
     if (found.defaultPolicy !== defaultPolicy) found = resolveWith(defaultPolicy, found);
     cached.found = found;
     return this.recorder.observe(found.resolved);
@@ -187,7 +187,7 @@ export class AclClient implements PermissionSource {
 
   async #resolveNow(id: string): Promise<ResolvedToken> {
     try {
-      // Refused if a policy was unlinked between two calls.
+      // The stale read is refused if a policy was unlinked from the token between two of its calls.
       const first = await this.#fetch(id, "stale").catch((error: unknown) => {
         if (isForbidden(error)) return undefined;
         throw error;

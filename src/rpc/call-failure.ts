@@ -205,10 +205,11 @@ export function serverFaultOf(error: unknown, target: "own" | "remote"): Outcome
   const outcome = interruptionOf(error);
   if (outcome !== undefined) return outcome;
   if (REFUSALS.some((cause) => hasCause(error, cause))) return "not sent";
-  // The limit of a reply applies after its write.
+  // A server can hit the limit for a reply after it has applied the write, so the outcome is
+  // unknown.
   if (isOverloaded(error)) return "unknown";
   if (target === "remote") return undefined;
-  // The server cannot reach its leader.
+  // The server could not reach its leader, so it has not forwarded the call.
   if (hasCause(error, NOT_SENT)) return "not sent";
   return isSilence(error) ? "unknown" : undefined;
 }

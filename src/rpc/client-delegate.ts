@@ -42,7 +42,7 @@ export function clientDelegate(options: ClientDelegateOptions): Delegate {
     isOverloaded,
     noLeader: (failure) => {
       if (servers.count === 0) return noServers();
-      // A server without a quorum names the missing ones.
+      // A server without a quorum names the missing servers in its error, so keep that text.
       return new RollcallError(
         "raft/no-leader",
         /No cluster leader: .*/.exec(messageOf(failure))?.[0],

@@ -48,7 +48,7 @@ const RETRIES_PER_TIMEOUT = 16;
 /** Returns the arguments for the repetition of a call: a blocking query has waited already. */
 export function returningEarly<A>(args: A): A {
   const { MinQueryIndex = 0 } = args as Partial<QueryOptions>;
-  // 0 would be the server's default.
+  // Use the shortest wait time. 0 would select the server's default.
   return MinQueryIndex > 0 ? { ...args, MaxQueryTimeMs: 1 } : args;
 }
 

@@ -61,7 +61,7 @@ export function catalogInstances(
         listener(found.value.instance);
       };
 
-      // One config entry can change thousands of proxies.
+      // One config entry can change thousands of proxies, so each is updated in a job of its own.
       const job: Job = { priority: "bulk", client: "proxies", run };
       const waiter = { wake: () => scheduler.add(job) };
       const subscription = consensus.onCondition(waiter.wake);

@@ -184,7 +184,7 @@ export class FeatureGates implements Gates {
     // all servers.
     const counts = (id: string): boolean => gate.staysOpen === true || !isUnproven(id);
     const known = servers().filter(({ id }) => counts(id));
-    // A development agent does not advertise the features of Rollcall.
+    // A development agent does not advertise the features of Rollcall, so add them to its own tags.
     const tagsOf = ({ id, tags }: KnownServer): ServerTags =>
       id === ownId ? { ...tags, Features: { ...tags.Features, pv: 1 } } : tags;
     return (

@@ -83,7 +83,8 @@ export async function listenRpc(options: RpcPortOptions): Promise<RpcPort> {
       server.serve(stream, kind, from, ...more);
     },
     raft: (stream, from, onRequest) => {
-      // Other clients must not be able to interrupt the replication.
+      // Servers have a memory pool of their own, so that other clients cannot interrupt the
+      // replication.
       const pool = options.isServerAddress(from) ? "raft" : "requests";
       const own = new StreamMemory(memory, stream, from, pool);
       if (!own.add(CONNECTION_BYTES)) return;
@@ -143,7 +144,7 @@ class LazyGrpcServer {
       this.loaded = await (this.#loading ??= this.#load());
       this.loaded.accept(stream, from);
     } catch (error) {
-      // An update can have replaced the files.
+      // The code is loaded on demand, and an update of Rollcall can have replaced its files.
       this.#logger.error("Cannot start the gRPC server", { error: messageOf(error) });
       this.#loading = undefined;
       stream.destroy();

@@ -69,7 +69,8 @@ export class TokenCatchUp {
    */
   async waitForLeader(): Promise<boolean> {
     if (this.#options.isReady()) return true;
-    // A running call may have been answered before the caller's write.
+    // A call that is already running may have been answered before the caller's write, so queue
+    // another one.
     return (this.#queued ??= this.#waits.run(async () => {
       this.#queued = undefined;
       const { leadersIndex, consensus } = this.#options;

@@ -93,7 +93,8 @@ async function configuredServerAddresses(
   for (const text of await discoverAddresses(entries, { platform, logger }, signal)) {
     try {
       const parsed = parseJoinAddress(text, ports.server);
-      // In the addresses to join, a port is that of gossip.
+      // A port in the addresses to join is that of gossip, so those addresses get the RPC port
+      // instead.
       const port = autoConfig.isEnabled ? parsed.port : ports.server;
       for (const host of await platform.network.resolve(parsed.host)) {
         addresses.add(hostPort({ host, port }));

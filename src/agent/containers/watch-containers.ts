@@ -161,7 +161,8 @@ class ContainerWatch {
         if (current !== undefined && current.Status !== "running") continue;
         for (const { ID } of found.services) wanted.add(ID);
         if (current === undefined) {
-          // The services stay as they are, and their checks decide.
+          // The container's state is unknown. Its services stay registered, and their checks
+          // decide.
           isComplete = false;
           continue;
         }
@@ -228,7 +229,7 @@ class ContainerWatch {
     if (entry?.token !== definition.Token || !sameRecord(entry.registered, service)) return false;
     return checks.every((check) => {
       const known = state.checks.get(check.CheckID)?.definition;
-      // The initial status of a check is not a change.
+      // The initial status of a check is not a change, so it is left out of the comparison.
       return known !== undefined && sameRecord(known, { ...check, Status: known.Status });
     });
   }

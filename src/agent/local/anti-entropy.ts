@@ -264,7 +264,7 @@ export class AntiEntropy implements Disposable {
     const Consistency = this.#hasCompared && !nameConflict.isContested ? "stale" : "default";
     const Token = this.#options.config().tokens.agent;
     const query = { ...DEFAULT_QUERY, Consistency, Node: name, Token } as const;
-    // Sent together, the reads wake the server once.
+    // Both reads are sent together, so that they wake the server only once.
     const [services, checks] = await Promise.all([
       delegate.call("Catalog.NodeServices", query),
       delegate.call("Health.NodeChecks", query),
@@ -377,7 +377,7 @@ export class AntiEntropy implements Disposable {
       agent,
       configFileServiceRegistration,
       defaultToken,
-      // The service of a check can have another name now.
+      // The service of the check can have another name by now, so try that service's token too.
       state.services.get(removal.serviceId)?.token || defaultToken,
     ];
 
@@ -387,7 +387,7 @@ export class AntiEntropy implements Disposable {
       if (!isForbidden(refusal)) break;
     }
 
-    // Another client has deregistered it already.
+    // An unknown record is no failure: another client has deregistered it already.
     if (isUnknownRecord(refusal, kind)) refusal = undefined;
     removed.delete(id);
     if (refusal !== undefined) this.#refusedRemovals[kind].set(id, removal);
@@ -492,7 +492,8 @@ export class AntiEntropy implements Disposable {
     const register = (as: string): Promise<unknown> =>
       this.#registerChecks(info, { service: null, checks: [entry], token: as });
     let refusal = await register(token);
-    // The agent's token may write the checks of its node.
+    // If the check's token was deleted, use the agent's token, which may write the checks of its
+    // node.
     const isTokenGone = isForbidden(refusal) && messageOf(refusal).includes("ACL not found");
     if (isTokenGone && ServiceID === "") {
       refusal = await register(this.#options.config().tokens.agent);

@@ -140,7 +140,7 @@ export function safeRemovalsOf(
     const checks = serviceId === "" ? [] : state.checksOfService(serviceId);
     if (checks.length === 0 || !checks.every(isUnwritten)) waiting.delete(serviceId);
   }
-  // No check replaces that of the maintenance mode.
+  // The check of the maintenance mode has no successor, so its removal never waits for one.
   const mustWait = (id: string): boolean =>
     waiting.has(serviceOf(id)) && !id.startsWith(SERVICE_MAINTENANCE_PREFIX);
   const successors = successorsOf(state, removedIds);
@@ -198,7 +198,7 @@ export function sameNode(remote: Node, info: NodeInfo): boolean {
  * also in the catalog.
  */
 export function sameService(remote: NodeService, service: NodeService): boolean {
-  // The state store adds the virtual IPs.
+  // The state store adds virtual IPs to a service, so they are no difference.
   const virtual = Object.entries(remote.TaggedAddresses ?? {}).filter(
     ([tag]) => tag === VIRTUAL_IP_TAG || isGatewayVirtualIpTag(tag),
   );

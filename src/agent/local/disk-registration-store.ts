@@ -80,7 +80,7 @@ export async function readStoredServices(
     try {
       if (bytes !== undefined) services.push(decodeService(verifiedText(bytes)));
     } catch {
-      // The start moves this file to `broken/`.
+      // Skip an unreadable file. The start of the agent moves it to `broken/`.
     }
   }
   return services;
@@ -239,7 +239,7 @@ class DiskRegistrationStore implements RegistrationStore {
   async save({ services, checks }: RegistrationIds): Promise<void> {
     const owners = new Set(services.map(serviceKey));
     for (const id of checks) {
-      // They differ if the check has moved to another service.
+      // The new and the stored owner differ if the check has moved to another service.
       for (const owner of [this.#ownerOf(id), this.#owners.get(id)]) {
         if (owner !== undefined) owners.add(owner);
       }

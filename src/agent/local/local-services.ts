@@ -93,7 +93,7 @@ export class LocalServices {
     definition: ServiceDefinition,
     options: RegisterServiceOptions,
   ): Promise<void> {
-    // Both are valid before either is registered.
+    // Validate the service and its sidecar before either is registered.
     const service = this.#prepare(definition, options.origin);
     const sidecar = this.#prepareSidecar(definition, options);
     const prepared = sidecar === undefined ? [service] : [service, sidecar];
@@ -234,7 +234,7 @@ export class LocalServices {
    * catalog.
    */
   restoreService({ service: stored, token, isSidecar }: PersistedService): void {
-    // Consul stores proxies and gateways without these addresses.
+    // Consul stores proxies and gateways without their default tagged addresses, so add them here.
     const service = { ...stored, TaggedAddresses: withDefaultTaggedAddresses(stored) };
     this.#options.state.putService(service, { token, isSidecar, origin: "api" });
     this.#options.memory?.put(service);
@@ -402,7 +402,7 @@ export class LocalServices {
   ): Promise<void> {
     this.#options.state.setCaller("service", services, callerToken);
     this.#options.state.setCaller("check", checks, callerToken);
-    // All run concurrently. A sync never rejects.
+    // The sync and the writes to the disk run concurrently. A sync never rejects.
     const synced = this.#options.sync();
     await Promise.all([
       this.#options.store.save({ services, checks }),

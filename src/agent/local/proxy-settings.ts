@@ -157,10 +157,11 @@ export class ProxySettings implements Disposable {
     let isRefused = firstIndex === undefined;
     while (!signal.aborted) {
       try {
-        // The queries of hundreds of proxies can be due together.
+        // The queries of hundreds of proxies can be due together, so let other work run between
+        // them.
         await platform.scheduler.yield("normal", clientOfToken(request.Token), signal);
         const { index, isChanged } = await this.#refresh(id, { ...request, MinQueryIndex }, signal);
-        // A lower index: the servers have restored a snapshot.
+        // A lower index means that the servers have restored a snapshot. Start again from 0.
         MinQueryIndex = index < MinQueryIndex ? 0 : index;
         if (isChanged) onChange();
         isRefused = false;

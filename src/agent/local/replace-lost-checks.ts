@@ -37,7 +37,7 @@ export async function replaceLostChecks(
     });
   };
   const tryReplace: Replace = async (checkId, serviceId) => {
-    // Deletes the stored status, which can be passing.
+    // Deregister the check first, which deletes its stored status. That status can be passing.
     await services.deregisterCheck(checkId).catch(ignoreDisk);
     await replace(checkId, serviceId).catch(ignoreDisk);
   };

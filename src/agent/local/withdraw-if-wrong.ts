@@ -65,7 +65,7 @@ export async function withdrawIfWrong(
 ): Promise<void> {
   const hasFailed = unreportedFailuresOf(state, ServiceID).length > 0;
   if (!hasFailed && !outdated.has(ServiceID)) return;
-  // The leader registers this service.
+  // The leader registers the service `consul`, so this agent must not withdraw it.
   if (foldCase(ServiceID) === CONSUL_SERVICE) return;
   const { datacenter: Datacenter, name: Node } = node();
   const request = { Datacenter, Node, ServiceID, CheckID: "", Token: config().tokens.agent };

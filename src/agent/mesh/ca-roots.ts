@@ -91,7 +91,7 @@ export class CaRootsCache implements Disposable {
     const { signal } = this.#stopped;
     const first = await this.#options.delegate.call("ConnectCA.Roots", DEFAULT_QUERY, { signal });
     signal.throwIfAborted();
-    // Another call may have been faster.
+    // A concurrent call may have started the watch already.
     return (this.#last ??= this.#watch(first));
   }
 

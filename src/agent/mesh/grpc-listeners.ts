@@ -36,7 +36,7 @@ export async function startGrpcListeners(
     try {
       (await server).accept(stream, peer.host);
     } catch (error) {
-      // An update can have replaced the files.
+      // The code is loaded on demand, and an update of Rollcall can have replaced its files.
       logger.error("Cannot start the gRPC server", { error: messageOf(error) });
       server = undefined;
       stream.destroy();
@@ -61,7 +61,8 @@ export async function startGrpcListeners(
       try {
         scope.use(await platform.network.listen(local, (...accepted) => void accept(...accepted)));
       } catch (error) {
-        // Several servers without peerings can share an address.
+        // Several servers without peerings can share an address, so a port that only peers need may
+        // be taken. That is no reason to stop.
         if (accept !== serveSecured || !config().isGrpcTlsOnlyForPeers) throw error;
         const text = "Peers cannot dial this server. Set ports.grpc_tls to a free port, or to -1";
         logger.warn(text, { error: messageOf(error) });

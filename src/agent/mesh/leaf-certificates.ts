@@ -206,7 +206,8 @@ export class LeafCertificates implements Disposable {
       counts.set(token, (counts.get(token) ?? 0) + step);
       if (counts.get(token) === 0) counts.delete(token);
     };
-    // A request continues after its client has disconnected.
+    // A request continues after its client has disconnected, so the number of pending ones is
+    // limited.
     const limit = LIMITS.pending_certificates.value;
     if (counts.get(token) === limit / 4 || this.#pendingCount === limit) {
       const text = "Too many pending certificate requests: try again later";

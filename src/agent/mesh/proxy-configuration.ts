@@ -402,7 +402,8 @@ export class ProxyConfiguration implements Disposable {
    */
   *#encodeAll(snapshot: ProxySnapshot, resourcesOf: Translate): Steps<Encoded> {
     const encoded = yield* this.#encode(snapshot, resourcesOf);
-    // During a change, Envoy has the old and the new names.
+    // The limit must fit the names twice, because during a change Envoy has the old and the new
+    // ones.
     if (2 * measureRequest(encoded.resources) > LIMITS.xds_request_size.value) {
       throw new LimitError("xds_request_size", "an Envoy could not list all clusters of the proxy");
     }
@@ -414,7 +415,7 @@ export class ProxyConfiguration implements Disposable {
   *#encode(snapshot: ProxySnapshot, resourcesOf: Translate): Steps<Encoded> {
     const { memory, recent } = this.#options;
     const last = this.#encoded;
-    // Most changes concern only instances.
+    // Most changes concern only instances. Then only the endpoints are encoded again.
     if (last?.snapshot !== undefined && differsOnlyInInstances(last.snapshot, snapshot)) {
       const reusable = [last.resources.endpoints, recent.endpoints];
       recent.endpoints = yield* encodeEndpoints(snapshot, reusable);

@@ -84,7 +84,7 @@ export const querySource = <M extends QueryName>(
         resize(memoryUpTo(value, options.memory.poolBytes("mesh")));
         emit(value);
       }
-      // A lower index: the servers have restored a snapshot.
+      // A lower index means that the servers have restored a snapshot. Start again from 0.
       return meta.Index < minIndex ? 0 : meta.Index;
     }),
 });

@@ -39,7 +39,8 @@ export function readApiGateway(
   const apiListeners = gateway && bound ? apiListenersOf(gateway, bound, find) : [];
   if (!isComplete) return undefined;
   const services = apiListeners.flatMap(({ routes }) => routes.flatMap(servicesOf));
-  // A service has one cluster, whichever route leads to it.
+  // A service has one cluster, whichever route leads to it, so the first limits apply to all
+  // routes.
   const limits = new Map<string, ApiGateway["Defaults"]>();
   for (const one of services) limits.set(one.Name, limits.get(one.Name) ?? one.Limits);
   limits.delete("");

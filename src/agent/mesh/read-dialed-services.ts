@@ -56,7 +56,7 @@ export function readDialedServices(
   const query = { ...DEFAULT_QUERY, Token, ServiceName: source };
   const listed = readRequiredQuery(context, "Internal.IntentionUpstreams", query, read)?.Services;
   if (listed === undefined) return undefined;
-  // The wildcard of a terminating gateway has a virtual IP too.
+  // The wildcard of a terminating gateway has a virtual IP too, but it is no service.
   const permitted = listed.map(({ Name }) => Name).filter((name) => name !== "*");
   const imported = readImportedServices(context, Token, read);
   const count = permitted.length + imported.length;
@@ -75,7 +75,7 @@ export function readDialedServices(
       .filter(({ upstream }) => upstream.DestinationPeer === "")
       .map((one) => [one.upstream.DestinationName, one]),
   );
-  // The list lacks the service itself.
+  // The list of permitted services lacks the proxy's own service, so add it.
   const own = registeredNames.has(source) ? [source] : [];
   const others = [...permitted, ...own].filter((name) => !explicit.has(name));
 

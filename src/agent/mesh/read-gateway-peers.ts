@@ -61,7 +61,7 @@ export function withPeers(
     trustBundles,
     exported,
     upstreams: exported.map(({ upstream }) => upstream),
-    // Of several with the same name, the last one applies.
+    // Of several destinations with the same name, the last one applies.
     destinations: [
       ...trustBundles.toReversed().flatMap((bundle) => readImports(context, bundle, Token, read)),
       ...(forServers ? readServers(context, gateway, Token, read) : []),
@@ -108,7 +108,7 @@ const asExported = oncePer((chain: DiscoveryChain): DiscoveryChain => {
   const primary = new Set(nodes.map(([, { Resolver }]) => Resolver?.Target));
   return {
     ...chain,
-    // Starts the names of the clusters.
+    // This text becomes the prefix of the clusters' names.
     CustomizationHash: "exported",
     Nodes: Object.fromEntries(
       nodes.map(([name, node]) => [

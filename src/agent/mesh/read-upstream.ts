@@ -87,7 +87,7 @@ export function readUpstream(
     const target = { Service: DestinationName, Peer, MeshGateway };
     const chain = singleTargetChain(upstream, context.config().datacenter, target);
     const found = readTargets(context, upstream, chain, Token, read);
-    // The peer decides about the protocol.
+    // The protocol of an imported service is the one that the peer reports.
     const Protocol = found?.peered?.get(ONLY_TARGET)?.protocol;
     return found && Protocol ? { ...found, chain: { ...found.chain, Protocol } } : undefined;
   }
@@ -253,7 +253,8 @@ function readInstances(
   if (datacenter === own || (!isLocal && MeshGateway.Mode !== "remote")) return proxies;
   const gateways = readGateways(context, isLocal ? own : datacenter, Token, read);
   if (proxies === undefined || gateways === undefined) return undefined;
-  // Envoy cannot see the health of instances behind gateways.
+  // Envoy cannot see the health of instances behind gateways. So the target gets no gateways while
+  // no instance is healthy.
   if (!(Subset.OnlyPassing ? hasPassing : hasHealthy)(proxies)) return [];
   return isLocal ? withoutWanAddresses(gateways) : gateways;
 }

@@ -109,7 +109,7 @@ export const isPermissive = (
 const providerNamesOf = oncePer(
   (intentions: ProxySnapshot["intentions"]): ReadonlySet<string> =>
     new Set(
-      // All sources of an entry share its requirement.
+      // All sources of an entry share one requirement, so the set removes the repetitions.
       [...new Set(intentions.flatMap((one) => [one, ...(one.Permissions ?? [])].map(jwtOf)))]
         .flatMap((jwt) => jwt?.Providers ?? [])
         .map(({ Name }) => Name),

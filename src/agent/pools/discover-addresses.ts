@@ -70,7 +70,7 @@ export async function discoverAddresses(
       found.push(...servers);
     } catch (error) {
       if (signal.aborted) return [];
-      // Without the entry, which can contain credentials.
+      // The message omits the entry, which can contain credentials.
       logger.error("Cannot discover address", { error: messageOf(error) });
     }
   }

@@ -62,7 +62,8 @@ export function announceFaults(
       const reason = syncErrorOf(base, antiEntropy.failure);
       return isOutageOfAll(lan, reason) ? undefined : reason;
     },
-    // Longer than an election, and than the retry after it.
+    // The delay is longer than an election and the retry after it, which are no faults of this
+    // agent.
     delayMs: { announce: 30_000, withdraw: 0 },
   });
   const { nameConflict } = pools.identity;
@@ -120,7 +121,7 @@ function announceTag({ scope, platform, logger }: Base, pool: Serf, tag: FaultTa
     const delayMs = tag.delayMs[value === "" ? "withdraw" : "announce"];
     if (clock.now() < waiting.sinceMs + delayMs + waiting.spreadMs) return;
     waiting = undefined;
-    // The tags have changed also if the broadcast times out.
+    // The local tags have changed even if the broadcast times out, so a failure is only logged.
     pool.setTags(value === "" ? others : { ...others, [tag.name]: value }).catch((error) => {
       logger.warn("Failed to announce a gossip tag", { tag: tag.name, error: messageOf(error) });
     });
@@ -156,7 +157,7 @@ function syncErrorOf({ tls, platform: { clock } }: Base, error: unknown): SyncEr
   const { hasCertificate, certificates } = tls.current.rpc;
   const expiresAtWallMs = (hasCertificate && certificates[0]?.expiresAtWallMs) || Infinity;
   if (expiresAtWallMs <= clock.wallMs()) return "certificate-expired";
-  // A server has replied.
+  // A server has replied, so the connection works, and the cluster lacks a leader.
   if (isNoLeader(error) || (!isOutage(error) && outcomeOf(error) === undefined)) return "no-leader";
   // With TLS 1.3, a server refuses a certificate after the handshake, by closing the connection.
   const isRefused = clock.now() - tls.refusedAtMs < TLS_REFUSAL_MS;

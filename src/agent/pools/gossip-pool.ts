@@ -127,7 +127,8 @@ export async function startPool(
         if (member.name === poolNodeName(config, pool)) continue;
         onOtherMember();
         identity?.cluster.memberChanged(member, event.kind);
-        // For the pool, names that differ in case are no conflict.
+        // Gossip sees no conflict between names that differ only in case, so check each live member
+        // here.
         if (member.status === "alive") identity?.nameConflict.report(member);
       }
     },
@@ -258,7 +259,7 @@ export function poolTags(config: RuntimeConfig, nodeId: string, pool: PoolName, 
     Bootstrap: config.bootstrap,
     Expect: config.bootstrapExpect,
     NonVoter: config.isReadReplica,
-    // Consul before 1.8 calls only servers with this tag with TLS.
+    // Consul before 1.8 uses TLS only for calls to servers that have this tag.
     UseTLS: config.tls.rpc.caFile !== "" || config.tls.rpc.caPath !== "",
     // As in Consul, fs: federation states, si: service-intentions. en: monitors external nodes. pv:
     // Raft pre-vote. qt: the query templates of Consul 1.16; only Rollcall 1.2.0 reads this tag.

@@ -87,7 +87,7 @@ export class PoolJoiner implements Disposable {
     const cluster = pool.toUpperCase();
     if (addresses().length === 0) return;
 
-    // For each attempt, because machines are replaced.
+    // The addresses are discovered again for each attempt, because machines get replaced.
     const findTargets = async (signal: AbortSignal): Promise<readonly string[]> => {
       const targets = await discoverAddresses(addresses(), { platform, logger }, signal);
       if (targets.length === 0) throw refused("No servers to join");

@@ -119,7 +119,7 @@ async function startTls(
   memory: MemoryBudget,
 ): Promise<TlsConfigurator> {
   const loaded = await loadTls(platform.disk, config.tls);
-  // Peers get a certificate of the mesh.
+  // Peers get a certificate of the mesh, so their port needs no warning about the configured one.
   const ports = { ...config.ports, ...(config.server && config.peeringEnabled && { grpcTls: -1 }) };
   for (const warning of tlsWarnings(loaded, ports)) logger.warn(warning);
   return new TlsConfigurator({ platform, logger, memory, config, loaded });

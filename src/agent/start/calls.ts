@@ -55,7 +55,7 @@ export function createCalls(base: Base, { role, rpcRate, recorder }: Cluster): C
   const forDns = role.kind === "client" ? role.withOutageDeadline(caching) : caching;
   const reportFailOpen = createFailOpenReporter(clock, metrics, logger);
 
-  // This agent's own server requires no token without access control.
+  // Without access control, this agent's own server requires no token, so none is added.
   const needsToken = !config().server || config().acl.enabled;
   const withOwnToken = (slot: keyof TokenSlots, delegate: Delegate): Delegate =>
     needsToken ? withToken(delegate, () => config().tokens[slot]) : delegate;

@@ -36,7 +36,7 @@ export async function requireStartable(
 ): Promise<readonly string[]> {
   const { disk } = platform;
   const dataDir = config.devMode ? "" : config.dataDir;
-  // First: the files of a newer format would cause misleading errors.
+  // Check the format first, because the files of a newer one would cause misleading errors below.
   if (dataDir !== "") await ifReadable(requireSupportedDataFormat(disk, dataDir));
   if (dataDir !== "" && config.server) await ifReadable(refuseHcpSettings(disk, dataDir));
   const nodeId = await ifReadable(readNodeId(disk, config));

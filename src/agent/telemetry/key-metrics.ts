@@ -32,7 +32,7 @@ const OF_SERVERS: readonly Row[] = [
     `raft.boltdb.logsPerBatch raft.boltdb.storeLogs raft.boltdb.writeCapacity
      raft.thread.main.saturation raft.thread.fsm.saturation`,
   ],
-  // The write-ahead log has no list of free pages.
+  // Always 0, because the write-ahead log has no list of free pages.
   ["gauge", "raft.boltdb.freelistBytes", 0],
   ["gauge", "mesh.active-root-ca.expiry mesh.active-signing-ca.expiry", NaN],
 ];

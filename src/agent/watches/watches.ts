@@ -121,7 +121,7 @@ export class Watches implements Disposable {
       headers: { host: "localhost", ...(token === "" ? {} : { "x-consul-token": token }) },
       body: "",
     };
-    // The agent limits the size of its responses.
+    // The response needs no size limit here, because the agent limits its own responses.
     const chunks: Uint8Array[] = [];
     const onData = (bytes: Uint8Array): void => void chunks.push(bytes);
     const options = { signal, bodyMaxBytes: 0, followsRedirects: false, onData };

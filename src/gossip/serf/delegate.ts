@@ -161,7 +161,7 @@ export function mergeState(
   { clocks, membership, userEvents }: PushPullContext,
   oldEvents: OldEvents,
 ): void {
-  // A clock shows the next unused time.
+  // A Lamport clock shows the next unused time, so the last used one is 1 less.
   clocks.members.catchUp(state.LTime - 1);
   clocks.events.catchUp(state.EventLTime - 1);
   clocks.queries.catchUp(state.QueryLTime - 1);

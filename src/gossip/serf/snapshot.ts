@@ -188,7 +188,7 @@ export class Snapshot implements AsyncDisposable {
   }
 
   recordAlive(name: string, address: string): void {
-    // Each record is one line.
+    // Each record is one line, so a name with a line break cannot be recorded.
     if (name.includes("\n")) return;
     this.#record({ kind: "alive", name, address });
   }

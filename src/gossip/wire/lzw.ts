@@ -124,7 +124,7 @@ export function decompress(packed: Uint8Array, maxBytes: number): Uint8Array {
     if (end > maxBytes) throw malformed(`compressed data is larger than ${maxBytes} bytes`);
     if (end > out.length) out = grown(out, Math.min(maxBytes, Math.max(end, 2 * out.length)));
 
-    // Written backwards: each code links to its prefix.
+    // The string is written backwards, because each code links to the code of its prefix.
     let walk = source;
     let put = outLength + length - 1;
     for (; walk >= CLEAR; put -= 1) {

@@ -382,7 +382,7 @@ export class Connections implements AsyncDisposable {
       return;
     }
     if (stream.isPaused()) {
-      // The client waits for the server.
+      // The server has paused reading, so the client is not at fault. Restart its time limit.
       this.#restartBodyTime(connection);
       return;
     }
@@ -390,7 +390,8 @@ export class Connections implements AsyncDisposable {
     const timeoutMs = isFull ? FULL_CLIENT_TIMEOUT_MS : BODY_TIMEOUT_MS;
     const earnedMs = (receivedBytes / BODY_MIN_BYTES_PER_S) * 1000;
     if (now - bodyStartedAt < timeoutMs + earnedMs) return;
-    // Responses to earlier requests must come first.
+    // A timeout response must not overtake the responses to earlier requests. In that case, just
+    // close the connection.
     if (inFlight > 1 || body.hasResponse()) stream.destroy();
     else stream.end(BODY_TIMEOUT_RESPONSE, () => void stream.destroy());
   }

@@ -147,7 +147,8 @@ export class Http2Server implements AsyncDisposable {
       slicer,
     });
 
-    // A later frame of the same chunk can cancel the stream.
+    // A later frame of the same chunk can cancel the stream, so check it again before the handler
+    // runs.
     const run = (): void => {
       if (!stream.closed && !stream.destroyed) handle(exchange);
     };

@@ -77,7 +77,7 @@ export function readBody(
     };
     const onEnd = (): void => {
       request.off("close", onClose);
-      // Many bodies can be complete together.
+      // Many bodies can be complete together, so the scheduler spreads their handlers.
       if (scheduler.mayStart("normal")) settle(complete);
       else scheduler.add({ kind: "bodies", client, run: () => settle(complete) });
     };

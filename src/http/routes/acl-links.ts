@@ -42,7 +42,7 @@ export async function findToken(
     if (mayAskPrimary && messageOf(error).includes("token does not exist")) return undefined;
     throw error;
   });
-  // A datacenter without token replication has no global tokens.
+  // A datacenter without token replication has no global tokens, so ask the primary one.
   if (found === undefined || (found.value.Token === null && mayAskPrimary)) {
     found = await readFrom(config.primaryDatacenter);
   }

@@ -26,7 +26,7 @@ const getPolicy =
   (by: "PolicyID" | "PolicyName") =>
   async (request: HttpRequest): Promise<HttpResponse> => {
     const missing = `Missing policy ${by === "PolicyID" ? "ID" : "Name"}`;
-    // The Go client escapes the slash of a name twice.
+    // Consul's Go client escapes the slash in a name twice, so decode it once more.
     const given = requireParameter(request, missing).replace(/%2F/gi, "/");
     const named = { PolicyID: "", PolicyName: "", [by]: given };
     const args = { ...queryOptions(request), ...named };

@@ -78,7 +78,7 @@ function requireRegistration(
   requireChoices(caller, { service }, known && [{ service: known.service }]);
   requireServiceWrites(request, caller, id);
   const checks = checksOfService(definition);
-  // The ID of each check can repeat that of the service.
+  // The ID of each check can repeat that of the service, so limit their total size first.
   const idBytes = checks.reduce((sum, { CheckID }) => sum + CheckID.length, 0);
   if (idBytes > COMMAND_BYTES_MAX) throw commandTooLarge(idBytes);
   const checkIds = new Set(checks.map(({ CheckID }) => foldCase(CheckID)));

@@ -61,7 +61,7 @@ const pemOf = ({ Roots }: Roots): string =>
 async function getConfiguration(request: HttpRequest): Promise<HttpResponse> {
   const method = "ConnectCA.ConfigurationGet";
   const configuration = await request.context.delegate.call(method, queryOptions(request));
-  // A server of Consul returns the key.
+  // A server of Consul returns the private key, so remove it here.
   return respond(configurationBody(withoutPrivateKey(configuration)));
 }
 

@@ -239,7 +239,7 @@ async function requireServiceRead(
   const isAllowed = PeerName
     ? authorizer.allowsImported("service")
     : authorizer.allows("service", ServiceName, "read");
-  // Without a server, the empty list is a saved one.
+  // While no server responds, the permissions are unknown, and the empty list is a saved result.
   if (!isAllowed && !isUnresolved) throw new RollcallError("request/forbidden");
 }
 
@@ -262,7 +262,7 @@ async function withRefused(
   if (refused.length === 0 || (Datacenter || datacenter) !== datacenter || PeerName) return found;
   const { authorizer } = await callerOf(request);
   if (!authorizer.allows("node", Node, "read")) return found;
-  // The catalog can have an earlier version of the instance.
+  // The catalog can have an earlier version of a local instance, which must not be listed twice.
   const listed = new Set([
     ...found.Nodes.filter((one) => one.Node.Node === Node).map(({ Service }) => Service.ID),
     ...found.Excluded.filter((one) => one.Node === Node).map(({ ServiceID }) => ServiceID),

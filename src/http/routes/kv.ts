@@ -74,7 +74,7 @@ async function get(request: HttpRequest): Promise<HttpResponse> {
 
 async function listKeys(request: HttpRequest, options: QueryOptions): Promise<HttpResponse> {
   const { query, pathParameter } = request;
-  // Consul accepts both spellings.
+  // Consul accepts the misspelled `seperator` too.
   const separator = query.get("seperator") || query.get("separator");
   const args = { ...options, Prefix: pathParameter, Seperator: separator };
   if (query.has("search") || isPage(request)) return searchForKeys(request, args);
@@ -147,7 +147,7 @@ async function readCount(
     const { value, meta } = await sendRead(request, "KVS.List", all);
     return { meta, count: value.Count || value.Entries.length };
   } catch (error) {
-    // The caller may read only some of the keys.
+    // The caller may read only some of the keys, so list their names instead.
     if (!(error instanceof RollcallError) || error.code !== "request/forbidden") throw error;
     const names = { ...args, Prefix: args.Key, Seperator: "" };
     const { value, meta } = await sendRead(request, "KVS.ListKeys", names);
@@ -301,7 +301,7 @@ const auditKey: Audit = ({ method, query, pathParameter: name }) => {
 
 export const kvRoutes = [
   defineRoute("/v1/kv/:key", "KV Store", {
-    // The release of a lock lets another instance take over.
+    // A full heap must not refuse the release of a lock, which lets another instance take over.
     isVital: (method, rawQuery) => method === "PUT" && /(?:^|&)release=/.test(rawQuery),
     audit: auditKey,
     GET: {

@@ -46,7 +46,7 @@ export async function applyById(
   try {
     await write();
   } catch (error) {
-    // Another request has just created or deleted it.
+    // Another request has just created or deleted the intention, so try once more.
     if (!/duplicate intention found|non-existent intention/.test(messageOf(error))) throw error;
     await write();
   }

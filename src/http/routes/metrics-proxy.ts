@@ -46,7 +46,7 @@ async function forward(request: HttpRequest): Promise<HttpResponse> {
     FETCH_LIMITS,
   ).catch((error: unknown) => {
     signal.throwIfAborted();
-    // The error begins with the URL, whose parameters can be secret.
+    // Remove the URL from the start of the error, because its parameters can be secret.
     logger.error("The metrics backend did not respond", {
       error: messageOf(error).replace(/^Get "[^"]*": /, ""),
     });

@@ -346,7 +346,8 @@ async function listReports(request: HttpRequest): Promise<HttpResponse> {
 const featuresBody = jsonBody(FeatureGates);
 
 async function listFeatureGates(request: HttpRequest): Promise<HttpResponse> {
-  // The servers of both programs check `operator:read` for this method.
+  // The call only checks the token: the servers of Consul and of Rollcall both require
+  // `operator:read` for it.
   await request.context.delegate.call("Operator.RaftGetConfiguration", queryOptions(request));
   return respond(featuresBody([]));
 }

@@ -18,7 +18,7 @@ async function save(request: HttpRequest): Promise<HttpResponse> {
   const { index: Index, knownLeader: KnownLeader, lastContactMs: LastContactMs } = saved;
   const headers = indexHeaders({ Index, KnownLeader, LastContactMs });
   const chunks = requireComplete(request.context.platform.clock, saved.archive);
-  // Only a started generator runs its `finally`.
+  // Start the generator, because only a started one runs its `finally` when it is closed.
   await chunks.next();
   return {
     status: 200,

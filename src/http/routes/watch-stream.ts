@@ -238,7 +238,8 @@ export class SharedWatch {
     const run = (): void => {
       if (!this.#subscribers.has(subscriber)) return;
       subscriber.start(sink, format);
-      // The watch could not disconnect the client before.
+      // If the watch has ended already, it could not disconnect this client, which had no stream
+      // yet.
       if (this.#ending.signal.aborted) subscriber.disconnect();
       else subscriber.send(first);
     };

@@ -107,7 +107,8 @@ async function encodeLargeItems(lazy: LazyItems, pause: Pause): Promise<Items> {
   let sizeChars = 0;
   for (const [key, item] of lazy) {
     sizeChars += item.length;
-    // The items of an event are joined without a pause.
+    // Limit the size, because the items of an event are later joined without yielding to the event
+    // loop.
     if (sizeChars > LIMITS.reply_size.value / 2) throw replyTooLarge();
     items.set(key, item);
     await pause();

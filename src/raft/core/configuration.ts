@@ -137,7 +137,7 @@ export function decodeConfiguration(data: Uint8Array, maxElements?: number): Con
 export function configurationOf({ type, data }: Entry): Configuration | undefined {
   if (type === "configuration") return decodeConfiguration(data);
   if (type !== "addPeer" && type !== "removePeer") return undefined;
-  // These legacy entries contain only addresses.
+  // These legacy entries contain only addresses, so each server gets its address as its ID.
   const servers = wire.decodePeers(data).map((address): Server => {
     return { id: address, address, suffrage: "voter" };
   });

@@ -331,7 +331,8 @@ export class RaftCore {
       }
     }
     core.append(entries);
-    // These entries continue a series, however long their commit takes.
+    // These entries continue a series of writes, however long their commit takes. So that commit is
+    // not sent at once.
     if (leadership !== undefined && core.now < leadership.promptCommitFrom) {
       leadership.promptCommitFrom = Number.POSITIVE_INFINITY;
     }

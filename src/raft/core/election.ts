@@ -56,7 +56,7 @@ export function onHardStateSaved(core: CoreState): void {
 export function campaign(core: CoreState): void {
   core.leader = undefined;
   if (core.lastContactAt === undefined) core.commitThrough(core.committedBefore);
-  // The current election still waits for the disk of this server.
+  // Start no new election while the current one still waits for the disk of this server.
   if (core.isSavingHardState) return resetElectionTimeout(core);
   core.role = "follower";
   if (!canCampaign(core)) {

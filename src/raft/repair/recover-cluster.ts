@@ -85,7 +85,7 @@ export async function recoverCluster(options: RecoveryOptions): Promise<StoredSn
   if (isTermExhausted(hardState.term)) {
     await wal.saveHardState({ ...hardState, term: repairedTerm(hardState.term) });
   }
-  // No other server has the entries that were lost here.
+  // No other server has the entries that were lost here, so this server must not wait for them.
   await clearDamageMark(options);
   return snapshot;
 }

@@ -324,7 +324,7 @@ async function readToEnd(
       last = entry;
     }
   } catch {
-    // The caller reports the rest as unreadable.
+    // Stop at the first unreadable entry. The caller reports the rest as unreadable.
   }
   return { last, configured };
 }

@@ -124,7 +124,7 @@ class FileSnapshotStore implements SnapshotStore {
     } catch (error) {
       logger.warn("failed to keep the files of a snapshot", { id, error: messageOf(error) });
     }
-    // Unlike the renaming, this is durable.
+    // Remove the metadata explicitly, because that is durable, unlike the renaming.
     await disk.remove(`${from}/meta.json`);
     await this.#delete(id);
   }
@@ -135,7 +135,7 @@ class FileSnapshotStore implements SnapshotStore {
     const file = await this.#findDamagedFile(stored).catch((error: unknown) => {
       if (this.#find(id) !== undefined) throw error;
     });
-    // A newer snapshot can have replaced it meanwhile.
+    // A newer snapshot can have replaced this one during the check.
     if (this.#find(id) === undefined) return false;
     if (file !== undefined) await this.#setDamagedAside(id, file);
     return file === undefined;

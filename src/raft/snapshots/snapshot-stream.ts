@@ -121,7 +121,8 @@ export async function sendNewestSnapshot(
   try {
     return { response: await transport.sendSnapshot(peer, request, body()), lastIndex };
   } catch (error) {
-    // The peer can refuse damaged bytes before the checksum is reached.
+    // The peer can refuse damaged bytes before our read reaches the checksum, so verify the
+    // snapshot now.
     if (isRead) await snapshots.verify(newest);
     throw error;
   }

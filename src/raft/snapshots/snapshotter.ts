@@ -106,7 +106,7 @@ export class Snapshotter implements Disposable {
       throw new RaftError("configurationPending");
     }
     const { configuration, index: configurationIndex } = log.configurationAt(index);
-    // Before any await: the state is that of `index` only now.
+    // Capture the state before any await, because only now is it the state at `index`.
     const slices = this.#untilStopped(stateMachine.snapshot());
     const meta = { index, term, configuration, configurationIndex };
     const snapshot = await writeSnapshot(snapshots, meta, slices);

@@ -56,7 +56,7 @@ export class PipelinedConnection implements Disposable {
   ): Promise<RaftResponse> {
     this.#open = new OpenConnection(this.#options);
     const response = this.#open.send(request, timeoutMs);
-    // Awaited below. Until then, a rejection must not count as unhandled.
+    // The response is awaited below. Until then, its rejection must not count as unhandled.
     response.catch(() => undefined);
     try {
       await this.#open.write(body);

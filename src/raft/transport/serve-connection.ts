@@ -150,7 +150,8 @@ class ResponseWriter {
         if (this.#stream.writableNeedDrain) await drained(this.#stream);
       } catch (error) {
         this.#options.onError(error);
-        // Without this response, later ones cannot be matched to their requests.
+        // Close the connection, because without this response the later ones cannot be matched to
+        // their requests.
         this.#stream.destroy();
       }
       this.#pending -= 1;

@@ -97,7 +97,8 @@ export class Manifest {
     const { disk, directory } = this.#options;
     const content = { ...this.#content, hardState };
     const writes = [writeHardState(disk, directory, hardState), this.#write(content)];
-    // A retry must not overtake a write of this attempt.
+    // Wait for both writes even if one fails, because a retry must not overtake a write of this
+    // attempt.
     await Promise.allSettled(writes);
     await Promise.all(writes);
     this.#content = content;

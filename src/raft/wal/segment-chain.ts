@@ -298,7 +298,7 @@ export class SegmentChain implements AsyncDisposable {
   /** Releases the preallocated space of the last segment. */
   async #trimLast(): Promise<void> {
     const last = this.#segments.at(-1);
-    // A failure only wastes space.
+    // A failure to cut off the preallocated space only wastes that space, and is ignored.
     await last?.file.truncate(last.end).catch(() => undefined);
   }
 

@@ -251,7 +251,8 @@ class SegmentedWal implements Wal {
   async #close(): Promise<void> {
     this.#watch[Symbol.dispose]();
     await this.#writer[Symbol.asyncDispose]();
-    // Without this step, the files are as after a crash.
+    // Remove the preallocated space. If that fails, the files are only as they would be after a
+    // crash.
     if (this.#state === "ok") await this.#chain.trim().catch(() => undefined);
     await this.#chain[Symbol.asyncDispose]();
   }

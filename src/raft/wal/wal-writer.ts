@@ -116,7 +116,8 @@ export class WalWriter implements AsyncDisposable {
   }
 
   async #run(): Promise<void> {
-    // Appends from the same synchronous code share the first sync.
+    // Wait for one microtask, so that all appends from the same synchronous code share the first
+    // sync.
     await Promise.resolve();
     while (this.#queue.length > 0) {
       this.#group = this.#takeGroup();

@@ -186,7 +186,7 @@ export class AgentCache implements Disposable {
       return { reply, ageMs: undefined };
     }
     signal.throwIfAborted();
-    // One change can end thousands of waits.
+    // One change can end thousands of waits, so the scheduler spreads their continuations.
     await this.#options.scheduler.wait("watch", clientOfToken(args.Token), signal);
     const next = await this.read(method, args, control);
     return indexOf(next.reply) === indexOf(first.reply) ? next : { ...next, ageMs: undefined };

@@ -358,7 +358,7 @@ export class ServerStream implements StreamEvents, PushStream {
       return;
     }
 
-    // The received request no longer counts.
+    // The request is decoded, so its received bytes no longer count as memory.
     this.#reportMemory();
     const argumentBytes = estimateArgumentBytes(body.offset, elementsLeft - body.elementsLeft);
     // Large arguments have an account that outlives the stream: not every wait of a handler can be
@@ -435,7 +435,8 @@ export class ServerStream implements StreamEvents, PushStream {
       this.#sendReply(header, error, write);
       return;
     }
-    // Replies with the same cached result count once.
+    // Account for the result itself, so that replies with the same cached result count it only
+    // once.
     const result = (write.reply as { readonly value?: unknown } | undefined)?.value ?? write.reply;
     if (typeof result === "object" && result !== null && !this.#hold(result)) {
       this.#reply(header, this.#options.memory.replies.exceeded().message, nothing);
@@ -461,7 +462,7 @@ export class ServerStream implements StreamEvents, PushStream {
     this.#releaseHeld();
     const finished = this.#aborting;
     this.#aborting = undefined;
-    // The next call may get the same controller.
+    // The next call may get the same controller, so a pending abort of this call must not run.
     if (this.#abortJob !== undefined) this.#options.scheduler.delete(this.#abortJob);
     this.#abortJob = undefined;
     this.#startJob = undefined;

@@ -243,7 +243,7 @@ export async function requestSnapshot(
     await write(stream, requestOf(stream, "save", options));
     const { value: response, rest } = await readResponse(stream);
     const archive = closingAfter(stream, rest);
-    // `return` skips the `finally` of a generator that was not started.
+    // Start the generator, because `return` skips the `finally` of one that was not started.
     await archive.next();
     return {
       index: response.Index,
@@ -280,7 +280,8 @@ export async function requestRestore(
     stream.end();
   };
   try {
-    // The server may refuse the archive while its sender pauses.
+    // Wait for the response during the upload, because the server may refuse the archive while its
+    // sender pauses.
     await Promise.all([upload(), response]);
   } catch (error) {
     throw hasUnknownEffect(error) ? withUnknownEffect(error) : error;

@@ -42,7 +42,7 @@ function selectFailing(all: readonly CheckServiceNode[], status: Status): CheckS
 const resultsFor = (status: Status) =>
   oncePer((strict: Instances) =>
     oncePer((all: Instances): Instances => {
-      // An instance can recover between both reads.
+      // An instance can recover between the two reads, so look for healthy ones again.
       const healthy = filterByStatus(all.Nodes, status).Nodes;
       const Nodes = healthy.length > 0 ? healthy : selectFailing(all.Nodes, status);
       const returned = new Set(Nodes.map(({ Node, Service }) => `${Node.Node}\0${Service.ID}`));

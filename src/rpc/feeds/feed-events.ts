@@ -123,7 +123,7 @@ export class FeedEncoder {
         const changedAt = fromIndex === 0 ? lastIndexOf(instance) : byStamp.get(stamp)?.changedAt;
         one = { instance, stamp, encoding, changedAt: changedAt ?? index };
       }
-      // The message of the change can repeat each instance.
+      // The encoding counts twice, because the message of the change can repeat each instance.
       sizeBytes += ENCODED_BYTES + 2 * one.encoding.length;
       // Each instance repeats the checks of its node, so the encodings can be much larger than the
       // records.

@@ -194,7 +194,7 @@ export const ACL = {
 
   "ACL.TokenRead": query<TokenQuery, TokenAnswer>({
     ...BLOCKING_READ,
-    // Agents resolve the tokens of deletes with it.
+    // A full heap must not refuse this call, because agents resolve the tokens of deletes with it.
     isVital: true,
     args: convertedQueryArgs(
       { Expanded: extension(bool()), TokenID: text(), TokenIDType: text<"secret" | "accessor">() },
@@ -252,7 +252,7 @@ export const ACL = {
       { Tokens: list(AclTokenListStub) },
       {
         toWire: (value) => value,
-        // Servers of Consul 1.8 ignore `ServiceName`.
+        // Servers of Consul 1.8 ignore `ServiceName`, so filter the reply here.
         fromWire: ({ Tokens }, { ServiceName = "" }) => ({
           Tokens: (Tokens ?? []).filter((token) => matchesServiceIdentity(token, ServiceName)),
         }),

@@ -173,7 +173,7 @@ const SERVICE_NODES = recordsAnswer("ServiceNodes", ServiceNode);
 export const CATALOG = {
   "Catalog.Register": method<RegisterRequest, void>({
     ...WRITE,
-    // Agents report failed checks with it.
+    // A full heap must not refuse this call, because agents report failed checks with it.
     isVital: true,
     timer: "catalog.register",
     args: {
@@ -263,7 +263,7 @@ export const CATALOG = {
     isCachedForDns: true,
     args: peerQueryArgs({ ServiceName: text() }),
     reply: TEXT_REPLY,
-    // Servers of Consul 1.8 assign none.
+    // Servers of Consul 1.8 assign no virtual IPs.
     fallback: () => Promise.resolve(""),
   }),
   "Catalog.NodeServices": query<NodeQuery, { readonly NodeServices: NodeServices | null }>({

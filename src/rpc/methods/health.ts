@@ -140,7 +140,7 @@ const INSTANCES = answer(
     fromWire: (wire, { Status, PeerName }: HealthServiceQuery): Instances => {
       const Nodes = wire.Nodes ?? [];
       if (PeerName && wire.StatusKept !== 1) {
-        // Servers without peering ignore the name, and return local instances.
+        // Servers without peering ignore the peer's name, and return local instances. Drop those.
         const imported = Nodes.filter(({ Service }) => Service.PeerName !== "");
         return filterByStatus(imported, Status);
       }

@@ -67,7 +67,7 @@ function toGrpcRequest<Request extends object>(
   server: SameServer,
 ): GrpcRequest {
   const { Datacenter, Token = "" } = args;
-  // The gRPC methods have no datacenter.
+  // The gRPC methods have no field for a datacenter, so a Consul server cannot forward the request.
   if (Datacenter !== "" && Datacenter !== server.datacenter) {
     throw refused(`The request reached a Consul server. Send it to an agent in ${Datacenter}`);
   }

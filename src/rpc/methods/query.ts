@@ -246,7 +246,7 @@ export function fromNear(query: QueryOptions, datacenter: string): QuerySource {
 
 export function toMeta(wire: WireMeta): QueryMeta {
   const { Index, KnownLeader, LastContact } = wire;
-  // Results that cannot be watched have index 0.
+  // Results that cannot be watched have the index 0, but `QueryMeta.Index` is at least 1.
   const meta = { Index: Math.max(1, Index), KnownLeader, LastContactMs: LastContact / MILLISECOND };
   return wire.ResultsFilteredByACLs ? { ...meta, IsFilteredByAcls: true } : meta;
 }

@@ -94,7 +94,7 @@ const RPC_REQUEST_BOUNDS: RpcBounds = {
   tooMany: tooManyValues,
 };
 export const RPC_RESPONSE_BOUNDS: RpcBounds = {
-  // The servers of Consul have no limit.
+  // Consul's servers do not limit their replies, so accept larger ones than our own servers send.
   messageBytes: 2 * LIMITS.reply_size.value,
   tooLarge: replyTooLarge,
   elements: LIMITS.reply_size.value / 8,

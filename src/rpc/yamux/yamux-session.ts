@@ -196,7 +196,7 @@ export class YamuxSession implements Disposable {
   ping(timeoutMs: number, errorText: string, id = 0): void {
     if (this.#isClosed) return;
     const { clock } = this.#options;
-    // Repeated calls must not postpone the end.
+    // Keep an earlier deadline, so that repeated calls cannot postpone the end of the session.
     if (clock.now() + timeoutMs >= this.#pingDeadline) return;
     this.#pingDeadline = clock.now() + timeoutMs;
     this.#keepalive[Symbol.dispose]();
@@ -302,7 +302,7 @@ export class YamuxSession implements Disposable {
     if ((flags & YAMUX_FLAG.syn) !== 0) this.#addToBacklog(streamId);
     const stream = this.#streams.get(streamId) ?? this.#acceptWithData(header);
     this.#payloadStream = undefined;
-    // The peer may not know yet that the stream is closed.
+    // Ignore a frame for an unknown stream, because the peer may not know yet that it is closed.
     if (stream === undefined) return;
     if ((flags & YAMUX_FLAG.ack) !== 0) this.#acknowledged(stream);
     if ((flags & YAMUX_FLAG.rst) !== 0) {

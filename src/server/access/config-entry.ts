@@ -19,7 +19,7 @@ function readPermissionOf(
   { Kind, Name }: Pick<ConfigEntry, "Kind" | "Name">,
 ): readonly [resource: "intention" | "service" | "mesh", name: string] | undefined {
   if (Kind === "proxy-defaults" || Kind === "mesh") return undefined;
-  // Each sidecar reads the providers.
+  // Each sidecar reads the JWT providers, so any token that may write a service can.
   if (Kind === "jwt-provider" && authorizer.allowsAny("service", "write")) return undefined;
   return isOfOneService(Kind) || Kind.endsWith("-gateway")
     ? [resourceOf(Kind), Name]

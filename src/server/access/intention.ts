@@ -35,7 +35,7 @@ export function requireIntentionWrite(
   if (known !== undefined) {
     requireAccessToStored(caller, "intention", known.DestinationName, "write");
   }
-  // An update can give the intention another destination.
+  // An update can give the intention another destination, which needs write access too.
   if (Op !== "delete") requireAccess(caller, "intention", given.DestinationName, "write");
   if (Op === "delete" && known === undefined) requireAccess(caller, "intention", "*", "write");
 }

@@ -166,7 +166,8 @@ export class TokenResolver implements PermissionSource {
    */
   peek(secret: string): ResolvedToken | undefined {
     const known = this.#resolved().value.bySecret.get(secret || ANONYMOUS_SECRET);
-    // An error for each invented token would be expensive.
+    // Return early for an unknown token, because creating an error for each invented one would be
+    // expensive.
     if (known !== undefined || this.isUnknown(secret)) return known?.resolved;
     try {
       return this.#resolveHere(secret);
@@ -325,7 +326,7 @@ export class TokenResolver implements PermissionSource {
 }
 
 const noResolvedTokens = ({ acl }: ReadView): Resolved => {
-  // The result depends on all three tables.
+  // These reads only make the cached result depend on the tables of tokens, policies and roles.
   acl.tokenBySecret("");
   acl.policy("");
   acl.role("");

@@ -121,7 +121,8 @@ async function openBucket(cloud: Cloud, { bucket, ...location }: S3Location): Pr
     const search = new URLSearchParams(query).toString();
     const path = key === "" ? bucket : `${bucket}/${key}`;
     const url = `${endpoint}/${path}${search === "" ? "" : `?${search}`}`;
-    // The service refuses a body with another digest.
+    // Sign the digest of the body too, so that the service refuses a body that was damaged on its
+    // way.
     const sha256 = createHash("sha256").update(body).digest("hex");
     const signed = await signAwsRequest(
       clock,

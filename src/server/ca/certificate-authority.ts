@@ -82,7 +82,7 @@ export class CertificateAuthority {
     this.#providers.lead(signal);
     while (!signal.aborted) {
       await this.initialize();
-      // Starts the renewal of its token.
+      // Creating the provider starts the renewal of its token.
       this.#providers.current();
       await this.#ofDatacenter.maintain(signal);
     }
@@ -103,7 +103,7 @@ export class CertificateAuthority {
     const id = this.#identify(request);
     authorize(id, request);
     return this.#limiter.run(this.#state.settings, async () => {
-      // A rotation may have started while the request waited.
+      // Check the authority again, because a rotation may have started while the request waited.
       await this.initialize();
       const { isExternal } = this.#providers.current();
       const issued = await this.#signLeaf(request, id).catch(async (error: unknown) => {
@@ -282,7 +282,8 @@ function nextConfiguration(current: CaConfiguration, given: NewConfiguration): C
   ) {
     throw refused("CA Provider State is read-only");
   }
-  // Operators see a placeholder instead of the private key.
+  // Operators see a placeholder instead of the private key. If they send it back, keep the stored
+  // key.
   const settings =
     given.Config?.["PrivateKey"] === REDACTED_SECRET
       ? { ...given.Config, PrivateKey: current.Config?.["PrivateKey"] ?? "" }

@@ -69,12 +69,12 @@ export class IntermediateAuthority implements DatacenterAuthority {
   async configure(next: CaConfiguration): Promise<void> {
     const state = this.#state;
     const settings = settingsOf(next);
-    // The files of all datacenters can have the same `ca_config`.
+    // The files of all datacenters can have the same `ca_config`, so only a new key is refused.
     if (settings.privateKey !== "" && settings.privateKey !== state.settings.privateKey) {
       throw refused("PrivateKey and RootCert can only be set in the primary datacenter");
     }
     await this.#providers.change(next, async (provider) => {
-      // The same key needs no primary datacenter.
+      // If the key stays the same, the primary datacenter need not sign a new intermediate.
       if (!provider.isExternal && state.keyFor(settings)) await state.setConfiguration(next);
       else await this.#store((await this.#primary.roots(0)).value, provider, next);
     });

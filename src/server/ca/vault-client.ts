@@ -165,7 +165,7 @@ export class VaultClient {
   async #send(request: VaultRequest, token: string): Promise<string> {
     const { address } = this.#settings;
     const response = await this.#fetch(request, token).catch((error: unknown) => {
-      // The files may have been replaced.
+      // Load the TLS files again for the next request, because they may have been replaced.
       this.#tls = undefined;
       throw new VaultError(address, `no response: ${messageOf(error)}`);
     });
@@ -187,7 +187,7 @@ export class VaultClient {
     const sent = {
       method,
       headers: {
-        // Vault Agent can require it.
+        // Vault Agent can be configured to require this header.
         "x-vault-request": ["true"],
         ...(token === "" ? {} : { "x-vault-token": [token] }),
         ...(namespace === "" ? {} : { "x-vault-namespace": [namespace] }),
@@ -202,7 +202,7 @@ export class VaultClient {
       headers: { location },
     } = response;
     if (location === undefined || !isRedirect({ statusCode, location })) return response;
-    // A standby names the active node.
+    // A standby node of Vault redirects to the active one.
     const active = new URL(location, url).href;
     if (url.startsWith("https:") && !active.startsWith("https:")) {
       throw new Error("redirect to an address without TLS");

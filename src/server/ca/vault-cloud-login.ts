@@ -70,7 +70,7 @@ export async function awsLogin(params: Params, { platform, signal }: Cloud): Pro
     credentials,
   });
 
-  // Vault looks them up by the names of Go.
+  // Vault looks the headers up by Go's canonical spelling of their names.
   const headers = Object.entries(signed).map(([name, values]) => [
     name.replace(/(^|-)[a-z]/g, (start) => start.toUpperCase()),
     values,

@@ -137,7 +137,7 @@ export class VaultProvider implements CaProvider {
         throw refused("the intermediate CA was not signed by the active root");
       }
     } catch (error) {
-      // Each attempt would leave a key.
+      // Delete the new key, or each failed attempt would leave one in Vault.
       if (typeof keyId === "string") await this.#try("DELETE", intermediate, `key/${keyId}`);
       throw error;
     }
@@ -208,7 +208,7 @@ export class VaultProvider implements CaProvider {
       no_store: true,
       require_cn: false,
     });
-    // Vault has it since version 1.13.
+    // Vault has had automatic tidying since version 1.13, so a failure is ignored.
     await this.#try("PUT", intermediate, "config/auto-tidy", {
       enabled: true,
       tidy_expired_issuers: true,

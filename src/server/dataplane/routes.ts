@@ -88,7 +88,7 @@ const watchRoute = <Request, Response>(
         call.send(toFrames([(last = new Uint8Array(message))]));
       }
       await pause(context.clock, WATCH_EVERY_MS, signal);
-      // The stream continues while the token cannot be checked.
+      // Only a refusal ends the stream. It continues while the token cannot be checked.
       await callerOf(context, call).catch((error: unknown) => {
         if (!(error instanceof RollcallError)) throw error;
       });

@@ -30,7 +30,8 @@ const withLimits = (route: Route, rate: Rate, options: DataplaneOptions): Route 
   handle: async (request, call, signal) => {
     const { memory, requestLimits } = options;
     if (memory.isHeapFull) throw heapFull();
-    // A read replica is listed before it has any data.
+    // A read replica is listed to dataplanes before it has any data, so it must refuse them until
+    // then.
     requireOwnState(options);
     // Before the request is decoded: the port accepts the much larger ones of Envoy.
     checkRequest(undefined, request.length, "query");

@@ -55,7 +55,7 @@ export const aclAuthMethodHandlers: Handlers<"ACL.AuthMethod"> & Handlers<"ACL.B
       reportMissing(context, "auth method");
       return true;
     }
-    // First: if the second command fails, the request can be repeated.
+    // Delete the tokens first, so that the request can be repeated if the second command fails.
     await deleteOldTokens(context, method);
     valueOf(await context.apply(aclCommand.deleteAuthMethods(AuthMethodName)));
     return true;

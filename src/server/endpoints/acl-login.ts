@@ -64,7 +64,7 @@ export const aclLoginHandlers: Pick<
     const method = authMethodOf(context, Auth);
     const logins = await aclOf(context).logins();
     const identity = await logins.authenticate(method, Auth?.BearerToken ?? "");
-    // After the authentication, because long metadata is slow to encode.
+    // Build the description only after the authentication, because long metadata is slow to encode.
     const Description = describeLogin("token created via login", Auth?.Meta ?? {});
     return createLoginToken(context, logins, { method, identity, Description });
   },

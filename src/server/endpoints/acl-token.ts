@@ -105,7 +105,7 @@ export const aclTokenHandlers: Handlers<"ACL.Token"> &
         ?.catch(() => {});
     }
     const answer = await readToken(context, args, signal);
-    // The caller can have lost its permission while the query waited.
+    // Authorize again, because the caller can have lost its permission while the query waited.
     if (isByAccessor && args.MinQueryIndex > 0) await authorize();
     const { Token } = answer.value;
     if (Token === null || isExpired(Token, context.platform.clock.wallMs())) {
@@ -136,7 +136,7 @@ export const aclTokenHandlers: Handlers<"ACL.Token"> &
     const wallMs = context.platform.clock.wallMs();
     const { Tokens } = answer.value;
     const isRedacted = !(await maySeeSecrets(context, args.Token));
-    // The leader deletes expired tokens within a second.
+    // The leader deletes expired tokens within a second, so the list usually needs no filtering.
     if (!isRedacted && !Tokens.some((token) => isExpired(token, wallMs))) return answer;
     const valid = Tokens.filter((token) => !isExpired(token, wallMs));
     return { ...answer, value: { Tokens: isRedacted ? valid.map(redacted) : valid } };

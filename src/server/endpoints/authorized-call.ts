@@ -118,7 +118,8 @@ async function waitAuthorized<M extends MethodName>(
   signal: AbortSignal | undefined,
 ): Promise<Methods[M]["reply"]> {
   const { Token = "" } = call.args as { readonly Token?: string };
-  // `AbortSignal.any` needs more memory, for each of thousands of queries.
+  // Combine the signals by hand, because `AbortSignal.any` needs more memory for each of thousands
+  // of queries.
   const aborting = new AbortController();
   using _listener = call.acl.tokens.onRevoked(Token, (reason) => aborting.abort(reason));
   const abort = (): void => aborting.abort(signal?.reason);

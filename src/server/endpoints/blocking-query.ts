@@ -231,7 +231,8 @@ class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
   }
 
   run(): void {
-    // A result that wakes its waiters has removed them.
+    // A result that wakes its waiters has removed them already. Only after a timeout must the query
+    // remove itself.
     if (this.#isDue) this.#watched.removeWaiter(this);
     const previous = this.#current.result;
     try {

@@ -205,7 +205,7 @@ export const catalogHandlers: Handlers<"Catalog"> = {
   "Catalog.ServiceNodes": catalogQueryHandler((args, caller) => {
     const { ServiceName, ServiceAddress = "" } = args;
     if (ServiceAddress !== "") {
-      // For reverse DNS lookups.
+      // Reverse DNS lookups select instances by their address.
       return {
         ...instancesQuery("Catalog.ServiceNodes", args, caller, (view) =>
           view.instancesAt(ServiceAddress),

@@ -67,7 +67,8 @@ const write = (context: WriteContext, op: Op, entry: ConfigEntry): Promise<boole
     const isDeleted = op === "delete" || op === "delete-cas";
     const extensions = isDeleted ? [] : extensionsOfEntry(entry);
     if (extensions.length > 0) {
-      // It needs the definitions of Envoy's messages, which are large.
+      // Load the validation only now, because it needs the definitions of Envoy's messages, which
+      // are large.
       const xds = await import("../../connect/xds/index.ts");
       xds.requireValidExtensions(extensions);
       xds.requireAuthorizationForConsul(extensions);

@@ -120,7 +120,7 @@ export function servicesOfGateway(view: ReadView, gateway: string): readonly Gat
       .allMeshInstances()
       .map(({ Service }) => Service.Proxy.DestinationServiceName || Service.Service);
     const names = [...new Set([...view.serviceNames(), ...ofProxies, ...destinationNames(view)])];
-    // All spellings of a name have the same instances.
+    // All spellings of a name have the same instances, so test each name only once, in folded case.
     const folded = new Set(names.map(foldCase));
     const covered = new Set([...folded].filter((name) => isCovered(view, wildcard, name)));
     return names.filter((name) => covered.has(foldCase(name)));
@@ -135,7 +135,7 @@ export function servicesOfGateway(view: ReadView, gateway: string): readonly Gat
   const services: GatewayService[] = [];
   for (const one of declared) {
     for (const service of expand(one)) services.push(withServiceKind(view, service, registered));
-    // Each wildcard repeats the whole catalog.
+    // Each wildcard repeats the whole catalog, so the result must be limited.
     if (services.length > LIMITS.repeated_mesh_records.value) {
       const text = "the gateway has too many services: use wildcards on fewer listeners";
       throw new LimitError("repeated_mesh_records", text);

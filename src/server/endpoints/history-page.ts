@@ -316,7 +316,7 @@ class PageReader {
     }
     if (previous === undefined || !context.history.keepsValues) return "not-kept";
     const { ModifyIndex: Index, Flags, Value } = previous;
-    // A view would keep its whole segment in memory.
+    // Copy the value, because a view would keep its whole segment in memory.
     if (Kind === "key" || Value === null) {
       return { Index, Flags, Value: Value && Uint8Array.from(Value) };
     }

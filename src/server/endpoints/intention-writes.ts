@@ -63,7 +63,8 @@ export async function writeIntention(context: Context, args: Args): Promise<stri
       `The write would remove ${fields} from the intentions of ${stored.Name}: replace their config entry`,
     );
   }
-  // An intention that was read has the JWT of its entry.
+  // An intention that a client has read carries the JWT of its entry, so only a different one is
+  // refused.
   if (requiresJwt(given) && !sameRecord(given.JWT ?? {}, entry?.JWT ?? {})) {
     throw refused("JWT applies to all sources: change it in the service-intentions config entry");
   }
@@ -137,7 +138,8 @@ function sourceWithId({ platform, store }: Context, given: Intention): SourceInt
   const intention = normalizeIntention({ ...given, CreatedAt: now, UpdatedAt: now });
   requireLocalScope(intention);
   const twin = store.view().intentions.findExact(intention);
-  // The state machine refuses only a name with the same case.
+  // The state machine refuses a duplicate only if its name has the same case, so check the others
+  // here.
   if (twin !== undefined && twin.ID !== given.ID && twin.SourceName !== given.SourceName) {
     throw refused(`The source ${goQuote(twin.SourceName)} has an intention already`);
   }
@@ -176,7 +178,8 @@ async function writeByName(
 }
 
 function sourceByName(given: Intention, entry: ServiceIntentions | undefined): SourceIntention {
-  // An intention that was read has the metadata of its entry.
+  // An intention that a client has read carries the metadata of its entry, so only different
+  // metadata is refused.
   if (hasKeys(given.Meta) && !sameRecord(given.Meta ?? {}, entry?.Meta ?? {})) {
     const exception = entry === undefined ? "" : ", or should be unchanged during an update.";
     throw refused(`Meta must not be specified${exception}`);
@@ -196,7 +199,7 @@ async function mutate(
   op: Args["Op"],
   mutation: IntentionMutation,
 ): Promise<void> {
-  // Keeps invalid sources out of the log.
+  // Apply the change to a copy first, to keep invalid sources out of the log.
   const next = mutateIntentions(context.store.view().intentions, op, mutation);
   if (next !== undefined && mutation.Value !== null) {
     requireWithinLimits(context, next, mutation.Value);
@@ -217,7 +220,7 @@ function requireWithinLimits(
   const fault = faultBesideConsul(gates, { ...next, Sources: [source] });
   if (fault !== undefined) throw refused(fault);
   if (!source.Permissions?.length && (next.Sources?.length ?? 0) <= countBefore) return;
-  // A secondary datacenter writes the entry with one command.
+  // A secondary datacenter writes the whole entry with one command, so it must fit into one.
   if (encodeCommand(configEntryCommand("upsert", next)).length > LIMITS.command_size.value) {
     throw new LimitError("command_size", `The intentions for ${next.Name} are too large together`);
   }

@@ -25,7 +25,8 @@ export const intentionHandlers: Handlers<"Intention"> = {
   "Intention.Apply": (context, args, _, caller) => {
     const authorizedIndex = context.store.lastIndex;
     return afterOtherWrites(context, "mesh", () => {
-      // The other writes can have given the intention another destination.
+      // Authorize again, because the writes that ran first can have given the intention another
+      // destination.
       if (caller !== undefined && context.store.lastIndex !== authorizedIndex) {
         requireIntentionWrite(caller, args, context.store.view());
       }

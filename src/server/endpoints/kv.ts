@@ -76,7 +76,7 @@ export const kvHandlers: Handlers<"KVS"> = {
   },
   "KVS.ApplyFenced": async (context, { Op, DirEnt, Fence, Lock, Token: token }) => {
     checkWrite(context, Op, DirEnt);
-    // Locks have a delay, which the transaction below does not observe.
+    // Locks have a delay, which the transaction below does not observe, so they cannot be fenced.
     if (!FENCED_OPERATIONS.has(Op)) throw refused(`Invalid operation ${goQuote(Op)} with a fence`);
     for (let attempt = 0; attempt < FENCED_ATTEMPTS_MAX; attempt += 1) {
       const lock = context.store.view().key(Lock);
@@ -168,7 +168,7 @@ function readerOf(caller: ResolvedToken | undefined, prefix: string): KeyReader 
     cacheKey: permissionKeyOf(caller),
     readable: {
       has: (key) => canReadKey(caller, key),
-      // Not stored: thousands of blocking queries would each keep a copy.
+      // Computed on each use, because thousands of blocking queries would each keep a copy.
       get intervals() {
         return caller.authorizer.readableKeysUnder(prefix);
       },

@@ -107,7 +107,7 @@ class LockQueue {
       };
       const place = this.#places.get(session);
       if (place?.request === undefined) this.#requestCount += 1;
-      // The client has repeated its request.
+      // The client has repeated its request, so the earlier one ends without the lock.
       else place.request.settle(NOT_ACQUIRED);
       place?.timer[Symbol.dispose]();
       const timer = clock.after(waitMs, () => this.#expire(session));

@@ -32,7 +32,7 @@ const upstreamsHandler =
       return {
         cacheKey: cacheKeyOf(method, source, String(isDefaultAllowed)),
         evaluate: (view) => {
-          // Of several for the same destination, the first one decides.
+          // Of several intentions for the same destination, the first one decides.
           const decisions = new Map(
             view.intentions
               .match("source", source)

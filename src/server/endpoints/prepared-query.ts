@@ -235,7 +235,7 @@ async function failOver(
   for (const { Datacenter, Peer } of failoverTargets(context, query.Service)) {
     Failovers += 1;
     const Query = { ...query, Service: { ...query.Service, Peer } };
-    // Each call contains the whole query, and can wait for long.
+    // Each call contains the whole query, and can wait for long, so it needs a memory account.
     using account = memory.open("requests", `prepared query ${query.ID}`);
     if (!account.grow(memoryUpTo(query, Infinity))) throw account.exceeded();
     try {

@@ -64,7 +64,7 @@ function requireValidSession({ settings }: EndpointContext, session: Session): v
   }
   const minNs = settings.sessionTtlMinMs * MILLISECOND;
   if (ttlNs !== 0 && (ttlNs < minNs || ttlNs > TTL_MAX_NS)) {
-    // The equals sign is Consul's.
+    // Consul's error text has an equals sign between the bounds.
     const bounds = `${formatDuration(minNs)}=${formatDuration(TTL_MAX_NS)}`;
     throw refused(`Invalid Session TTL '${ttlNs}', must be between [${bounds}]`);
   }

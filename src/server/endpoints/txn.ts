@@ -201,7 +201,7 @@ function validate(
     const What =
       faultOf(context, op) ??
       denied.find((error) => error.OpIndex === OpIndex)?.What ??
-      // Last, because it tells the state of the key.
+      // Check the lock last, because its error reveals the state of the key.
       (op.KV?.Verb === "lock" ? lockFault(context, op.KV, ops.slice(0, OpIndex)) : undefined);
     if (What === undefined) continue;
     (faults ??= []).push({

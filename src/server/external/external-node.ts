@@ -397,7 +397,8 @@ export async function* watchCatalog<T extends object>(
   while (!signal.aborted) {
     try {
       const Token = serverToken?.() ?? "";
-      // The agent's token, which applies meanwhile, can read other records.
+      // Start over when the token changes, because the agent's token, which applies until the
+      // server has its own, can read other records.
       if (Token !== lastToken) lastIndex = 0;
       lastToken = Token;
       const MaxQueryTimeMs = serverToken !== undefined && Token === "" ? RETRY_MS : WAIT_MS;

@@ -74,7 +74,7 @@ export class ExternalNodes implements Disposable {
       logger,
       platform: { scheduler },
     } = this.#options;
-    // Searches all members of the pool.
+    // `servers` searches all members of the pool, so call it only if there are external nodes.
     const names = this.#nodes.length === 0 ? [] : servers().toSorted();
     const wanted = new Map<string, Node>();
     for (const node of this.#hasEsm === false ? this.#nodes : []) {

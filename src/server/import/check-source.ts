@@ -86,7 +86,8 @@ async function checkSnapshot(
     // First the checksum, so that damage is not taken for an unknown record.
     for await (const _ of reported(snapshot.read()));
   } catch (error) {
-    // Only errors of the operating system have a cause.
+    // Only errors of the operating system have a cause. Any other error means that the file is
+    // damaged.
     if (!(error instanceof RollcallError) || error.cause !== undefined) throw error;
     throw damaged(path, "state.bin does not match its checksum");
   }

@@ -130,7 +130,8 @@ async function findNewestSnapshot(
     .sort((a, b) => b.localeCompare(a, "en", { numeric: true }));
   if (name === undefined) return undefined;
   const path = join(directory, "snapshots", name);
-  // The store moves damaged snapshots away.
+  // The store would move damaged snapshots away, so it gets an overlay that leaves Consul's files
+  // alone.
   const options = { clock, disk: overlayDisk(disk), logger: noLogger, directory };
   const store = await openSnapshotStore(options);
   const stored = store.all.find(({ id }) => id === name);

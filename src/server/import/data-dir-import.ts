@@ -110,7 +110,7 @@ export class DataDirImport {
    * @throws {RollcallError} `config/invalid` before the commit, `disk/failed` from then on
    */
   async run(checked: CheckedSource | undefined): Promise<number> {
-    // Another process can have held the lock since the check.
+    // Look at the directory again, because another process can have held the lock since the check.
     const found = await findConsulData(this.#disk, this.#directory);
     if (typeof found === "object") return await this.#complete(found.lastIndex);
     if (checked === undefined) throw this.#refusal(changedError());
@@ -271,7 +271,7 @@ export class DataDirImport {
     for (const name of await this.#list("wal")) {
       if (isConsulWalFile(name)) await disk.remove(this.#path("wal", name));
     }
-    // Consul ignores these, and they can have a complete meta.json.
+    // Remove incomplete snapshots. Consul ignores them, but they can have a complete meta.json.
     for (const name of await this.#list("snapshots")) {
       if (name.endsWith(".tmp")) await this.#removeTree(join("snapshots", name));
     }

@@ -295,7 +295,7 @@ function differences(
       // A record that was copied while its policy was deleted lacks that link. An undo returns the
       // link, but changes no hash.
       record.links.some((id) => !current.links.includes(id)) ||
-      // Different records can have the same hash.
+      // Different records can have the same hash, so a newer index counts as a change too.
       (since > 0 && record.modifyIndex > since)
     );
   });
@@ -410,7 +410,7 @@ const TOKENS: RecordType<AclToken> = {
       Role: "",
       AuthMethod: "",
     });
-    // A legacy token gets its accessor from the primary's leader.
+    // Skip legacy tokens until the leader of the primary datacenter has given them an accessor.
     const listed = value.Tokens.filter(({ AccessorID }) => AccessorID !== "").map(tokenSummaryOf);
     return { listed, index: meta.Index };
   },

@@ -219,7 +219,8 @@ export class Autopilot implements Disposable {
 
       const name = peers.find(({ id }) => id === step.id)?.name ?? "";
       logger.info(STEP_MESSAGES[step.kind], { id: step.id, name });
-      // The next leader demotes this one. That needs no election timeout.
+      // A leader does not demote itself, but hands the leadership over. The next leader then
+      // demotes it, and no election timeout is needed.
       const isOwnDemotion = step.kind === "demote" && step.id === consensus.leader?.id;
       await (isOwnDemotion ? consensus.transferLeadership() : consensus.change(step));
       if (step.id === request.id) return undefined;

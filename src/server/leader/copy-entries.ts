@@ -82,7 +82,8 @@ export async function copyEntries(
       refusals.set(write, `${entry.Kind} "${entry.Name}": ${error.message}`);
     }
   };
-  // A write can become valid through a later one.
+  // A write can become valid through a later one, so repeat the refused ones as long as any
+  // succeeds.
   for (let countBefore = Infinity; pending.length < countBefore; pending = [...refusals.keys()]) {
     countBefore = pending.length;
     refusals.clear();

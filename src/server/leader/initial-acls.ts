@@ -65,7 +65,7 @@ export async function createInitialAcls(options: InitialAclsOptions): Promise<vo
     try {
       await create(options, isLegacy);
     } catch (error) {
-      // A refusal of Raft has a cause.
+      // A refusal by Raft has a cause, and a conflict in the state store has none.
       const isConflict =
         error instanceof RollcallError &&
         error.code === "request/refused" &&

@@ -163,7 +163,7 @@ export class KvReplicator implements Disposable {
     try {
       await this.#write(this.#changesOf(Entries), signal);
     } catch (error) {
-      // Only deletions at the source can make room in a copy.
+      // Only deletions at the source can make room in a full copy, so apply them before giving up.
       const isFull = error instanceof RollcallError && error.code === "storage/full";
       if (isFull) await this.#write(await this.#deletionsByKeys(signal), signal);
       throw error;

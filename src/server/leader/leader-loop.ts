@@ -268,7 +268,7 @@ export class LeaderLoop implements AsyncDisposable {
     if (this.#isReapingEarly || !hasTooManyTombstones()) return;
     this.#isReapingEarly = true;
     try {
-      // The caller can be in the middle of applying an entry.
+      // Wait for one microtask, because the caller can be in the middle of applying an entry.
       await Promise.resolve();
       while (this.isReady && hasTooManyTombstones()) {
         const middle = Math.floor((store.tables.tombstones.size - 1) / 2);

@@ -115,7 +115,7 @@ async function replicateIntentions(round: Round): Promise<number> {
     const all = requireComplete(
       await call("ConfigEntry.ListAll", { ...query, Kinds: [INTENTIONS] }),
     );
-    // An older state can have its intentions in the table.
+    // A lower index means an older state, which can still have its intentions in the legacy table.
     if (all.meta.Index < meta.Index) {
       throw refused("the primary datacenter has restored a snapshot");
     }

@@ -100,7 +100,7 @@ export function bindingsOf(
       .replace(VARIABLE, (_, variable: string) => variables.get(variable.trim()) ?? "")
       .toLowerCase();
   return rules.flatMap(({ Selector, BindType, BindName, BindVars }): readonly Binding[] => {
-    // Later versions of Consul have more types.
+    // Skip a rule of an unknown type, which a later version of Consul may have written.
     if (!isBindType(BindType) || !compileFilter(Selector, type.selectable)(selectable)) return [];
     const name = render(BindName);
     const invalid = (text: string): Error =>

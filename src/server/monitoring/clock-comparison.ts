@@ -108,7 +108,7 @@ export class ClockComparison implements Disposable {
     if (server.status !== "alive") return undefined;
     const { clock, wallMsOf } = this.#options;
     const sentAt = clock.now();
-    // Autopilot and gossip report a server that does not respond.
+    // Ignore a server that does not respond. Autopilot and gossip report it.
     const wallMs = await wallMsOf(server, TIMEOUT_MS).catch(() => 0);
     const roundTripMs = clock.now() - sentAt;
     // After a pause of this process, a response can be older than the timeout.

@@ -89,7 +89,7 @@ async function reportSelf(options: ReportOptions): Promise<ServerReport> {
   if (DataDir !== "") {
     const measuring = platform.disk.freeBytes(DataDir).then(
       (bytes) => void (DiskFreeBytes = Math.min(bytes, Number.MAX_SAFE_INTEGER)),
-      // The report says that the free space is unknown.
+      // After an error, the report says that the free space is unknown.
       () => {},
     );
     await waitAtMost(platform.clock, DISK_TIMEOUT_MS, measuring);

@@ -141,7 +141,8 @@ export class ServerMetrics {
       // Read after the write: a leader writes its first entry before it reports its election.
       const name = this.#isLeader ? "raft.leader.dispatchLog" : "raft.rpc.appendEntries.storeLogs";
       meter.sample(name, tookMs);
-      // Dashboards have the names of Consul's default log store.
+      // Report the same measurement under the names of Consul's default log store, which dashboards
+      // use.
       meter.sample("raft.boltdb.storeLogs", tookMs);
       meter.sample("raft.boltdb.logsPerBatch", entries.length);
       if (tookMs > 0) meter.sample("raft.boltdb.writeCapacity", (1000 * entries.length) / tookMs);
@@ -222,7 +223,8 @@ export function timeCommands(apply: Store["apply"], { clock, meter }: Timing): S
     const result = apply(index, command, stamp);
     const tookMs = clock.now() - startedAt;
     const { metric: name, op: operation = operationOf(command) } = COMMANDS[command.type];
-    // Unknown operations are refused. Their names must not create metrics.
+    // A refused command gets no label, so that the names of unknown operations cannot create
+    // metrics.
     const hasLabel = operation !== undefined && result.kind === "done";
     meter.sample(metricName(name, command), tookMs, hasLabel ? [["op", operation]] : NO_LABELS);
     return result;

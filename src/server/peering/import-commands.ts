@@ -84,7 +84,7 @@ function importInstances(
     const isSame = known && sameRecord(toInstanceMessage(known), toInstanceMessage(instance));
     if (isSame && hasCurrentVirtualIp(view, peer, known)) return [];
     const checkIds = new Set(instance.Checks?.map(({ CheckID }) => foldCase(CheckID)));
-    // The ID can have belonged to another service.
+    // The instance's ID can have belonged to another service, whose checks must be removed.
     const removed = catalog
       .checksOf(instance.Node.Node, instance.Service.ID)
       .filter(({ CheckID }) => !checkIds.has(foldCase(CheckID)));
@@ -174,7 +174,7 @@ function toInstance(message: Instance, PeerName: string, name: string): CheckSer
       Node: Node.Node,
       CheckID,
       Name,
-      // Consul sends "maintenance", which DNS would count as healthy.
+      // Consul sends "maintenance", which DNS would count as healthy, so store it as critical.
       Status: Status === "passing" || Status === "warning" ? Status : "critical",
       ServiceID: Service.ID,
       ServiceName: Service.Service,

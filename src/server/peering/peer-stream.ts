@@ -263,7 +263,8 @@ export class PeerStream {
 
   async #importAll(): Promise<void> {
     const { scheduler } = this.#server.platform;
-    // The loop also visits the responses that arrive meanwhile.
+    // The loop also visits the responses that arrive meanwhile, because they are added to the same
+    // map.
     for (const [key, response] of this.#received) {
       this.#received.delete(key);
       await scheduler.yield("bulk", "peering");

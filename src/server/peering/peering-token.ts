@@ -56,7 +56,8 @@ export function decodeToken(encoded: string): PeeringToken {
   );
   const required = {
     "server addresses": addresses,
-    // Consul would send the secret without TLS.
+    // A token needs certificate authorities, because Consul would otherwise send the secret without
+    // TLS.
     CA: CA ?? [],
     "server name": token.ServerName,
     "peer ID": token.PeerID,

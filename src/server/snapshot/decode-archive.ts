@@ -42,7 +42,7 @@ class StateDecoder<T> implements StateSink {
 
   constructor(decode: (state: AsyncIterable<Uint8Array>) => Promise<T>, copy?: StateSink) {
     this.#copy = copy;
-    // A write after the end of the decoding.
+    // Ignore the error of a write after the decoding has ended.
     this.#bytes.on("error", () => {});
     this.#content = decode(this.#bytes)
       .then((value) => ({ value }))

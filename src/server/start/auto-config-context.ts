@@ -97,7 +97,8 @@ function tlsSettings({ tls: { rpc } }: RuntimeConfig): Settings["TLS"] {
     VerifyOutgoing: rpc.verifyOutgoing,
     VerifyServerHostname: rpc.verifyServerHostname,
     CipherSuites: rpc.cipherSuites.join(","),
-    // Consul 1.8 does not know the names of later releases.
+    // Use the old spelling, such as `tls12`, because Consul 1.8 does not know that of later
+    // releases.
     MinVersion: rpc.minVersion.replace("TLSv1_", "tls1") || "tls12",
     PreferServerCipherSuites: rpc.prefersServerCiphers,
   };

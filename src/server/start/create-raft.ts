@@ -119,7 +119,7 @@ function createReadIndexRequest(
     const server = { name: lookup.byId(id)?.name ?? id, address };
     const replying = rpc.call(server, "Status.ReadIndex", args, { ...limits, timeoutMs });
     return replying.catch((error: unknown) => {
-      // The reads are forwarded next, on the same connection.
+      // The reads are forwarded next, on the same connection. So close it if the server is silent.
       if (outcomeOf(error) === "unknown") rpc.closeIfSilent(server);
       throw error;
     });

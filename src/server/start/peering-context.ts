@@ -82,7 +82,7 @@ export function createPeeringContext(setup: Setup, options: PeeringOptions): Pee
           if (changes.some(({ table }) => table === tables.peerings)) update();
           return false;
         },
-        // The leadership restarts.
+        // Nothing to do here, because the leadership restarts after a restore.
         restored: () => {},
       });
       return {

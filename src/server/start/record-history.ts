@@ -49,7 +49,8 @@ export function recordHistory(setup: ServerSetup, store: Store, consensus: Conse
   };
   const noteCondition = (): void => {
     const { kind, hasState } = consensus.condition;
-    // Previous values from a wrong state are wrong too.
+    // Delete the history of a damaged server, because previous values from a wrong state are wrong
+    // too.
     if (kind === "damaged" && !hasState) history.reset();
     if (kind === "stalled") history.flushSoon();
   };

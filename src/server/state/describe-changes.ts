@@ -117,7 +117,8 @@ const isDescribed = (tables: Tables, table: unknown): boolean =>
 
 /** Returns one change for each record. */
 function merged(changes: readonly RecordChange[]): readonly RecordChange[] {
-  // A recursive delete can remove millions of keys, but none twice.
+  // Skip the merge if all changes are deletions: a recursive delete can remove millions of keys,
+  // but none twice.
   if (changes.length === 1 || changes.every(({ next }) => next === undefined)) return changes;
   const byTable = new Map<unknown, Map<string, RecordChange>>();
   for (const change of changes) {
@@ -309,13 +310,14 @@ function describeEntry(
 ): readonly RecordedChange[] {
   const record = (after ?? before) as OpaqueRecord;
   const [kind, name] = [getText(record, "Kind"), getText(record, "Name")];
-  // The leader's controller writes these.
+  // The leader's controller writes statuses and bound gateways, so they are no changes by an
+  // operator.
   const isStatus =
     "Status" in record && before && after && sameRecord(settingsOf(before), settingsOf(after));
   if (kind === "bound-api-gateway" || isStatus) return [];
   const Action = actionOf({ before, after });
   const Service = kind.startsWith("service-") || kind.endsWith("-gateway") ? name : "";
-  // A certificate has its private key.
+  // An inline certificate contains its private key, so its previous value is not kept.
   const isKept = keepsValues && before !== undefined && kind !== "inline-certificate";
   const previous = isKept ? versionOf(before) : undefined;
   if (kind !== "service-intentions") {

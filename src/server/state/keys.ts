@@ -52,7 +52,7 @@ export const shortenKey = (key: string): string =>
  */
 export const shortNodeKeyOf = (node: string): string => {
   const name = foldCase(node);
-  // A hash has no space.
+  // The space ends the name. A hash needs none, and has none, so the two forms cannot collide.
   return name.length < SHORT_KEY_MAX_CHARS ? `${name} ` : hashOfName(name);
 };
 const hashOfName = cacheRecentTexts((name) => shortenKey(`${name} `));

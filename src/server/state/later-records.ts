@@ -11,7 +11,7 @@ import type { ReadView } from "./read-view.ts";
 export type RecordFinder = (view: ReadView) => readonly string[];
 
 function entriesWith(findField: (entry: ConfigEntry) => string | undefined): RecordFinder {
-  // A leader repeats the search each minute.
+  // A leader repeats the search each minute, so the result for each entry is cached.
   const fieldOf = oncePer(findField);
   return ({ configEntries }) =>
     configEntries.stored().flatMap((entry) => {

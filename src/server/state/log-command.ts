@@ -136,10 +136,10 @@ export const COMMANDS: { readonly [T in Command["type"]]: CommandRow<BodyOf<T>> 
   PreparedQuery: row(7, msgpackCodec(PreparedQueryRequest), applyPreparedQuery, demand.ofQuery, "fsm.prepared-query"),
   Txn: row(8, msgpackCodec(TxnRequest), (tx, { Ops }) => applyTxn(tx, Ops ?? []), demand.ofTxn, "fsm.txn"),
   Autopilot: row(9, msgpackCodec(AutopilotRequest), applyAutopilot, demand.nothing, "fsm.autopilot"),
-  // An operator may need this token to delete data.
+  // A full storage accepts a bootstrap, because an operator may need this token to delete data.
   ACLBootstrap: row(11, OPAQUE_RECORD, acl.applyAclBootstrap, demand.nothing, "fsm.acl.token", { op: "bootstrap" }),
   Intention: row(12, OPAQUE_RECORD, applyIntention, demand.ofIntention, "fsm.intention"),
-  // Certificates must not expire in a full cluster.
+  // A full storage accepts the CA's commands, because certificates must not expire.
   ConnectCA: row(13, OPAQUE_RECORD, applyConnectCa, demand.nothing, "fsm.ca"),
   ACLTokenSet: row(17, OPAQUE_RECORD, acl.applyTokenSet,
     demand.ofAcls("aclTokens", "Tokens"), "fsm.acl.token", { op: "upsert" }),

@@ -386,7 +386,7 @@ export class ReadView extends IndexView {
       for (const [key, next] of kv.rows.entriesFrom(First)) {
         const count = found.size;
         if (count >= foundMax || !isExpired(next) || key[0] !== First[0]) break;
-        // Ends at a range that was found before.
+        // Stop at a range that was found before.
         if (found.add(key).size === count) break;
         Last = key;
       }

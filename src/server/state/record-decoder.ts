@@ -51,6 +51,6 @@ export const decodeInAdvance =
     try {
       decode(record);
     } catch {
-      // All servers must store the record. Its reads report the error.
+      // Ignore the error, because all servers must store the record. Its reads report the error.
     }
   };

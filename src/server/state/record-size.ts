@@ -50,7 +50,7 @@ export function sizeOfRecord(value: unknown): number {
   let sizeBytes = HEADER_BYTES;
   for (const key in record) {
     const field = record[key];
-    // Most fields are empty.
+    // Most fields are empty, and need no recursive call.
     sizeBytes += field ? SLOT_BYTES + sizeOfRecord(field) : SLOT_BYTES;
   }
   return sizeBytes;

@@ -165,7 +165,8 @@ export const ofRegistration: StorageRule<model.RegisterRequest> = (request, tabl
 
 function growthOfService(node: string, given: model.NodeService, view: ReadView): number {
   const known = view.service(node, given.ID)?.Service;
-  // Another name can get a virtual IP, which outlives the instance.
+  // An instance with another name counts in full, because it can get a virtual IP, which outlives
+  // it.
   if (known === undefined || namesOf(known) !== namesOf(given)) return growthOf(given);
   const isAssigned = ([tag, address]: readonly [string, object]): boolean =>
     (tag === model.VIRTUAL_IP_TAG || model.isGatewayVirtualIpTag(tag)) &&

@@ -157,7 +157,7 @@ export class Store {
       }
     }
     const effects = tx.commit();
-    // Last: cached results are stale only after the commit.
+    // Report the failures last, because cached results become stale only after the commit.
     for (const report of failures) report();
     return { kind: "done", value, effects };
   }

@@ -218,7 +218,7 @@ export const TABLES = {
     indexRow: undefined,
     key: ({ IsCounter }) => (IsCounter ? "counter" : "freed"),
   }),
-  // A snapshot has these three together, as registrations.
+  // A snapshot stores these three tables together, as registrations.
   nodes: NODES,
   services: SERVICES,
   checks: CHECKS,
@@ -339,7 +339,7 @@ export const TABLES = {
     indexRow: "system-metadata",
     key: ({ Key }) => foldCase(Key),
   }),
-  // A snapshot has the index table here.
+  // In a snapshot, the index table comes at this point.
   peerings: table(35, "Peering", codecs.PEERING, {
     indexRow: "peering",
     key: ({ ID }) => foldCase(ID),

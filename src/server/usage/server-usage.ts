@@ -120,7 +120,8 @@ export class ServerUsage implements AsyncDisposable {
     const startMs = Math.max(this.#nowMs, (this.#runs.latestOf(nodeId)?.startMs ?? 0) + 1);
     this.#run = { ...this.#run, id: `${startMs}-${this.#run.id}`, startMs, seenMs: startMs };
     this.#runs.add(this.#run);
-    // A file without this run would look complete after a crash.
+    // If the run cannot be saved, delete the file. Without this run, it would look complete after a
+    // crash.
     if (this.#path !== undefined && !(await this.#save())) {
       await platform.disk.remove(this.#path).catch((error) => this.#warn("delete", error));
     }
@@ -227,7 +228,7 @@ export class ServerUsage implements AsyncDisposable {
       const sources = {
         table,
         servers: [...servers.values()],
-        // A server with a problem is reported for that problem.
+        // A server that has a problem is reported for that problem, and not also for its gaps.
         gaps: runs.gaps(answering).filter(({ serverId }) => !servers.get(serverId)?.problem),
         recordedSinceMs: runs.sinceMs,
         nowMs: this.#nowMs,
@@ -321,7 +322,7 @@ export class ServerUsage implements AsyncDisposable {
 
   async #call(server: KnownServer, { Question, Name }: Question): Promise<string> {
     const { platform, rpc, serverToken } = this.#options;
-    // Consul logs each call of an unknown method as an error.
+    // Do not call a Consul server, which logs each call of an unknown method as an error.
     if (isConsul(server)) throw refused("rpc: can't find method of usage");
     const args = { Datacenter: "", Question, Name, Table: this.#summary() };
     const call = (): Promise<string> =>
@@ -399,7 +400,7 @@ export class ServerUsage implements AsyncDisposable {
     );
     for (const server of this.#others.filter((one) => one.status === "alive" && !isConsul(one))) {
       try {
-        // A server takes rows only from a run that it knows.
+        // Announce this run first, because a server takes rows only from a run that it knows.
         await this.#call(server, NO_ROWS).catch(() => {});
         for (const Table of texts) {
           const args = { Datacenter: "", Question: "", Name: this.#run.id, Table };

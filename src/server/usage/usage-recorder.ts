@@ -189,7 +189,7 @@ export class UsageRecorder implements UsageSink {
     try {
       query = this.#options.store.view().resolveQuery(name);
     } catch (error) {
-      // The caller gets this error from the handler.
+      // Record nothing. The caller gets this error from the handler.
       if (!(error instanceof RollcallError)) throw error;
     }
     if (query === undefined) return false;
@@ -199,7 +199,7 @@ export class UsageRecorder implements UsageSink {
       const onBehalf = { ...reader, accessor: caller.accessor };
       this.#addSubject(call, onBehalf, agent, `service ${query.Service.Service}`);
     }
-    // The ID of a query without a name is a secret.
+    // The ID of a query without a name is a secret, so such a query is not recorded.
     if (query.Name !== "") this.#add(call, caller.accessor, agent, `query ${query.Name}`);
     return query.Name !== "";
   }

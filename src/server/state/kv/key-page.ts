@@ -44,7 +44,7 @@ export function readKeyPage(view: ReadView, options: KeyPageOptions): KeyPage {
   for (const entry of view.keysAfter(prefix, after, readable?.intervals)) {
     if (readable?.has(entry.Key) === false) continue;
     const name = cut(entry.Key);
-    // The rest of a folder.
+    // Skip the further keys of a folder that is listed already.
     const isKnown = name === names.at(-1) || (after !== "" && compareKeys(name, after) <= 0);
     if (!isKnown) {
       if (!isWanted(name)) continue;

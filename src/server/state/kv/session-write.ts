@@ -44,7 +44,7 @@ function createSession(tx: WriteTx, { Session: session }: SessionRequest): strin
   for (const id of checksOfSession(session)) {
     const check = tables.checks.get(joinKey(foldCase(session.Node), foldCase(id)));
     if (check === undefined) throw refused(`Missing check '${id}' registration`);
-    // The session itself makes a check of type `session` pass.
+    // A check of the type `session` may be critical, because the new session itself makes it pass.
     if (check.Status === "critical" && check.Type !== "session") {
       throw refused(`Check '${id}' is in critical state`);
     }

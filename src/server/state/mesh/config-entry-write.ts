@@ -98,7 +98,7 @@ function asValidated(entry: OpaqueRecord): OpaqueRecord {
 function overStored(tx: WriteTx, entry: OpaqueRecord): OpaqueRecord {
   const table = tx.tables.configEntries;
   const known = table.get(table.keyOf(entry));
-  // The index has the IDs of intentions.
+  // The secondary index has the IDs of intentions. An entry without such IDs is stored as it is.
   if (known === undefined || table.indexKeysOf("secondary", entry).length === 0) return entry;
   const [next, stored] = [entry, known].map(decodeStoredEntry) as [
     ServiceIntentions,

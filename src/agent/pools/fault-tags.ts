@@ -66,6 +66,7 @@ export function announceFaults(
     // agent.
     delayMs: { announce: 30_000, withdraw: 0 },
   });
+
   const { nameConflict } = pools.identity;
   announceTag(base, lan, {
     name: CONFLICT_TAG,
@@ -79,6 +80,7 @@ export function announceFaults(
     read: () => (dnsAccess.isLost && nameConflict.liveAddress === "" ? "lost" : ""),
     delayMs: { announce: 0, withdraw: 0 },
   });
+
   const readClock = (): string =>
     role.kind === "server" ? formatClockTag(role.clockComparison.offsetMs) : "";
   if (role.kind === "server") {

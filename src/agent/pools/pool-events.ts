@@ -58,6 +58,7 @@ export function handlePoolEvents(
   const tasks = scope.use(new AgentTasks({ logger, config, state, services, delegate }));
   const { datacenter } = config();
   const external = startExternalNodes(base, cluster, delegate);
+
   // Thousands of servers can be reaped together, so their events share one rebalancing.
   let rebalancing: Disposable | undefined;
   const rebalance = (): void => {

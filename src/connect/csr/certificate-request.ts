@@ -91,6 +91,7 @@ export function createCertificateRequest(
     der(TAG.objectId, OID.extensionRequest),
     der(TAG.set, der(TAG.sequence, extension)),
   );
+
   const subject = der(
     TAG.set,
     der(TAG.sequence, der(TAG.objectId, OID.commonName), der(TAG.utf8String, ascii(commonName))),
@@ -102,6 +103,7 @@ export function createCertificateRequest(
     publicKey.export({ type: "spki", format: "der" }),
     der(TAG.attributes, attribute),
   );
+
   const { hash, oid, keyType } = signatureOf(publicKey);
   // RFC 4055 §5: the algorithms of RSA have the parameter NULL.
   const parameters = keyType === "rsa" ? [Uint8Array.of(5, 0)] : [];

@@ -71,7 +71,7 @@ export interface Authorizer {
 
 /** The token of a request, with its permissions. */
 export interface ResolvedToken {
-  /** "" for a legacy token that no leader has upgraded. */
+  /** The accessor ID of the token, or "" for a legacy token that no leader has upgraded. */
   readonly accessor: string;
   /** Tokens with equal permissions have the same object. */
   readonly authorizer: Authorizer;

@@ -109,7 +109,11 @@ export const TEMPLATES: ReadonlyMap<string, Template> = new Map<string, Template
   ],
 ]);
 
-/** @throws {RollcallError} `request/refused` for an unknown template, or a missing name */
+/**
+ * Returns the policy that a template, such as `builtin/service`, yields for a name.
+ *
+ * @throws {RollcallError} `request/refused` for an unknown template, or a missing name
+ */
 export function templatedPolicy(template: string, name = ""): NamedPolicy {
   const known = TEMPLATES.get(template);
   if (known === undefined) throw refused(`no such ACL templated policy with Name "${template}"`);

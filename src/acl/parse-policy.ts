@@ -67,8 +67,8 @@ const CLUSTER: Readonly<Record<RuleSyntax, readonly ClusterResource[]>> = {
 };
 
 /**
- * Call this before you parse rules from a client. Stored rules have no limit, since Consul has
- * none.
+ * Checks the length of ACL rules from a client. Call this before you parse them. Stored rules have
+ * no limit, since Consul has none.
  *
  * @throws {LimitError}
  */
@@ -80,6 +80,8 @@ export function requireShortRules(lengthChars: number): void {
 }
 
 /**
+ * Parses the rules of an ACL policy.
+ *
  * @throws {RollcallError} `request/refused`, with Consul's text. Of several errors, it reports the
  *   same one as Consul: first those of the document, then invalid levels in the order of the
  *   resources
@@ -152,8 +154,8 @@ function rulesOf(document: MapValue, block: Block): RawRule[] {
 }
 
 /**
- * `key { policy = "read" }` has no name. Consul takes the name of the field, so this is a rule for
- * the key "policy".
+ * Returns the maps of rules by name that the value of a field contains. `key { policy = "read" }`
+ * has no name. Consul takes the name of the field, so this is a rule for the key "policy".
  */
 function bodiesOf(name: string, body: Value, path: string): readonly MapValue[] {
   if (body.kind !== "list") return [{ kind: "map", entries: new Map([[name, body]]) }];

@@ -14,6 +14,8 @@ import { CLUSTER_RESOURCES, type AclAccess, type AclResource } from "./policy-ru
  */
 export interface PermissionSource {
   /**
+   * Looks up the token with this secret, and its permissions.
+   *
    * @param secret of a request; "": the anonymous token
    * @throws {RollcallError} `request/forbidden`: `ACL not found`
    */
@@ -24,7 +26,11 @@ export interface PermissionSource {
 
 const WITHOUT_NAMES: ReadonlySet<AclResource> = new Set(CLUSTER_RESOURCES);
 
-/** @throws {RollcallError} `request/forbidden` that names the missing permission */
+/**
+ * Checks that the caller's token grants this access to the resource with this name.
+ *
+ * @throws {RollcallError} `request/forbidden` that names the missing permission
+ */
 export function requireAccess(
   caller: ResolvedToken,
   resource: AclResource,
@@ -69,6 +75,8 @@ export function requireAccessForSetting(
 }
 
 /**
+ * Checks that the caller may read all resources of a kind, such as all nodes.
+ *
  * @throws {RollcallError} `request/forbidden` unless the caller may read the resource with every
  *   name
  */

@@ -16,7 +16,10 @@ export const NAMED_RESOURCES = [
 
 export type ClusterResource = (typeof CLUSTER_RESOURCES)[number];
 export type NamedResource = (typeof NAMED_RESOURCES)[number];
-/** `intention` has no rules of its own: service rules decide. */
+/**
+ * The kinds of resources that a permission can be asked for. `intention` has no rules of its own:
+ * service rules decide.
+ */
 export type AclResource = ClusterResource | NamedResource | "intention";
 /** The access that a request needs. Only keys distinguish `list` from `read`. */
 export type AclAccess = "read" | "list" | "write";

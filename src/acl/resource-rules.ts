@@ -80,7 +80,11 @@ export class ResourceRules {
       2 + [...exact.keys(), ...prefix.keys()].reduce((max, { length }) => Math.max(max, length), 0);
   }
 
-  /** @returns undefined if the default policy decides */
+  /**
+   * Finds the rule that decides the access to a name.
+   *
+   * @returns undefined if the default policy decides
+   */
   find(givenName: string): SourcedRule | undefined {
     const name = this.#ignoresCase ? foldCase(givenName.slice(0, this.#decisiveChars)) : givenName;
     return this.#exact.get(name) ?? this.#findPrefix(name);

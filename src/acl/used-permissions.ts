@@ -18,9 +18,9 @@ import {
 } from "./policy-rules.ts";
 import { RANKS } from "./resource-rules.ts";
 
-/** Total size of the rules, in characters. */
+/** The default limit for the total size of the recorded rules, in characters. */
 const TEXT_MAX = 500_000;
-/** Estimated size of a rule without its name. */
+/** The estimated size of a rule without its name, in characters. */
 const RULE_SIZE = 50;
 /**
  * Number of path segments that remain of keys when there is too much text: first 4, then fewer.

@@ -16,9 +16,15 @@ import type {
   RunningCheck,
 } from "./check-context.ts";
 
-/** Local changes trigger an evaluation at once; this interval covers missed notifications. */
+/**
+ * How often an alias of a local service is evaluated again. Local changes trigger an evaluation at
+ * once, so this interval only covers missed notifications.
+ */
 const ALIAS_REFRESH_MS = 60_000;
-/** Added to the output limit for the text that the alias puts before the aliased check's output. */
+/**
+ * The room in an alias check's output, beyond the usual limit, for the text before the aliased
+ * check's output.
+ */
 const ALIAS_PREFIX_MAX_CHARS = 1_024;
 
 /** A single failed query is normal during a leader election. */
@@ -109,7 +115,10 @@ function watchCatalogNode(
   };
 }
 
-/** 100 ms up to the third failure in a row, then 2, 4, 8 … seconds, at most a minute. */
+/**
+ * Returns the delay before a failed query is repeated: 100 ms up to the third failure in a row,
+ * then 2, 4, 8 … seconds, at most a minute.
+ */
 export function retryDelayMs(failureCount: number): number {
   if (failureCount < 4) return QUERY_PAUSE_MS;
   return backoffMs(failureCount - 2, { maxMs: RETRY_MAX_MS });

@@ -44,7 +44,11 @@ export function startDocker(context: CheckContext): RunningCheck {
   });
 }
 
-/** @throws {Error} whose message is the check's output */
+/**
+ * Runs the check's command in its container, through the exec API of Docker.
+ *
+ * @throws {Error} whose message is the check's output
+ */
 async function runExec(context: CheckContext, signal: AbortSignal): Promise<CheckResult> {
   const { DockerContainerID: container, ScriptArgs } = context.definition;
   const created = await callEngine(context, signal, {
@@ -90,7 +94,11 @@ interface EngineCall {
   readonly notFound: string;
 }
 
-/** @throws {Error} if there is no response or its status is not the expected one */
+/**
+ * Sends one request to the Docker daemon and returns the response.
+ *
+ * @throws {Error} if there is no response or its status is not the expected one
+ */
 async function callEngine(
   { platform, definition: { DockerContainerID: container }, outputMaxBytes }: CheckContext,
   signal: AbortSignal,
@@ -131,7 +139,11 @@ async function callEngine(
   );
 }
 
-/** @throws {Error} unless `dockerHost` is `unix:///path` or `tcp://host:port` */
+/**
+ * Parses the address of the Docker daemon.
+ *
+ * @throws {Error} unless `dockerHost` is `unix:///path` or `tcp://host:port`
+ */
 export function daemonAddress(dockerHost: string): IpAddress | SocketPath {
   const [, protocol, rest = ""] = /^(unix|tcp|http):\/\/(.*)$/.exec(dockerHost) ?? [];
   if (protocol === "unix" && rest !== "") return { path: rest };
@@ -143,7 +155,11 @@ export function daemonAddress(dockerHost: string): IpAddress | SocketPath {
   return parsed.address;
 }
 
-/** @throws {Error} if the body is not a JSON object */
+/**
+ * Returns a field of the JSON object in a response of the Docker daemon.
+ *
+ * @throws {Error} if the body is not a JSON object
+ */
 function parseField(
   { body }: HttpResponse,
   name: string,

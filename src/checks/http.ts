@@ -88,7 +88,11 @@ function checkStatusOf(statusCode: number): CheckStatus {
   return statusCode === 429 ? "warning" : "critical";
 }
 
-/** @returns an error message if the method or the URL is invalid */
+/**
+ * Builds the request of an HTTP check from its definition.
+ *
+ * @returns an error message if the method or the URL is invalid
+ */
 function buildRequest(
   { definition, exposedAt }: CheckContext,
   method: string,
@@ -190,7 +194,11 @@ async function restrictRedirect(
   return startsOnLoopback ? next : { ...next, refusesLoopback: true };
 }
 
-/** @returns the next request, or an error message if the `Location` header is missing or invalid */
+/**
+ * Builds the request that follows a redirect.
+ *
+ * @returns the next request, or an error message if the `Location` header is missing or invalid
+ */
 function followRedirect(
   request: OutgoingRequest,
   { statusCode, location }: HttpResponse,

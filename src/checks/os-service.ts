@@ -14,7 +14,11 @@ import { textOf } from "./output.ts";
 
 interface ServiceManager {
   readonly command: (service: string) => [string, ...string[]];
-  /** @returns undefined if the command's output contains no state */
+  /**
+   * Extracts the state of the service from the output of the service manager's command.
+   *
+   * @returns undefined if the command's output contains no state
+   */
   readonly parseState: (output: string) => string | undefined;
   readonly passing: ReadonlySet<string>;
   readonly warning: ReadonlySet<string>;

@@ -10,7 +10,10 @@ import type { CheckDefinition, CheckStatus } from "../model/index.ts";
 import type { Instant } from "../platform/index.ts";
 
 export const REAP_INTERVAL_MS = 30_000;
-/** Shorter times are raised to this, so that restarting a service does not deregister it. */
+/**
+ * The shortest time after which a critical service is deregistered. Shorter times are raised to
+ * this, so that restarting a service does not deregister it.
+ */
 export const MIN_DEREGISTER_AFTER_MS = 60_000;
 
 export interface ReapableCheck {

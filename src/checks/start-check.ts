@@ -25,7 +25,11 @@ const START_BY_TYPE: Readonly<Record<CheckType, StartCheck>> = {
   udp: startUdp,
 };
 
-/** @throws {Error} for a definition without a type, which validation rejects */
+/**
+ * Starts a health check of the type that its definition selects.
+ *
+ * @throws {Error} for a definition without a type, which validation rejects
+ */
 export function startCheck(context: CheckContext): RunningCheck {
   const type = checkTypeOf(context.definition);
   if (type === undefined) throw new Error(`check ${context.checkId} has no type`);

@@ -25,7 +25,7 @@ export interface Streak {
 
 export interface CountedResult {
   readonly streak: Streak;
-  /** "ignore": the check keeps its previous status and output. */
+  /** What to do with a result. With "ignore", the check keeps its previous status and output. */
   readonly decision: "accept" | "warn" | "ignore";
 }
 

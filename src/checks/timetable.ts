@@ -11,7 +11,10 @@
 import type { Clock, Instant, Platform, Random } from "../platform/index.ts";
 import { RunLimit } from "./run-limit.ts";
 
-/** Successive points on a circle at this distance always fall into the largest gap. */
+/**
+ * The step between the phases of successive checks, as a share of their interval. Successive points
+ * on a circle at this distance always fall into the largest gap.
+ */
 const GOLDEN_SECTION = (Math.sqrt(5) - 1) / 2;
 /** Runs are at most half of this early or late: a fortieth of the shortest interval. */
 export const BUCKET_MS = 50;

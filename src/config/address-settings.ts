@@ -39,7 +39,11 @@ const LIST_KEYS = [
 export type AddressKey = (typeof TEXT_KEYS)[number];
 type ListKey = (typeof LIST_KEYS)[number];
 
-/** @throws {RollcallError} */
+/**
+ * Evaluates an address template, such as `{{ GetPrivateIP }}`.
+ *
+ * @throws {RollcallError}
+ */
 export type TemplateExpander = (template: string) => {
   readonly text: string;
   readonly warning?: string | undefined;

@@ -24,7 +24,11 @@ type PoolAddresses = {
   readonly [K in "lan" | "wan"]: Pick<PoolConfig, "bindAddr" | "startJoin" | "retryJoin">;
 };
 
-/** @throws {RollcallError} `config/invalid` without a bind address or an address to advertise */
+/**
+ * Computes the addresses that the agent binds to and advertises.
+ *
+ * @throws {RollcallError} `config/invalid` without a bind address or an address to advertise
+ */
 export async function deriveAddresses(
   settings: Settings,
   expand: AddressSettings,

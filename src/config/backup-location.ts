@@ -7,14 +7,14 @@ import { refused } from "../errors/index.ts";
 export type BackupLocation =
   | Readonly<{ kind: "directory"; path: string }>
   /**
-   * `region` and `endpoint` are "" if the environment determines them; `prefix` is "" or ends with
-   * a slash.
+   * A bucket of S3. `region` and `endpoint` are "" if the environment determines them; `prefix` is
+   * "" or ends with a slash.
    */
   | Readonly<{ kind: "s3"; bucket: string; prefix: string; region: string; endpoint: string }>;
 
 const S3_SCHEME = "s3://";
 const BUCKET = /^[\w.-]+$/;
-/** Characters that need no encoding in a URL. */
+/** Matches a folder whose characters need no encoding in a URL. */
 const PREFIX = /^[\w./-]*$/;
 const PARAMETERS = ["region", "endpoint"];
 

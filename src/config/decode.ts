@@ -54,6 +54,9 @@ export interface Decoded {
 }
 
 /**
+ * Checks a parsed configuration document against the known keys, and converts its values to their
+ * types.
+ *
  * @param onRepeatedKey called for a key that occurs in upper and in lower case
  * @returns the fields of the document that are not null
  * @throws {RollcallError} `config/invalid`: `1 error(s) decoding:⏎⏎* 'ports.http' expected type
@@ -234,7 +237,10 @@ export function suggest(name: string, known: readonly string[]): string | undefi
   return best?.name;
 }
 
-/** `httpPort`, `http-port` and `HTTP_PORT` are equal. */
+/**
+ * Reduces a key to lower-case letters and digits, so that `httpPort`, `http-port` and `HTTP_PORT`
+ * are equal.
+ */
 const simplify = (name: string): string => name.toLowerCase().replaceAll(/[^a-z0-9]/g, "");
 
 /** Returns the Levenshtein distance. */

@@ -245,7 +245,11 @@ export function checkDefinition(block: PlainMap, findings: Diagnostics): CheckDe
   };
 }
 
-/** @throws {RollcallError} `config/invalid` for an invalid proxy */
+/**
+ * Converts a `service` block of the configuration into a service definition.
+ *
+ * @throws {RollcallError} `config/invalid` for an invalid proxy
+ */
 export function serviceDefinition(block: PlainMap, findings: Diagnostics): ServiceDefinition {
   const connect = map(block["connect"]);
   const sidecar = connect["sidecar_service"];

@@ -7,7 +7,11 @@ import type { Settings } from "./settings.ts";
 const DEFAULT_POLICIES = ["allow", "deny"] as const;
 const DOWN_POLICIES = ["allow", "deny", "extend-cache", "async-cache"] as const;
 
-/** @param errors receives the errors of invalid values */
+/**
+ * Computes the ACL configuration from the current keys and their older equivalents.
+ *
+ * @param errors receives the errors of invalid values
+ */
 export function deriveAcl(settings: Settings, errors: string[]): AclConfig {
   /** Returns the key that is set: the current one, or else the one of Consul before 1.4. */
   const keyOf = (key: string, older: string): string =>

@@ -11,7 +11,7 @@ import { isPlainMap, type Settings } from "./settings.ts";
 
 type Sink = RuntimeConfig["audit"]["sinks"][number];
 
-/** Keys with one possible value, which is also the default. */
+/** The keys of an audit sink that have one possible value, which is also the default. */
 const FIXED = { type: "file", format: "json", delivery_guarantee: "best-effort", mode: "0600" };
 const KEYS = Object.keys(AUDIT_SINK_FIELDS);
 

@@ -30,6 +30,8 @@ const JWT_SETTINGS = {
 } as const;
 
 /**
+ * Computes the settings of `auto_config`.
+ *
  * @param environmentToken the variable `CONSUL_INTRO_TOKEN`, which overrides the configured token
  */
 export function deriveAutoConfig(

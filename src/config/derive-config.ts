@@ -40,7 +40,11 @@ export interface DeriveInput {
   readonly expandTemplate: TemplateExpander;
 }
 
-/** @throws {RollcallError} `config/invalid`, with all errors found */
+/**
+ * Computes the agent's runtime configuration from the merged settings, and validates it.
+ *
+ * @throws {RollcallError} `config/invalid`, with all errors found
+ */
 export async function deriveConfig({
   settings,
   devMode,
@@ -268,7 +272,11 @@ const LOG_LEVELS: Readonly<Record<string, RuntimeConfig["logLevel"]>> = {
   ERROR: "ERR",
 };
 
-/** @returns undefined for an unknown name */
+/**
+ * Parses the name of a log level, in upper or lower case.
+ *
+ * @returns undefined for an unknown name
+ */
 export function parseLogLevel(name: string): RuntimeConfig["logLevel"] | undefined {
   const upper = name.toUpperCase();
   return Object.hasOwn(LOG_LEVELS, upper) ? LOG_LEVELS[upper] : undefined;

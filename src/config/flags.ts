@@ -27,8 +27,8 @@ import {
 export interface FlagSpec {
   readonly name: string;
   /**
-   * "uint" gives a bigint of 64 bits, "duration" nanoseconds, "pairs" a map from repeated
-   * `key<separator>value`.
+   * The type of the flag's value. "uint" gives a bigint of 64 bits, "duration" nanoseconds, "pairs"
+   * a map from repeated `key<separator>value`.
    */
   readonly kind: "bool" | "text" | "int" | "uint" | "duration" | "list" | "pairs";
   readonly help?: string;
@@ -36,7 +36,10 @@ export interface FlagSpec {
   readonly separator?: ":" | "=";
   /** The name of a list that several flags share, which preserves their order. */
   readonly joins?: string;
-  /** "strconv": error texts of Go's strconv, like Consul's agent flags. */
+  /**
+   * The style of the error for an invalid value. "strconv" selects the texts of Go's strconv, which
+   * Consul's agent flags have.
+   */
   readonly wording?: "strconv";
 }
 
@@ -101,7 +104,11 @@ export class Flags {
   }
 }
 
-/** @throws {RollcallError} `config/invalid`: `flag provided but not defined: -foo` and the like */
+/**
+ * Parses command-line flags as Go's package flag does.
+ *
+ * @throws {RollcallError} `config/invalid`: `flag provided but not defined: -foo` and the like
+ */
 export function parseFlags(table: readonly FlagSpec[], argv: readonly string[]): Flags {
   const specs = new Map(table.map((spec) => [spec.name, spec]));
   const values = new Map<string, FlagValue>();

@@ -3,7 +3,7 @@
 /** The second part has the other credentials of logins to Vault. */
 const SECRET =
   /key|token|secret|password|^(?:jwt|role_id|pkcs7|signature|identity|iam_request_headers)$/i;
-/** Headers of checks and of watch handlers. */
+/** Matches the keys that contain the HTTP headers of checks and of watch handlers. */
 const HEADERS = /^headers?$/i;
 /** The body of a request can have any format. */
 const BODY = /^body$/i;
@@ -22,7 +22,10 @@ export function withoutSecrets([name, value]: readonly [string, unknown]): [stri
   return [name, hideSecrets(value)];
 }
 
-/** `token=…` in URLs and in `retry_join`, where a value with spaces is in quotes. */
+/**
+ * Matches a secret such as `token=…` in URLs and in `retry_join`, where a value with spaces is in
+ * quotes.
+ */
 const SECRET_ARGUMENT =
   /((?:key|token|secret|password)\w*"?)\s*=\s*(?:"(?:[^"\\]|\\.)*"|[^\s&]+)/gi;
 

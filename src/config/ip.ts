@@ -14,7 +14,11 @@ export const isAnyAddress = (text: string): boolean =>
 
 export const isCidr = (text: string): boolean => parseCidr(text) !== undefined;
 
-/** @returns false if either is invalid, or one is IPv4 and the other IPv6 */
+/**
+ * Reports whether an address lies in a network such as `10.0.0.0/8`.
+ *
+ * @returns false if either is invalid, or one is IPv4 and the other IPv6
+ */
 export function cidrContains(cidr: string, address: string): boolean {
   const network = parseCidr(cidr);
   const ip = bytesOf(address);

@@ -35,10 +35,14 @@ export type LoadOptions = Readonly<{
   /** Settings that the servers sent (`auto_config`). All other sources override them. */
   received?: ReceivedSettings | undefined;
 }> &
-  /** `argv`: the arguments after `agent`. */
+  /** The command line, parsed or not. `argv` contains the arguments after `agent`. */
   (Readonly<{ argv: readonly string[] }> | Readonly<{ flags: Flags }>);
 
-/** @throws {RollcallError} `config/invalid` with Consul's text, without the prefix `==> ` */
+/**
+ * Loads the agent's configuration from its flags and the files that they name.
+ *
+ * @throws {RollcallError} `config/invalid` with Consul's text, without the prefix `==> `
+ */
 export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
   const flags = "flags" in options ? options.flags : parseFlags(agentFlags, options.argv);
   if (flags.rest.length > 0) {

@@ -10,6 +10,8 @@ import { readReplaceable, verifiedText, withChecksum, type Disk } from "../platf
 const pathOf = (dataDir: string): string => join(dataDir, "raft", "node-id");
 
 /**
+ * Reads the node ID that is stored with the Raft data.
+ *
  * @returns undefined if the file is missing or damaged
  * @throws {RollcallError} `disk/failed`
  */
@@ -23,7 +25,11 @@ export async function readRaftNodeId(disk: Disk, dataDir: string): Promise<strin
   }
 }
 
-/** @throws {RollcallError} `disk/failed` */
+/**
+ * Stores the node ID with the Raft data.
+ *
+ * @throws {RollcallError} `disk/failed`
+ */
 export async function writeRaftNodeId(disk: Disk, dataDir: string, id: string): Promise<void> {
   await disk.makeDirectory(join(dataDir, "raft"));
   await disk.replace(pathOf(dataDir), withChecksum(JSON.stringify(id)));

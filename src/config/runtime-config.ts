@@ -31,7 +31,10 @@ export interface DnsConfig {
     readonly recursors: readonly string[];
     /** Timeout for each upstream server. */
     readonly timeoutMs: number;
-    /** "random": random order. All other values: the order of the list. */
+    /**
+     * The order in which the addresses are tried: "random" shuffles them, and all other values keep
+     * the order of the list.
+     */
     readonly strategy: string;
   };
 }
@@ -308,7 +311,7 @@ export interface RuntimeConfig {
   };
   /** Requests that a server handles in a second; -1: unlimited. */
   readonly requestLimits: {
-    /** `disabled`, `permissive` (only logs) or `enforcing`. */
+    /** How the limits apply: `disabled`, `permissive` (only logs) or `enforcing`. */
     readonly mode: string;
     readonly readRate: number;
     readonly writeRate: number;
@@ -368,7 +371,7 @@ export interface RuntimeConfig {
   /** The settings of the audit log. */
   readonly audit: {
     readonly enabled: boolean;
-    /** `path` is that of `log_file`. */
+    /** The files that receive the audit log. `path` means the same as for `log_file`. */
     readonly sinks: readonly RuntimeConfig["logFile"][];
   };
   /** The settings of the service mesh. */
@@ -390,7 +393,10 @@ export interface RuntimeConfig {
   /** WAN federation through mesh gateways. */
   readonly gatewayFederation: {
     readonly isEnabled: boolean;
-    /** `host:port`, or entries with a provider. */
+    /**
+     * The mesh gateways of the primary datacenter, as `host:port` or as entries with a cloud
+     * provider.
+     */
     readonly primaryGateways: readonly string[];
     readonly discoveryIntervalMs: number;
   };
@@ -400,7 +406,10 @@ export interface RuntimeConfig {
     readonly metricsPrefix: string;
     /** Omits the hostname from the names of gauges. */
     readonly disableHostname: boolean;
-    /** `+prefix` includes metrics, `-prefix` excludes them. The longest matching prefix wins. */
+    /**
+     * The filters for the names of metrics: `+prefix` includes metrics, `-prefix` excludes them.
+     * The longest matching prefix wins.
+     */
     readonly prefixFilter: readonly string[];
     /** Whether the metrics that match no filter are reported. */
     readonly filterDefault: boolean;
@@ -415,7 +424,7 @@ export interface RuntimeConfig {
     readonly dogstatsdAddress: string;
     readonly dogstatsdTags: readonly string[];
   };
-  /** `?near=` then has no effect. */
+  /** Whether network coordinates are switched off. `?near=` then has no effect. */
   readonly disableCoordinates: boolean;
   /** Whether the registrations of proxies include settings from config entries. */
   readonly enableCentralServiceConfig: boolean;
@@ -434,7 +443,7 @@ export interface RuntimeConfig {
     readonly dashboardUrls: Readonly<Record<string, string>>;
     readonly metricsProvider: string;
     readonly metricsProxy: {
-      /** "": there is no proxy. */
+      /** The URL to which the proxy forwards requests, or "" if there is no proxy. */
       readonly baseUrl: string;
       readonly headers: readonly Readonly<Record<"name" | "value", string>>[];
       /** Whole paths of the backend; none: all are allowed. */

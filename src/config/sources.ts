@@ -75,7 +75,11 @@ export async function readPaths(
   return { fragments, warnings };
 }
 
-/** @throws {RollcallError} `config/invalid` with Consul's text if the path does not exist */
+/**
+ * Lists the configuration files at a path, which is a file or a directory.
+ *
+ * @throws {RollcallError} `config/invalid` with Consul's text if the path does not exist
+ */
 async function filesAt(path: string, disk: Disk): Promise<string[]> {
   let entries: readonly DiskEntry[] | undefined;
   try {

@@ -312,7 +312,11 @@ const RULES: readonly Rule[] = [
   (_, settings) => findRefusedKeys(settings),
 ];
 
-/** @returns the first error, or undefined */
+/**
+ * Checks the configuration against all validation rules.
+ *
+ * @returns the first error, or undefined
+ */
 export function findConfigError(config: RuntimeConfig, settings: Settings): string | undefined {
   for (const rule of RULES) {
     const error = rule(config, settings);
@@ -424,7 +428,11 @@ const SUITES = new Set([
   ...AES_CIPHERS.map((cipher) => `TLS_RSA_WITH_${cipher}`),
 ]);
 
-/** @returns Consul's error text for the first unknown cipher suite, or undefined */
+/**
+ * Checks the names of TLS cipher suites.
+ *
+ * @returns Consul's error text for the first unknown cipher suite, or undefined
+ */
 function validateCipherSuites(names: readonly string[]): string | undefined {
   const unknown = names.find((name) => !SUITES.has(name));
   if (unknown === undefined) return undefined;

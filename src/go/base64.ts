@@ -93,7 +93,11 @@ function decodeGroups(text: DataView, start: number, end: number, into: Uint8Arr
   return valid !== 0;
 }
 
-/** @throws {RollcallError} `request/bad`: `illegal base64 data at input byte 4` */
+/**
+ * Decodes base64 as Go does, which ignores line breaks.
+ *
+ * @throws {RollcallError} `request/bad`: `illegal base64 data at input byte 4`
+ */
 export function decodeBase64(text: string): Uint8Array {
   const compact = text.includes("\n") || text.includes("\r") ? text.replace(/[\r\n]/g, "") : text;
   const bytes = tryDecodeBase64(dataViewOf(Buffer.from(compact)));

@@ -31,7 +31,11 @@ const PART = /^(\d*)(?:\.(\d*))?(ns|us|µs|μs|ms|s|m|h)/;
  */
 const TEXT_MAX = 1024;
 
-/** @returns nanoseconds, or undefined if Go's ParseDuration rejects the text */
+/**
+ * Parses a Go duration such as `1m30s`.
+ *
+ * @returns nanoseconds, or undefined if Go's ParseDuration rejects the text
+ */
 export function parseDuration(text: string): number | undefined {
   if (text.length > TEXT_MAX) return undefined;
   let rest = text;
@@ -115,7 +119,11 @@ export function formatLastContact(lastContactMs: number | undefined): string {
   return lastContactMs === 0 ? "0" : formatDuration(lastContactMs * MILLISECOND);
 }
 
-/** @returns undefined for "never" */
+/**
+ * Parses the time since a server's last contact with the leader, which is a Go duration or "never".
+ *
+ * @returns undefined for "never"
+ */
 export function parseLastContact(text: string): number | undefined {
   const durationNs = text === NEVER ? undefined : parseDuration(text);
   return durationNs === undefined ? undefined : durationNs / MILLISECOND;

@@ -1,6 +1,9 @@
 /** IP addresses and networks as bytes, parsed and formatted like in Go. */
 
-/** 4 or 16 bytes. An IPv4-mapped IPv6 address (`::ffff:10.0.0.1`) is IPv4, like in Go. */
+/**
+ * An IP address in 4 or 16 bytes. An IPv4-mapped IPv6 address (`::ffff:10.0.0.1`) is IPv4, like in
+ * Go.
+ */
 export type IpBytes = Uint8Array;
 
 const MAPPED_PREFIX = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff];
@@ -8,6 +11,8 @@ const MAPPED_PREFIX = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff];
 const IP_MAX_CHARS = 64;
 
 /**
+ * Parses an IPv4 or IPv6 address.
+ *
  * @returns undefined if `text` is not an address; an address with a zone (`fe80::1%eth0`) is not
  */
 export function parseIp(text: string): IpBytes | undefined {
@@ -105,10 +110,14 @@ export interface Cidr {
   readonly prefixBits: number;
 }
 
-/** Prefix of IPv4-mapped IPv6 addresses. */
+/** The length of the prefix of IPv4-mapped IPv6 addresses. */
 const MAPPED_PREFIX_BITS = 96;
 
-/** @returns undefined if `text` is not `address/bits` */
+/**
+ * Parses a network such as `10.0.0.0/8`.
+ *
+ * @returns undefined if `text` is not `address/bits`
+ */
 export function parseCidr(text: string): Cidr | undefined {
   const slash = text.indexOf("/");
   const network = slash === -1 ? undefined : parseIp(text.slice(0, slash));
@@ -119,7 +128,11 @@ export function parseCidr(text: string): Cidr | undefined {
   return prefixBits < 0 || prefixBits > network.length * 8 ? undefined : { network, prefixBits };
 }
 
-/** @returns false if one is IPv4 and the other IPv6 */
+/**
+ * Reports whether an address lies in a network.
+ *
+ * @returns false if one is IPv4 and the other IPv6
+ */
 export function networkContains({ network, prefixBits }: Cidr, ip: IpBytes): boolean {
   if (ip.length !== network.length) return false;
   return network.every((byte, i) => {

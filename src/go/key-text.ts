@@ -45,8 +45,8 @@ export function percentDecodeKey(path: string, { isPlusSpace = false } = {}): st
 }
 
 /**
- * Longer ranges are halved first: V8 compares two slices much faster than a loop compares their
- * code units.
+ * The longest range that is compared in a loop. Longer ranges are halved first: V8 compares two
+ * slices much faster than a loop compares their code units.
  */
 const LOOP_MAX_UNITS = 64;
 

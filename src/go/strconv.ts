@@ -115,8 +115,8 @@ const SHORT_ESCAPES: Readonly<Record<string, string>> = {
 };
 
 /**
- * Characters of a text in an error. A client can send megabytes, each of which takes seconds to
- * quote.
+ * The maximum number of characters of a text that an error quotes. A client can send megabytes,
+ * each of which takes seconds to quote.
  */
 const QUOTED_MAX = 4096;
 

@@ -11,7 +11,11 @@ const NANOSECONDS_PER_MS = 1_000_000;
 export const wallMsOf = ({ unixSeconds, nanoseconds }: GoTime): number =>
   unixSeconds * 1000 + nanoseconds / NANOSECONDS_PER_MS;
 
-/** @param wallMs milliseconds since 1970 UTC */
+/**
+ * Converts a wall-clock time to the representation of Go's `time.Time`.
+ *
+ * @param wallMs milliseconds since 1970 UTC
+ */
 export function timeAt(wallMs: number): GoTime {
   const unixSeconds = Math.floor(wallMs / 1000);
   const nanoseconds = Math.floor((wallMs - unixSeconds * 1000) * NANOSECONDS_PER_MS);
@@ -40,7 +44,11 @@ function formatZone(minutes: number): string {
 const RFC_3339 =
   /^(\d{4})-(\d\d)-(\d\d)T([01]\d|2[0-3]):([0-5]\d):([0-5]\d)(?:\.(\d{1,9})\d*)?(?:Z|([+-])([01]\d|2[0-3]):([0-5]\d))$/;
 
-/** @returns undefined if the text is not a time of RFC 3339 */
+/**
+ * Parses a time such as `2026-01-02T15:04:05Z`.
+ *
+ * @returns undefined if the text is not a time of RFC 3339
+ */
 export function parseTime(text: string): GoTime | undefined {
   const parts = RFC_3339.exec(text);
   if (parts === null) return undefined;
@@ -69,7 +77,11 @@ const DAY_MS = DAY_SECONDS * 1000;
 const daysUntil = (year: number, month: number, day: number): number =>
   new Date(0).setUTCFullYear(year, month - 1, day) / DAY_MS;
 
-/** @param days since 1970 */
+/**
+ * Formats a date as `YYYY-MM-DD`.
+ *
+ * @param days since 1970
+ */
 function formatDate(days: number): string {
   const date = new Date(days * DAY_MS);
   return `${pad(date.getUTCFullYear(), 4)}-${pad(date.getUTCMonth() + 1)}-${pad(date.getUTCDate())}`;

@@ -59,7 +59,11 @@ export class GrpcChannel implements Disposable {
     return this.#connection.canRequest;
   }
 
-  /** @throws {GrpcError} if the channel is not usable */
+  /**
+   * Starts a call, whose response goes to `handler`.
+   *
+   * @throws {GrpcError} if the channel is not usable
+   */
   start({ path, metadata }: ChannelRequest, handler: ResponseHandler): ClientCall {
     if (!this.isUsable) throw this.#closedError();
 

@@ -150,7 +150,11 @@ export class Http2Connection {
     }
   }
 
-  /** @returns the end of the last complete frame */
+  /**
+   * Handles the complete frames in the received bytes.
+   *
+   * @returns the end of the last complete frame
+   */
   #receiveFrames(bytes: Buffer): number {
     let at = 0;
     if (!this.#hasPreface) {
@@ -330,13 +334,21 @@ export class Http2Stream implements Outgoing {
     return this.#request === "finished";
   }
 
-  /** @param headers must fit into one frame, like those of `end` */
+  /**
+   * Sends the headers of the response.
+   *
+   * @param headers must fit into one frame, like those of `end`
+   */
   respond(headers: Readonly<Record<string, string>>): void {
     if (!this.isOpen) return;
     this.#owner.output.frame(FRAME.headers, FLAG.endHeaders, this.id, encodeHeaders(headers));
   }
 
-  /** @param bytes must not change afterwards */
+  /**
+   * Queues a part of the response body.
+   *
+   * @param bytes must not change afterwards
+   */
   send(bytes: Uint8Array): void {
     if (!this.isOpen || this.#request !== "open") return;
     this.chunks.push(bytes);
@@ -381,7 +393,11 @@ export class Http2Stream implements Outgoing {
     this.close();
   }
 
-  /** @param frameBytes with the padding */
+  /**
+   * Handles a DATA frame of the request.
+   *
+   * @param frameBytes with the padding
+   */
   receive(data: Uint8Array, frameBytes: number, isLast: boolean): void {
     if (this.#hasClientEnded) return;
     this.#hasClientEnded = isLast;

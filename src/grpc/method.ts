@@ -90,6 +90,8 @@ function limitParts(type: protobuf.Type, bytes: Uint8Array, limit: SizeLimit): v
 }
 
 /**
+ * Decodes a protobuf message.
+ *
  * @throws {GrpcError} if the bytes are no such message, or if its nested messages and items exceed
  *   the limit
  */

@@ -3,7 +3,7 @@
  * gRPC).
  */
 
-/** ONLY APPEND: the index is the wire value. */
+/** The status codes of gRPC. ONLY APPEND: the index is the wire value. */
 const STATUSES = [
   "ok",
   "canceled",
@@ -40,7 +40,10 @@ export class GrpcError extends Error {
   }
 }
 
-/** Clients limit the size of headers, and a description can repeat a part of the request. */
+/**
+ * The maximum length of a status description that is sent. Clients limit the size of headers, and a
+ * description can repeat a part of the request.
+ */
 const DESCRIPTION_CHARS = 1024;
 
 /** Returns the headers that end a call. */

@@ -39,7 +39,11 @@ export function parseDialAddress(text: string, network: Transport = "tcp"): Dial
   return { kind: "address", address: { host: split.host || LOCAL_HOST, port } };
 }
 
-/** @returns an error message if `text` is invalid */
+/**
+ * Parses the port of an address to dial, as Go does.
+ *
+ * @returns an error message if `text` is invalid
+ */
 export function parsePort(text: string, network: Transport = "tcp"): number | string {
   if (text === "") return 0;
   if (/^[+-]?\d+$/.test(text)) {

@@ -40,7 +40,11 @@ export interface FetchLimits {
   readonly bodyMaxBytes: number;
 }
 
-/** @throws {Error} with the message of Go's client, if there is no complete response */
+/**
+ * Sends an HTTP request and returns the response with its body as text.
+ *
+ * @throws {Error} with the message of Go's client, if there is no complete response
+ */
 export async function fetchText(
   platform: Pick<Platform, "clock" | "network" | "host">,
   request: TextRequest,
@@ -50,7 +54,11 @@ export async function fetchText(
   return { ...response, body: new TextDecoder().decode(response.body) };
 }
 
-/** @throws {Error} as `fetchText` */
+/**
+ * Sends an HTTP request and returns the response with its body as bytes.
+ *
+ * @throws {Error} as `fetchText`
+ */
 export async function fetchBytes(
   platform: Pick<Platform, "clock" | "network" | "host">,
   request: TextRequest,

@@ -17,7 +17,11 @@ type Environment = (name: string) => string | undefined;
 const SCHEMES = new Set(["http", "https", "socks5"]);
 const LOOPBACK = ["127.0.0.0/8", "::1/128"];
 
-/** @returns undefined for a direct connection */
+/**
+ * Selects the proxy for a request from environment variables such as `HTTPS_PROXY`.
+ *
+ * @returns undefined for a direct connection
+ */
 export function selectProxy(
   { scheme }: Pick<HttpUrl, "scheme">,
   endpoint: IpAddress,

@@ -155,7 +155,11 @@ function encodeHeaders(headers: HttpRequest["headers"]): Record<string, string |
   );
 }
 
-/** @returns an error message if the body is incomplete */
+/**
+ * Reads the body of a response into `tail`.
+ *
+ * @returns an error message if the body is incomplete
+ */
 function readBody(
   response: IncomingMessage,
   tail: OutputTail,

@@ -8,7 +8,7 @@ export interface HttpUrl {
   readonly scheme: string;
   /** The part before "@", still escaped. */
   readonly userInfo: string | undefined;
-  /** `host:port`, with brackets around IPv6 addresses and without an empty port. */
+  /** The URL's `host:port`, with brackets around IPv6 addresses and without an empty port. */
   readonly authority: string;
   /** The path, percent-encoded. It can be empty. */
   readonly path: string;
@@ -30,7 +30,10 @@ const INVALID_HOST_CHARACTER = /[^\w.~!$&'()*+,;=:[\]<>"%\u0080-\uffff-]/;
 const UNSAFE_IN_PATH = /[^\w.~!$&'()*+,;=:@/%[\]-]/gu;
 const UNSAFE_IN_QUERY = /[^\u0021-\u007e]/gu;
 
-/** `problem` is Go's whole message, such as `parse "…": missing ']' in host`. */
+/**
+ * Parses a URL as Go's package net/url does. For an invalid URL, `problem` is Go's whole message,
+ * such as `parse "…": missing ']' in host`.
+ */
 export function parseUrl(input: string): ParsedUrl {
   const text = Buffer.from(input).toString(); // Replaces lone surrogates, which cannot be escaped.
   const invalid = (problem: string): ParsedUrl => ({
@@ -67,7 +70,10 @@ export function parseUrl(input: string): ParsedUrl {
   };
 }
 
-/** `rest` starts with the separator, or is empty if there is none. */
+/**
+ * Splits a text before the first separator. `rest` starts with the separator, or is empty if there
+ * is none.
+ */
 function splitBefore(text: string, separator: string): readonly [before: string, rest: string] {
   const at = text.indexOf(separator);
   return at < 0 ? [text, ""] : [text.slice(0, at), text.slice(at)];
@@ -123,7 +129,11 @@ export function decodePercent(text: string): string {
   );
 }
 
-/** @returns the address to connect to, or an error message */
+/**
+ * Extracts the host and the port from a URL.
+ *
+ * @returns the address to connect to, or an error message
+ */
 export function endpointOf(
   url: HttpUrl,
 ): { readonly host: string; readonly port: number } | string {

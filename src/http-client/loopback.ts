@@ -3,12 +3,19 @@ import { networkContains, parseCidr, parseIp, type Cidr } from "../go/index.ts";
 import type { Network } from "../platform/index.ts";
 import type { PermittedAddresses } from "./connect-permitted.ts";
 
-/** Connections to the unspecified address (`0.0.0.0`, `::`) reach this machine too. */
+/**
+ * The networks of this machine. Connections to the unspecified address (`0.0.0.0`, `::`) reach this
+ * machine too.
+ */
 const LOOPBACK = ["127.0.0.0/8", "0.0.0.0/8", "::/127"]
   .map(parseCidr)
   .filter((network): network is Cidr => network !== undefined);
 
-/** @throws {RollcallError} `net/dial` if the name is unknown */
+/**
+ * Reports whether a host name resolves to a loopback address.
+ *
+ * @throws {RollcallError} `net/dial` if the name is unknown
+ */
 export async function isLoopbackHost(network: Network, host: string): Promise<boolean> {
   return (await network.resolve(host)).some(isLoopback);
 }

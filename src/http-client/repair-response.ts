@@ -7,7 +7,10 @@
  */
 import { Duplex } from "node:stream";
 
-/** Longer headers reach Node's parser unchanged. */
+/**
+ * The size up to which the headers of a response are repaired. Longer headers reach Node's parser
+ * unchanged.
+ */
 const REPAIRED_MAX_BYTES = 16 * 1024;
 
 /**
@@ -97,7 +100,11 @@ export function repairResponse(stream: Duplex): Duplex {
   return repaired;
 }
 
-/** @param head the status line and headers, without the empty line */
+/**
+ * Rewrites the head of a response so that Node's strict parser accepts it.
+ *
+ * @param head the status line and headers, without the empty line
+ */
 function repairHead(head: string): string {
   const [statusLine = "", ...lines] = head.replace(/\r?\n[ \t]+/g, " ").split(/\r?\n/);
   const headers = lines.map((line) => {

@@ -49,7 +49,11 @@ const INVALID_IN_VALUE = /[\u0000-\u0008\u000a-\u001f\u007f]/;
 /** Returns whether `text` is valid as a method or header name (RFC 9110 §5.6.2). */
 export const isToken = (text: string): boolean => TOKEN.test(text);
 
-/** @throws {Error} with the message of Go's client, if there is no response */
+/**
+ * Connects to the server of a request, sends the request and reads the response.
+ *
+ * @throws {Error} with the message of Go's client, if there is no response
+ */
 export async function sendRequest(
   { network, host: machine }: Pick<Platform, "network" | "host">,
   request: OutgoingRequest,
@@ -125,7 +129,11 @@ function headersToSend(
   return { Host: host, ...Object.fromEntries(others) };
 }
 
-/** @throws {Error} if Go's client would refuse to send the request */
+/**
+ * Checks the scheme and the headers of a request.
+ *
+ * @throws {Error} if Go's client would refuse to send the request
+ */
 function requireSendable({ url, headers }: OutgoingRequest): void {
   if (url.scheme !== "http" && url.scheme !== "https") {
     throw new Error(`unsupported protocol scheme ${JSON.stringify(url.scheme)}`);

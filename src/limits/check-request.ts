@@ -50,7 +50,11 @@ export function checkRequest(args: unknown, sizeBytes: number, kind: "query" | "
   checkValue(args, []);
 }
 
-/** @param path the fields that lead to the value */
+/**
+ * Checks a value of a request, and the values within it, against the limits.
+ *
+ * @param path the fields that lead to the value
+ */
 function checkValue(value: unknown, path: string[]): void {
   if (typeof value === "string") {
     if (value.length <= LIMITS.name_length.value || isFreeText(path)) return;

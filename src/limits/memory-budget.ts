@@ -44,7 +44,10 @@ const VALUE_SHARE = 0.35;
  * connections out.
  */
 const PINNED_SHARES = { requests: 0.6, replies: 0.5, mesh: 1, local: 1, raft: 1 };
-/** Beyond that share, all clients but the largest may continue to this multiple of it. */
+/**
+ * How far a full pool can be overdrawn: all clients but the largest may continue to this multiple
+ * of the pool's share.
+ */
 const OVERDRAFT = 1.25;
 
 const TEXTS: Readonly<Record<Pool, string>> = {
@@ -110,6 +113,8 @@ export class MemoryBudget {
   }
 
   /**
+   * Opens an account, through which one owner reserves memory in a pool.
+   *
    * @param client an IP address, or another name for the owner of the memory
    * @param evict without it, the account is never evicted. It is not called if the account's own
    *   growth fails.

@@ -8,8 +8,8 @@ const OBJECT_BYTES = 64;
  */
 const CHAR_BYTES = 2;
 /**
- * Decoded maps have no prototype, so V8 stores them as hash tables. Keys that are integers need a
- * second table.
+ * The estimated size of an empty hash table. Decoded maps have no prototype, so V8 stores them as
+ * hash tables. Keys that are integers need a second table.
  */
 const TABLE_BYTES = 192;
 const TABLE_ENTRY_BYTES = 48;

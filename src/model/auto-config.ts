@@ -121,7 +121,11 @@ export const AutoConfigResponse = messageType({
 });
 export type AutoConfigResponse = Static<typeof AutoConfigResponse>;
 
-/** @param Index of the last change */
+/**
+ * Converts the CA roots into their form in a response of `auto_config`.
+ *
+ * @param Index of the last change
+ */
 export const toRootsMessage = (
   { ActiveRootID, TrustDomain, Roots }: Roots,
   Index: number,

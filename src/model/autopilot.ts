@@ -73,7 +73,11 @@ export const DATA_SHARE = 0.9;
 /** The gossip tag with the storage quota of a server, in bytes. */
 export const QUOTA_TAG = "quota";
 
-/** @param configuredBytes `limits.storage_max_bytes`; 0 for the default */
+/**
+ * Returns the storage quota in bytes: the configured one, or a share of the memory limit.
+ *
+ * @param configuredBytes `limits.storage_max_bytes`; 0 for the default
+ */
 export const quotaOf = (configuredBytes: number, memoryLimitBytes: number): number =>
   configuredBytes || Math.floor(MEMORY_SHARE * memoryLimitBytes);
 
@@ -113,8 +117,9 @@ export interface ServerState {
   readonly LastIndex: number;
   readonly Healthy: boolean;
   /**
-   * `behind`, `stalled`, `damaged`, or `different` if it cannot repair its state. Empty if it is
-   * current, or reports no condition.
+   * What is wrong with the server's copy of the state: `behind`, `stalled`, `damaged`, or
+   * `different` if it cannot repair its state. It is empty if the server is current, or reports no
+   * condition.
    */
   readonly Condition: string;
   /** A text that explains why the server has its `Condition`. */

@@ -66,10 +66,18 @@ export const KVS_OPS = [
   "unlock",
 ] as const;
 export type KvsOp = (typeof KVS_OPS)[number];
-/** @param verb of a KVS request or of a KV operation in a transaction */
+/**
+ * Reports whether a KV operation changes the store.
+ *
+ * @param verb of a KVS request or of a KV operation in a transaction
+ */
 export const isKvWrite = (verb: string): boolean => KVS_OPS.some((op) => op === verb);
 
-/** @param search any part of the key; upper and lower case are equal */
+/**
+ * Returns a function that reports whether a key contains the search text.
+ *
+ * @param search any part of the key; upper and lower case are equal
+ */
 export function keyMatcher(search: string): (key: string) => boolean {
   if (search === "") return () => true;
   const wanted = search.toLowerCase();
@@ -88,7 +96,11 @@ export function keyCutter(prefix: string, separator: string): (key: string) => s
   };
 }
 
-/** @param search see `keyMatcher` */
+/**
+ * Returns the keys that contain the search text.
+ *
+ * @param search see `keyMatcher`
+ */
 export function searchKeys(keys: readonly string[], search: string): readonly string[] {
   return search === "" ? keys : keys.filter(keyMatcher(search));
 }

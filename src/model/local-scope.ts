@@ -38,10 +38,12 @@ export const isLocalScope = (scope: Scope, value: string): boolean =>
 export const isLocalScopeField = (name: string, value: unknown): boolean =>
   isScopeField(name) && typeof value === "string" && isLocalScope(SCOPES[name], value);
 
-/** Characters of a value in an error text. */
+/** The maximum number of characters of a value that an error text repeats. */
 const QUOTED_CHARS = 200;
 
 /**
+ * Checks that fields such as the namespace and the partition are empty or name the local default.
+ *
  * @throws {RollcallError} `request/bad` if one of the fields names another scope than the local one
  */
 export function requireLocalScope(fields: { readonly [F in ScopeField]?: string }): void {

@@ -2,7 +2,7 @@
 import { int, pointer, struct, text, type Static } from "./schema/schema.ts";
 
 export const SYSTEM_METADATA = {
-  /** `config-entry` once intentions are `service-intentions` entries. */
+  /** The key whose value is `config-entry` once intentions are `service-intentions` entries. */
   intentionFormat: "intention-format",
   virtualIps: "virtual-ips",
   gatewayVirtualIps: "virtual-ips-term-gateway",

@@ -17,13 +17,21 @@ export function createUuid(random: Uint8Array): string {
 
 const UUID = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/i;
 
-/** @returns Consul's error text for a node ID, or undefined if it is valid */
+/**
+ * Checks the format of a UUID.
+ *
+ * @returns Consul's error text for a node ID, or undefined if it is valid
+ */
 export function validateUuid(text: string): string | undefined {
   if (text.length !== 36) return "uuid string is wrong length";
   return UUID.test(text) ? undefined : "uuid is improperly formatted";
 }
 
-/** @returns Consul's error text for an ID in a lookup, or undefined if it is valid */
+/**
+ * Checks the format of a UUID by which a record is looked up.
+ *
+ * @returns Consul's error text for an ID in a lookup, or undefined if it is valid
+ */
 export function validateUuidPrefix(text: string): string | undefined {
   if (text.length !== 36) return "index error: UUID must be 36 characters";
   const hyphens = text.split("-").length - 1;

@@ -14,7 +14,7 @@
  */
 export const HASHED_MAX_CHARS = 8000;
 
-/** Keys of one request that are integers of two to ten digits. */
+/** The maximum number of keys in one request that are integers of two to ten digits. */
 export const INTEGER_KEYS_MAX = 2048;
 
 const INTEGER = /^\d{2,10}$/;

@@ -25,7 +25,8 @@ const CODES = Array.from({ length: SHORT_BYTES + 1 }, (_, length) =>
   Array.from({ length }, () => 0),
 );
 /**
- * Longer texts are validated first: Node decodes invalid ones slowly, and that result is not used.
+ * The size above which a text is validated before it is decoded. Node decodes invalid UTF-8 slowly,
+ * and that result is not used.
  */
 const LONG_BYTES = 4096;
 

@@ -16,9 +16,17 @@ import { structCodec, type ValueCodec } from "./struct-codec.ts";
 
 export interface Codec<T> {
   readonly zero: T;
-  /** @throws {RollcallError} `wire/malformed`; a `TruncatedError` if more bytes may help */
+  /**
+   * Decodes the next value of a message.
+   *
+   * @throws {RollcallError} `wire/malformed`; a `TruncatedError` if more bytes may help
+   */
   read(from: MsgpackReader): T;
-  /** @throws {RangeError} for a number out of the range of its field: a bug in the caller */
+  /**
+   * Appends a value to a message.
+   *
+   * @throws {RangeError} for a number out of the range of its field: a bug in the caller
+   */
   write(into: MsgpackWriter, value: T): void;
   decode(bytes: Uint8Array): T;
   encode(value: T): Uint8Array;

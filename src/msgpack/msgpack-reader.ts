@@ -40,8 +40,8 @@ export class TruncatedError extends RollcallError {
 const tooManyElements = (): RollcallError => malformed("too many elements");
 
 /**
- * Total elements of all lists and maps in a message. A push/pull sync of 50,000 members needs half
- * of it.
+ * The limit for the total elements of all lists and maps in a message. A push/pull sync of 50,000
+ * members needs half of it.
  */
 export const ELEMENTS_MAX = 1_048_576;
 /**
@@ -66,7 +66,10 @@ const TWO_TO_32 = 0x1_0000_0000;
 /** The length up to which a loop copies bytes faster than V8's functions. */
 const LOOP_COPY_MAX_BYTES = 64;
 
-/** Bytes after the lead byte of the types ca to d8, all of which have a fixed length. */
+/**
+ * The number of bytes after the lead byte for the types 0xca to 0xd8, all of which have a fixed
+ * length.
+ */
 const FIXED_LENGTHS = [4, 8, 1, 2, 4, 8, 1, 2, 4, 8, 2, 3, 5, 9, 17];
 /** The size of a value by its lead byte; 0 if other bytes determine it. */
 const SIZES = Uint8Array.from({ length: 256 }, (_, lead) => {
@@ -123,7 +126,11 @@ export class MsgpackReader {
     return Object.create(null) as Record<string, V>;
   }
 
-  /** @throws the error of `tooMany` above `mapsMax` */
+  /**
+   * Counts one more map in the message.
+   *
+   * @throws the error of `tooMany` above `mapsMax`
+   */
   countMap(): void {
     this.#mapCount += 1;
     if (this.#mapCount > this.mapsMax) throw this.tooMany();
@@ -150,6 +157,8 @@ export class MsgpackReader {
   }
 
   /**
+   * Reads an integer.
+   *
    * @throws `wire/malformed` also for an integer outside of `min` to `max`, which must be safe
    *   integers
    */
@@ -217,7 +226,11 @@ export class MsgpackReader {
     return (lead & 0xf0) === 0x80 || lead === 0xde || lead === 0xdf;
   }
 
-  /** @returns the number of elements */
+  /**
+   * Reads the header of a list.
+   *
+   * @returns the number of elements
+   */
   listHeader(): number {
     const lead = this.#lead();
     if ((lead & 0xf0) === 0x90) return this.#elements(lead & 0x0f, 1);
@@ -226,7 +239,11 @@ export class MsgpackReader {
     throw unexpected("a list", lead);
   }
 
-  /** @returns the number of key-value pairs */
+  /**
+   * Reads the header of a map.
+   *
+   * @returns the number of key-value pairs
+   */
   mapHeader(): number {
     const lead = this.#lead();
     if ((lead & 0xf0) === 0x80) return this.#elements(lead & 0x0f, 2);

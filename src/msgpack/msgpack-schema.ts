@@ -21,7 +21,7 @@ export type Schema =
   /** Any 64-bit integer, as a bigint. */
   | Readonly<{ kind: "wide"; signed: boolean }>
   | Readonly<{ kind: "duration" }>
-  /** `shared`: a view into the message instead of a copy. */
+  /** A byte array. With `shared`, it is decoded as a view into the message instead of a copy. */
   | Readonly<{ kind: "bytes"; shared: boolean }>
   | Readonly<{ kind: "list" | "map" | "nullable" | "omitEmpty" | "sparse"; of: Schema }>
   /**
@@ -31,7 +31,10 @@ export type Schema =
   | Readonly<{ kind: "repeated"; of: Schema }>
   /** A nil or a missing field decodes to `nil`. */
   | Readonly<{ kind: "withNilValue"; of: Schema; nil: unknown }>
-  /** `read` replaces the decoder of `of`, and can call it. `ValueOf` does not support it. */
+  /**
+   * A value with a custom decoder. `read` replaces the decoder of `of`, and can call it. `ValueOf`
+   * does not support this kind.
+   */
   | Readonly<{
       kind: "withReader";
       of: Schema;

@@ -7,7 +7,10 @@
  * interpreter stays in use.
  */
 
-/** Generating code is not worth it for schemas with fewer calls. */
+/**
+ * The number of calls after which a schema gets generated code. Generating is not worth it for
+ * schemas with fewer calls.
+ */
 const INTERPRETED_CALLS = 100;
 
 export interface GeneratedCode {

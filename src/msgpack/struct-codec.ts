@@ -236,7 +236,11 @@ function generateRead(
   return { source, bindings: { ...bindingsOf(sorted), ...parts } };
 }
 
-/** @param writeKept writes a value with unknown fields */
+/**
+ * Generates the code that encodes a struct with these fields.
+ *
+ * @param writeKept writes a value with unknown fields
+ */
 function generateWrite(sorted: readonly Field[], writeKept: unknown): GeneratedCode {
   const valueOf = ({ name }: Field): string => `values[${JSON.stringify(name)}]`;
   const optional = sorted.filter(({ isOptional }) => isOptional);

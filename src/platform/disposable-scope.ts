@@ -19,7 +19,11 @@ export class DisposableScope implements AsyncDisposable {
     return resource;
   }
 
-  /** @throws {Error} if the scope is already closing, since `close` would never be called */
+  /**
+   * Registers a function that runs when the scope closes.
+   *
+   * @throws {Error} if the scope is already closing, since `close` would never be called
+   */
   defer(close: () => unknown): void {
     if (this.#closing !== undefined) throw new Error("the scope is closed");
     this.#closers.push(close);

@@ -8,14 +8,15 @@ import { pauseReading, resumeReading } from "./pause-reading.ts";
 import { SLICE_MS, type Job, type Scheduler } from "./scheduler.ts";
 
 /**
- * Reading a small request is cheaper than pausing its connection. The request then waits with its
- * own priority.
+ * How long the scheduler may be busy before small requests have to wait too. Reading a small
+ * request is cheaper than pausing its connection. The request then waits with its own priority.
  */
 const SMALL_REQUESTS_MS = 10 * SLICE_MS;
 const SMALL_REQUEST_BYTES = 2048;
 
 /**
- * Call this before other listeners are added.
+ * Pauses reading from a connection while the process is busy, so that clients take turns. Call this
+ * before other listeners are added.
  *
  * @param client the address of the peer
  */
@@ -25,7 +26,11 @@ export function readFairly(connection: Duplex, scheduler: Scheduler, client: str
     job = undefined;
     resumeReading(connection, scheduler);
   };
-  /** @returns whether the connection must wait */
+  /**
+   * Pauses the connection if the scheduler has been busy for too long.
+   *
+   * @returns whether the connection must wait
+   */
   const pauseIfBusy = (addedBytes: number): boolean => {
     const isSmall = connection.readableLength + addedBytes <= SMALL_REQUEST_BYTES;
     if (scheduler.busyMs() < (isSmall ? SMALL_REQUESTS_MS : SLICE_MS)) return false;

@@ -3,8 +3,8 @@ import type { DiskFile, Platform } from "./platform.ts";
 
 const SLICE_BYTES = 256 * 1024;
 /**
- * Unsynced bytes count against the memory limit of a container, and one long sync would delay those
- * of the Raft log.
+ * The number of written bytes after which the file is synced. Unsynced bytes count against the
+ * memory limit of a container, and one long sync would delay the syncs of the Raft log.
  */
 const UNSYNCED_BYTES_MAX = 8 * 1024 * 1024;
 

@@ -72,7 +72,7 @@ export function errnoError(code: string): Error & { readonly code: string } {
   return Object.assign(new Error(ERRNO_TEXTS[code] ?? code), { code });
 }
 
-/** `host:port`, with brackets around an IPv6 address. */
+/** Formats an address as `host:port`, with brackets around an IPv6 address. */
 export function hostPort({ host, port }: IpAddress): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }
@@ -81,7 +81,10 @@ function netAddress(kind: "tcp" | "udp", address: IpAddress | SocketPath): strin
   return "path" in address ? `unix ${address.path}` : `${kind} ${hostPort(address)}`;
 }
 
-/** `listen tcp 127.0.0.1:8500: bind: address already in use` */
+/**
+ * Creates the error for a failed bind, with Go's text:
+ * `listen tcp 127.0.0.1:8500: bind: address already in use`.
+ */
 export function bindError(
   kind: "tcp" | "udp",
   local: IpAddress | SocketPath,
@@ -91,7 +94,10 @@ export function bindError(
   return new RollcallError("net/bind", detail, { cause });
 }
 
-/** `dial tcp 127.0.0.1:1: connect: connection refused` */
+/**
+ * Creates the error for a failed connection attempt, with Go's text:
+ * `dial tcp 127.0.0.1:1: connect: connection refused`.
+ */
 export function dialError(
   remote: IpAddress | SocketPath,
   cause: unknown,
@@ -101,15 +107,19 @@ export function dialError(
   return new RollcallError("net/dial", detail, { cause });
 }
 
-/** `read udp 127.0.0.1:1: read: connection refused` */
+/**
+ * Creates the error for a refused datagram, with Go's text:
+ * `read udp 127.0.0.1:1: read: connection refused`.
+ */
 export function refusedDatagramError(remote: IpAddress, cause: unknown): RollcallError {
   const detail = `read ${netAddress("udp", remote)}: read: ${errnoText(cause)}`;
   return new RollcallError("net/dial", detail, { cause });
 }
 
 /**
- * `lookup nosuch.invalid on 10.0.0.2:53: no such host`, with the prefix `dial tcp: ` if `dialing`
- * is given
+ * Creates the error for a failed DNS lookup, with Go's text:
+ * `lookup nosuch.invalid on 10.0.0.2:53: no such host`. It has the prefix `dial tcp: ` if `dialing`
+ * is given.
  *
  * @param cause has the property `server` if a name server was asked
  */
@@ -126,7 +136,10 @@ export function diskError(operation: string, path: string, cause: unknown): Roll
   return new RollcallError("disk/failed", `${operation} ${path}: ${errnoText(cause)}`, { cause });
 }
 
-/** Characters of an error text: what a client sends can be part of it. */
+/**
+ * The maximum length of an error text for a client. What the client has sent can be part of that
+ * text.
+ */
 const CLIENT_MESSAGE_MAX = 65_536;
 
 /**

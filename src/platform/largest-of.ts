@@ -1,6 +1,10 @@
 /** Finds the client that uses the most of a limited resource. */
 
-/** @param map must not be empty */
+/**
+ * Returns the entry of a map whose value is the largest.
+ *
+ * @param map must not be empty
+ */
 export function largestOf<K, V>(map: ReadonlyMap<K, V>, sizeOf: (value: V) => number): [K, V] {
   let largest: [K, V] | undefined;
   for (const entry of map) {

@@ -170,7 +170,11 @@ class OverlayFile implements DiskFile {
   }
 }
 
-/** @throws {RollcallError} `disk/failed` for a path that ends with a slash */
+/**
+ * Splits a path into its directory and its file name.
+ *
+ * @throws {RollcallError} `disk/failed` for a path that ends with a slash
+ */
 function splitPath(path: string): readonly [directory: string, name: string] {
   const slash = Math.max(path.lastIndexOf("/"), path.lastIndexOf("\\"));
   if (slash < 0) return [".", path];

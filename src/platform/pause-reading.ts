@@ -4,7 +4,10 @@
  */
 import { Duplex } from "node:stream";
 
-/** HTTP/2 needs up to 12 µs for a byte, if it repeats an invalid header of its table. */
+/**
+ * The maximum number of bytes that the receiver gets at once. HTTP/2 needs up to 12 µs for a byte,
+ * if it repeats an invalid header of its table.
+ */
 const SLICE_BYTES = 2048;
 
 /** The objects that need a connection to be paused. */
@@ -24,7 +27,10 @@ export function pauseReading(connection: Duplex, owner: object): void {
   connection.pause();
 }
 
-/** Does nothing if the owner has not paused the connection. */
+/**
+ * Ends one owner's pause of a connection, which resumes when no owner pauses it any more. Does
+ * nothing if the owner has not paused the connection.
+ */
 export function resumeReading(connection: Duplex, owner: object): void {
   const owners = pauses.get(connection);
   if (owners?.delete(owner) === true && owners.size === 0) connection.resume();

@@ -42,8 +42,8 @@ export interface Random {
 }
 
 /**
- * `host` is an IP address, not a name. Port 0 binds to a free port. As in Go, both `0.0.0.0` and
- * `::` bind to all addresses of both families, and `0.0.0.0` also works without IPv6.
+ * An IP address with a port. `host` is not a name. Port 0 binds to a free port. As in Go, both
+ * `0.0.0.0` and `::` bind to all addresses of both families, and `0.0.0.0` also works without IPv6.
  */
 export interface IpAddress {
   readonly host: string;
@@ -87,7 +87,10 @@ export type Receive = (bytes: Uint8Array, from: IpAddress) => void;
 export interface StreamListener extends AsyncDisposable {
   readonly address: IpAddress | SocketPath;
 }
-/** `peer` is not an IPv4-mapped IPv6 address; on a socket path it is `{ host: "", port: 0 }`. */
+/**
+ * Receives an accepted connection. `peer` is never an IPv4-mapped IPv6 address; on a socket path it
+ * is `{ host: "", port: 0 }`.
+ */
 export type Accept = (stream: Duplex, peer: IpAddress) => void;
 
 export interface ConnectOptions {
@@ -125,7 +128,11 @@ export interface Network {
     receive: Receive,
     options?: DatagramOptions,
   ): Promise<DatagramSocket>;
-  /** @throws {RollcallError} `net/bind`, also if the access of a socket file cannot be set */
+  /**
+   * Listens for connections on a TCP port or a Unix socket.
+   *
+   * @throws {RollcallError} `net/bind`, also if the access of a socket file cannot be set
+   */
   listen(local: IpAddress | SocketPath, accept: Accept): Promise<StreamListener>;
   /**
    * Reports each accepted connection that is closed because the process has too few file
@@ -378,7 +385,7 @@ export interface DiskFile extends AsyncDisposable {
 }
 
 export interface ProcessRequest {
-  /** argv[0] is searched in PATH. */
+  /** The program and its arguments. The program is searched in PATH. */
   readonly argv: readonly [string, ...string[]];
   /** Added to the agent's environment. */
   readonly env?: Readonly<Record<string, string>>;
@@ -393,7 +400,10 @@ export interface ProcessRequest {
   /** Abort kills the process and its children. */
   readonly signal: AbortSignal;
 }
-/** `code` is -1 if another signal ended the process. "killed": the request was aborted. */
+/**
+ * How a child process has ended. `code` is -1 if a signal from elsewhere ended the process.
+ * "killed" means that the request was aborted.
+ */
 export type ProcessResult =
   | Readonly<{ kind: "exit"; code: number; output: Uint8Array; outputTotalBytes: number }>
   | Readonly<{ kind: "killed"; output: Uint8Array; outputTotalBytes: number }>

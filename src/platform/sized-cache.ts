@@ -73,7 +73,11 @@ export class SizedCache<V, K = string> {
     while (this.#usedSize > this.capacity && this.#order.first) this.#evict(this.#order.first);
   }
 
-  /** @returns false if the key has no entry */
+  /**
+   * Removes the entry of a key.
+   *
+   * @returns false if the key has no entry
+   */
   delete(key: K): boolean {
     const entry = this.#entries.get(key);
     if (entry === undefined) return false;

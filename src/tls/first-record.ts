@@ -5,7 +5,7 @@
 import type { Duplex } from "node:stream";
 import { RollcallError } from "../errors/index.ts";
 
-/** Type, version and length of a record (RFC 8446 §5.1). */
+/** The size of the header of a TLS record: its type, version and length (RFC 8446 §5.1). */
 const HEADER_BYTES = 5;
 const LENGTH_OFFSET = 3;
 const RECORD_MAX_BYTES = HEADER_BYTES + 16_384 + 256;

@@ -60,6 +60,8 @@ export class HandshakeLog {
   }
 
   /**
+   * Logs a failed handshake, unless the same failure was logged for this host recently.
+   *
    * @param error "" if the message says what has failed
    * @param host the other side
    * @param fields identify the connection

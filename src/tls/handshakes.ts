@@ -27,7 +27,7 @@ interface HandshakeOptions {
 const countsOf = new WeakMap<Scheduler, Map<string, number>>();
 
 /**
- * Dispose the handshake when it is complete or has failed.
+ * Reserves the memory for a TLS handshake. Dispose the handshake when it is complete or has failed.
  *
  * @param client an IP address
  * @param abort called if there is no memory for the handshake, also before this function returns

@@ -29,7 +29,11 @@ import { hasPoolProof, poolProofOf, type GossipPool } from "./pool-proof.ts";
 import { withAutoCertificate, type AutoCertificate } from "./auto-certificate.ts";
 import { certificateBlocks, readTlsFiles, type LoadedTls, type TlsFiles } from "./tls-files.ts";
 
-/** @throws {RollcallError} `config/invalid` with Consul's text, or `disk/failed` */
+/**
+ * Reads the certificates and keys that the TLS configuration names.
+ *
+ * @throws {RollcallError} `config/invalid` with Consul's text, or `disk/failed`
+ */
 export async function loadTls(disk: Disk, settings: TlsConfig): Promise<LoadedTls> {
   const { isEnabled } = settings.autoCertificate;
   const read = (of: TlsSettings): Promise<TlsFiles> => readTlsFiles(disk, of, isEnabled);
@@ -56,7 +60,7 @@ export function tlsWarnings(
   ];
 }
 
-/** Select TLS on the RPC port, with and without a client certificate. */
+/** The first bytes that select TLS on the RPC port, with and without a client certificate. */
 const TLS_BYTE = Uint8Array.of(3);
 const NEW_CLIENT_BYTE = Uint8Array.of(7);
 /**

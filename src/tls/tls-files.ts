@@ -45,6 +45,8 @@ const VERSIONS: Readonly<Record<string, TlsVersion>> = {
 };
 
 /**
+ * Reads the certificate, the key and the authorities of one TLS interface.
+ *
  * @param isIssued whether the servers issue a certificate if there is none
  * @throws {RollcallError} `config/invalid`, or `disk/failed` for a file that cannot be read
  */
@@ -219,7 +221,10 @@ export function certificatesIn(pem: string, file: string): readonly CertificateI
 
 /** The default cipher suites. As in Go, all have forward secrecy, and others must be configured. */
 const DEFAULT_CIPHERS = "ECDHE+AESGCM:ECDHE+CHACHA20:ECDHE+AES+SHA1";
-/** OpenSSL has no setting for the suites of TLS 1.3 alone: the list must contain them. */
+/**
+ * The cipher suites of TLS 1.3. OpenSSL has no setting for them alone, so every list of suites must
+ * contain them.
+ */
 const TLS13_CIPHERS = "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256";
 
 /**
@@ -244,6 +249,8 @@ function cipherList(names: readonly string[], version: TlsVersion): string {
 }
 
 /**
+ * Converts the configured curves into OpenSSL's list of groups.
+ *
  * @throws {RollcallError} `config/invalid`, so that the agent does not start with a list that would
  *   fail each handshake
  */

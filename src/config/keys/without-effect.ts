@@ -188,7 +188,7 @@ export const KEYS_WITHOUT_EFFECT: readonly KeyRow[] = [
   ignored("consul.server.health_interval", "duration", INTERNAL),
 ];
 
-/** Keys that only cause an error or a warning with Consul's text. The reference omits them. */
+/** The keys that only cause an error or a warning with Consul's text. The reference omits them. */
 export const UNLISTED_KEYS: readonly KeyRow[] = [
   derived("acl_enforce_version_8", "flag", undefined, ""),
   derived("segment", "text", "", "", { debugName: "SegmentName" }),

@@ -28,8 +28,8 @@ export interface KeyPair {
 }
 
 /**
- * "cli" is for commands that connect to an agent with `verify_incoming_https`. It cannot be used by
- * agents.
+ * What an agent certificate is for. "cli" is for commands that connect to an agent with
+ * `verify_incoming_https`; agents cannot use such a certificate.
  */
 export type AgentCertificateKind = "server" | "client" | "cli";
 
@@ -66,7 +66,11 @@ const KINDS: Readonly<
 
 type Environment = Pick<Platform, "clock" | "random">;
 
-/** @param permittedDomains limits the authority to names in these domains */
+/**
+ * Creates the key and the self-signed certificate of an authority for the TLS between agents.
+ *
+ * @param permittedDomains limits the authority to names in these domains
+ */
 export function createAgentAuthority(
   platform: Environment,
   options: {
@@ -96,7 +100,11 @@ export function createAgentAuthority(
   return { certificate, privateKey: toPem(privateKey) };
 }
 
-/** @throws {RollcallError} `config/invalid` if agents would not accept the certificate */
+/**
+ * Creates a key and a certificate for an agent, signed by the authority.
+ *
+ * @throws {RollcallError} `config/invalid` if agents would not accept the certificate
+ */
 export function createAgentCertificate(
   platform: Environment,
   authority: KeyPair,
@@ -182,7 +190,8 @@ function checkAcceptance(
 }
 
 /**
- * RFC 5280 §4.2.1.10: a domain contains itself and all names below it, and "" contains all names.
+ * Reports whether a DNS name lies in one of the domains. A domain contains itself and all names
+ * below it, and "" contains all names (RFC 5280 §4.2.1.10).
  */
 function isInAny(domains: readonly string[], name: string): boolean {
   return domains.some(

@@ -78,7 +78,11 @@ export interface Issuer {
   readonly privateKey: KeyObject;
 }
 
-/** @returns a certificate in PEM format */
+/**
+ * Builds an X.509 certificate and signs it with the issuer's key.
+ *
+ * @returns a certificate in PEM format
+ */
 export function issueCertificate(content: CertificateContent, issuer: Issuer): string {
   const subject = encodeName(content.subject);
   const subjectKeyId = keyIdOf(content.publicKey);
@@ -147,7 +151,7 @@ const validityOf = ({
 
 /** Fields of an authority's record that follow from its certificate. */
 export interface AuthorityDetails {
-  /** "" if the certificate has none. */
+  /** The subject key identifier in hexadecimal, or "" if the certificate has none. */
   readonly keyId: string;
   readonly notBeforeMs: number;
   readonly notAfterMs: number;
@@ -241,7 +245,7 @@ function critical(extnID: string, value: unknown): Extension {
   return Object.assign(extension(extnID, value), { critical: true });
 }
 
-/** Characters of the ASN.1 type PrintableString. */
+/** Matches a text that fits the ASN.1 type PrintableString. */
 const PRINTABLE = /^[A-Za-z0-9 '()+,\-./:=?]*$/;
 
 function encodeName(subject: Subject): Name {

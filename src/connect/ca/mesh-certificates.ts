@@ -34,9 +34,7 @@ import {
 const MINUTE_MS = 60_000;
 const DAY_MS = 24 * 60 * MINUTE_MS;
 const CROSS_SIGNED_DAYS = 7;
-/**
- * Certificates are valid from a moment before their creation, for callers whose clocks are slow.
- */
+/** How long before its creation a certificate becomes valid, for callers whose clocks are slow. */
 const CLOCK_TOLERANCE_MS = MINUTE_MS;
 
 /** An authority that signs: a root, or the intermediate of a secondary datacenter. */
@@ -62,7 +60,11 @@ const CURVES: Readonly<Record<number, string>> = {
 };
 const newKeyPair = promisify(generateKeyPair);
 
-/** @returns the private key in PEM format, as Consul stores it */
+/**
+ * Generates the private key of a certificate authority of the mesh.
+ *
+ * @returns the private key in PEM format, as Consul stores it
+ */
 export async function createAuthorityKey({ type, bits }: KeySettings): Promise<string> {
   if (type === "rsa") {
     const { privateKey } = await newKeyPair("rsa", { modulusLength: bits });
@@ -92,7 +94,11 @@ const AUTHORITY = {
   keyUsage: ["digitalSignature", "keyCertSign", "cRLSign"],
 } as const satisfies Partial<CertificateContent>;
 
-/** @returns a certificate in PEM format */
+/**
+ * Creates the self-signed root certificate of a trust domain.
+ *
+ * @returns a certificate in PEM format
+ */
 export function issueRoot(
   privateKey: KeyObject,
   { commonName, trustDomain, ...issue }: Issue & { commonName: string; trustDomain: string },
@@ -181,7 +187,11 @@ function issuedNow(
   return { serialNumber: bytesOf(serialNumber), notBeforeMs, notAfterMs };
 }
 
-/** @returns the number, most significant byte first */
+/**
+ * Encodes a serial number in 8 bytes.
+ *
+ * @returns the number, most significant byte first
+ */
 function bytesOf(serialNumber: number): Uint8Array {
   const bytes = Buffer.alloc(8);
   bytes.writeBigUInt64BE(BigInt(serialNumber));
@@ -196,7 +206,11 @@ export interface RootDetails extends AuthorityDetails {
   readonly key: KeySettings;
 }
 
-/** @throws {RollcallError} `request/refused` with Consul's text */
+/**
+ * Parses a root certificate and returns its details.
+ *
+ * @throws {RollcallError} `request/refused` with Consul's text
+ */
 export function readRoot(pem: string): RootDetails {
   const certificate = readAuthorityCertificate(pem);
   const { asymmetricKeyType, asymmetricKeyDetails = {} } = certificate.publicKey;
@@ -212,7 +226,11 @@ export function readRoot(pem: string): RootDetails {
   };
 }
 
-/** @throws {RollcallError} `request/refused` with Consul's text */
+/**
+ * Parses the certificate of an authority from PEM.
+ *
+ * @throws {RollcallError} `request/refused` with Consul's text
+ */
 export function readAuthorityCertificate(pem: string): X509Certificate {
   if (!pem.includes("-----BEGIN CERTIFICATE-----")) {
     throw refused("error parsing root fingerprint: no PEM-encoded data found");
@@ -226,7 +244,11 @@ export function readAuthorityCertificate(pem: string): X509Certificate {
   }
 }
 
-/** @throws {RollcallError} `request/refused`; the text does not contain the key */
+/**
+ * Parses the certificate and the private key with which an authority signs.
+ *
+ * @throws {RollcallError} `request/refused`; the text does not contain the key
+ */
 export function readSigner(certificatePem: string, privateKeyPem: string): Signer {
   const certificate = readAuthorityCertificate(certificatePem);
   const privateKey = readPrivateKey(privateKeyPem);

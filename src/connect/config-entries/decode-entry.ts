@@ -32,7 +32,11 @@ const DEPTH_MAX = 200;
 
 const zeroFactoryOf = oncePer(zeroFactory);
 
-/** @throws {RollcallError} `request/bad` with Consul's text, without its prefix */
+/**
+ * Decodes a config entry of any kind from the JSON of a request.
+ *
+ * @throws {RollcallError} `request/bad` with Consul's text, without its prefix
+ */
 export function decodeConfigEntry(text: string): ConfigEntry {
   const json = parseJson(text, DEPTH_MAX);
   const body = isJsonObject(json) ? json : {};
@@ -59,7 +63,7 @@ export function decodeRecord<T extends TSchema>(schema: T, json: unknown): Stati
 
 const bad = (text: string): RollcallError => new RollcallError("request/bad", text);
 
-/** "connect_timeout" and "ConnectTimeout" name the same field. */
+/** Normalizes a field name, so that "connect_timeout" and "ConnectTimeout" name the same field. */
 const foldName = (name: string): string => name.replaceAll("_", "").toLowerCase();
 
 interface RecordForm {
@@ -85,9 +89,9 @@ const formOf = oncePer((schema: FieldSchema): RecordForm => ({
   createZero: zeroFactory({ ...schema, "x-nullable": false }) as RecordForm["createZero"],
 }));
 
-/** Errors of one entry that are reported. */
+/** The maximum number of errors that are reported for one entry. */
 const ERRORS_MAX = 10;
-/** Characters of a name in an error text. */
+/** The maximum number of characters of a name that an error text repeats. */
 const NAME_MAX = 200;
 const shorten = (name: string): string =>
   name.length > NAME_MAX ? `${name.slice(0, NAME_MAX)}…` : name;
@@ -97,6 +101,8 @@ class Decoder {
   readonly #unknownNames: string[] = [];
 
   /**
+   * Throws the errors that were collected during decoding, if there are any.
+   *
    * @throws {RollcallError} `request/bad` for values of the wrong type; if there is none, for
    *   unknown fields
    */

@@ -20,7 +20,11 @@ export interface ConfigEntryChange {
   readonly next: ConfigEntry | undefined;
 }
 
-/** @param hasName by default as in Consul: a name with another case still finds the stored entry */
+/**
+ * Returns the config entries as they would be after a change.
+ *
+ * @param hasName by default as in Consul: a name with another case still finds the stored entry
+ */
 export function withChange(
   entries: ConfigEntries,
   { kind: changedKind, name: changedName, next }: ConfigEntryChange,

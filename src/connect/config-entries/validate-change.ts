@@ -293,6 +293,8 @@ const servicesOf = ({ Listeners }: IngressGateway): readonly string[] =>
     .flatMap(({ Name }) => (Name === "*" ? [] : [Name]));
 
 /**
+ * Checks that the services of an ingress gateway have the protocols of their listeners.
+ *
  * @param isStrict false: the service of a TCP listener may have another protocol, as long as it has
  *   no router or splitter
  */
@@ -313,7 +315,10 @@ function requireListenerProtocols(
   }
 }
 
-/** Proxies can apply permissions only to HTTP requests. */
+/**
+ * Checks that a service whose intentions have permissions uses an HTTP-like protocol. Proxies can
+ * apply permissions only to HTTP requests.
+ */
 function requireHttpForPermissions({ Name, Sources }: ServiceIntentions, protocol: string): void {
   if (
     Name === "*" ||

@@ -39,7 +39,7 @@ const WITH_ARGUMENT = [
 ]
   .map(({ source }) => source)
   .join("|");
-/** `%%` stands for the character itself. */
+/** Matches each use of `%` in an Envoy format string. `%%` stands for the character itself. */
 const PERCENT = new RegExp(`%%|%(?:${WITH_ARGUMENT})%|%(?<name>\\w+)%|(?<single>%)`, "g");
 
 /** Returns what is wrong, as the predicate of a sentence. */

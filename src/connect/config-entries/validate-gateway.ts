@@ -151,7 +151,10 @@ function validateListener(
   return undefined;
 }
 
-/** `*` matches every host, `*.a.b` every subdomain. */
+/**
+ * Returns the error text for an invalid host of a gateway, or undefined. `*` matches every host,
+ * `*.a.b` every subdomain.
+ */
 function validateHost(host: string, isTlsEnabled: boolean): string | undefined {
   if (host === "*") {
     if (!isTlsEnabled) return undefined;

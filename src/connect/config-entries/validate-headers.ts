@@ -9,7 +9,7 @@ import { validateFormat } from "./validate-format.ts";
 /** The length of the longest header name or value that Envoy accepts. */
 const LENGTH_MAX_BYTES = 16_384;
 
-/** RFC 9110 §5.1. Excludes pseudo-headers such as `:path`. */
+/** Matches a valid header name (RFC 9110 §5.1). That excludes pseudo-headers such as `:path`. */
 export const HEADER_NAME = /^[\w!#$%&'*+.^`|~-]+$/;
 
 /** Returns the first error, which starts with the name of its field. */

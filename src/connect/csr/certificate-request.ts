@@ -20,7 +20,7 @@ export interface AlternativeNames {
   readonly ipAddresses: readonly string[];
 }
 export interface CertificateRequest extends AlternativeNames {
-  /** "" if the subject has none. */
+  /** The common name (CN) of the subject, or "" if the subject has none. */
   readonly commonName: string;
   readonly publicKey: KeyObject;
   /**
@@ -63,7 +63,11 @@ const SIGNATURES: readonly Readonly<{ hash: string; keyType: "ec" | "rsa"; oid: 
   })),
 ];
 
-/** @returns the request in PEM format */
+/**
+ * Creates a certificate signing request (CSR) for the given names.
+ *
+ * @returns the request in PEM format
+ */
 export function createCertificateRequest(
   {
     commonName = "",

@@ -19,7 +19,7 @@ export const EC_ALGORITHMS: ReadonlySet<string> = new Set(
 );
 /** An RSA key of 8192 bits has 6,400. */
 const PEM_MAX_CHARS = 16_384;
-/** 8192 bits and a sign. */
+/** The size of the longest integer in an accepted key: 8192 bits and a sign. */
 const INTEGER_MAX_BYTES = 1025;
 const PEM = /-----BEGIN (RSA |EC |)PRIVATE KEY-----([A-Za-z0-9+/=\s]*)-----END/;
 
@@ -60,7 +60,10 @@ export function readPrivateKey(pem: string): KeyObject | undefined {
 
 const fieldsOf = (bytes: Uint8Array): DerValue[] => contentOf(readDer(bytes)[0], TAG.sequence);
 
-/** RFC 8017 §A.1.2. A DSA key also consists of integers, but has only six. */
+/**
+ * Reports whether the fields are those of an RSA key (RFC 8017 §A.1.2) with integers of an
+ * acceptable size. A DSA key also consists of integers, but has only six.
+ */
 function hasShortIntegers(fields: readonly DerValue[]): boolean {
   const isShort = (field: DerValue): boolean =>
     bytesOf(field, TAG.integer).length <= INTEGER_MAX_BYTES;

@@ -57,7 +57,11 @@ const PATHS = [
   ["mesh-gateway", /^\/gateway\/mesh\/dc\/([^/]+)$/],
 ] as const;
 
-/** @throws {RollcallError} `request/refused` with Consul's text */
+/**
+ * Parses a SPIFFE ID, the URI that identifies the owner of a certificate in the mesh.
+ *
+ * @throws {RollcallError} `request/refused` with Consul's text
+ */
 export function parseSpiffeId(uri: string): SpiffeId {
   if (!/^spiffe:/i.test(uri)) throw refused("SPIFFE ID must have 'spiffe' scheme");
   const [, trustDomain = "", path = ""] = URI.exec(uri) ?? [];
@@ -72,7 +76,11 @@ export function parseSpiffeId(uri: string): SpiffeId {
   throw refused(`SPIFFE ID is not in the expected format: ${uri}`);
 }
 
-/** @returns "" if the part is not correctly encoded */
+/**
+ * Decodes the percent escapes in a part of a URI.
+ *
+ * @returns "" if the part is not correctly encoded
+ */
 function decodePart(part: string): string {
   try {
     return decodeURIComponent(part);

@@ -61,6 +61,9 @@ interface Resolved {
 }
 
 /**
+ * Compiles the config entries of a service into its discovery chain, the graph by which proxies
+ * route its traffic.
+ *
  * @throws {RollcallError} `request/refused` with Consul's text if the entries contradict each
  *   other; {LimitError}
  */
@@ -419,7 +422,10 @@ const isEmpty = (entry: ServiceResolver): boolean =>
   !hasKeys(entry.Subsets) &&
   !hasKeys(entry.Failover);
 
-/** Proxies do not resolve services outside the mesh. */
+/**
+ * Checks that the resolver of an external service has no settings such as redirects or subsets.
+ * Proxies do not resolve services outside the mesh.
+ */
 function requireNoSettings(service: string, entry: ServiceResolver | undefined): void {
   const settings = {
     redirects: entry?.Redirect ?? {},

@@ -21,7 +21,11 @@ export class ChainSize {
     this.#service = service;
   }
 
-  /** @throws {LimitError} */
+  /**
+   * Counts bytes against the size limit of the discovery chain.
+   *
+   * @throws {LimitError}
+   */
   add(sizeBytes: number): void {
     this.#leftBytes -= sizeBytes;
     if (this.#leftBytes >= 0) return;
@@ -44,7 +48,11 @@ export type NodesByKey = ReadonlyMap<string, DiscoveryNode>;
 const nextKeys = ({ Routes, Splits }: DiscoveryNode): readonly string[] =>
   [...(Routes ?? []), ...(Splits ?? [])].map(({ NextNode }) => NextNode);
 
-/** @throws {RollcallError} `request/refused` if a request could pass a node twice */
+/**
+ * Checks that the graph of a discovery chain has no cycle.
+ *
+ * @throws {RollcallError} `request/refused` if a request could pass a node twice
+ */
 export function requireNoCycle(nodes: NodesByKey, start: string): void {
   const path: string[] = [];
   const finished = new Set<string>();

@@ -38,7 +38,7 @@ export function normalizeIntention(given: Intention): Intention {
   return intention;
 }
 
-/** Terraform's provider matches this text, with its grammar. */
+/** The error text for a namespace. Terraform's provider matches this text, with its grammar. */
 export const NO_NAMESPACES = "Namespaces is a Consul Enterprise feature";
 
 /** An intention in another namespace would never apply. */

@@ -137,7 +137,11 @@ export function measurePermissions(permissions: readonly { readonly Action: stri
   return total + before;
 }
 
-/** @throws {LimitError} if proxies would deny the source because of the size of its permissions */
+/**
+ * Checks the size of the HTTP permissions of one source of an intention.
+ *
+ * @throws {LimitError} if proxies would deny the source because of the size of its permissions
+ */
 export function requireFewPermissions({ Name, Permissions }: SourceIntention): void {
   if (measurePermissions(Permissions ?? []) <= LIMITS.intention_rules_size.value) return;
   const text = `The permissions of the source ${goQuote(Name)} are too many or too long`;

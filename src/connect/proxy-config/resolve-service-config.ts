@@ -55,7 +55,10 @@ type Upstream = NonNullable<NodeService["Proxy"]["Upstreams"]>[number];
 export const isService = ({ DestinationType }: Upstream): boolean =>
   DestinationType === "" || DestinationType === "service";
 
-/** `UpstreamConfigs` has the upstreams for which there are settings. */
+/**
+ * Merges `proxy-defaults` and `service-defaults` into the configuration of a service's proxy.
+ * `UpstreamConfigs` has the upstreams for which there are settings.
+ */
 export function resolveServiceConfig(
   find: FindEntry,
   request: ServiceConfigRequest,

@@ -14,8 +14,16 @@ export interface AgentApi {
    * `signal` aborts.
    */
   follow(request: GetRequest, signal: AbortSignal): AsyncIterable<string>;
-  /** @throws {RollcallError} if there is no response with status 200 */
+  /**
+   * Sends a GET request to the agent and returns the body of the response.
+   *
+   * @throws {RollcallError} if there is no response with status 200
+   */
   get(request: GetRequest, signal: AbortSignal): Promise<string>;
-  /** @throws {RollcallError} if there is no response with status 200 */
+  /**
+   * Sends a POST request to the agent and returns the body of the response.
+   *
+   * @throws {RollcallError} if there is no response with status 200
+   */
   post(path: string, body: string, signal: AbortSignal): Promise<string>;
 }

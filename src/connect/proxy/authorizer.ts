@@ -26,7 +26,7 @@ export interface AuthorizerOptions {
  */
 const REPEAT_MS = 30_000;
 const REQUEST_TIMEOUT_MS = 10_000;
-/** Callers whose decision is stored. Each has a valid certificate. */
+/** The maximum number of callers whose decision is cached. Each has a valid certificate. */
 const CALLERS_MAX = 10_000;
 
 const decodeAnswer = jsonDecoder(
@@ -90,7 +90,11 @@ export class Authorizer implements Disposable {
     }
   }
 
-  /** @throws {RollcallError} if the agent does not respond */
+  /**
+   * Asks the agent whether the caller with this SPIFFE ID may connect.
+   *
+   * @throws {RollcallError} if the agent does not respond
+   */
   async #authorize(uri: string): Promise<Decision> {
     const { api, clock, service } = this.#options;
     using deadline = deadlineSignal(clock, REQUEST_TIMEOUT_MS, {

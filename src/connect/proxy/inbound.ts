@@ -32,7 +32,11 @@ export interface InboundOptions {
   readonly identity: () => Identity;
 }
 
-/** @throws {RollcallError} `net/bind` */
+/**
+ * Opens the proxy's public listener, which accepts connections from other services.
+ *
+ * @throws {RollcallError} `net/bind`
+ */
 export function listenInbound(options: InboundOptions): Promise<StreamListener> {
   const { platform, settings, logger } = options;
   const { clock, scheduler, host } = platform;
@@ -64,7 +68,11 @@ interface Caller {
   readonly uri: string;
 }
 
-/** @throws {RollcallError} `net/dial` without a valid certificate of a service */
+/**
+ * Performs the TLS handshake of an incoming connection and identifies the caller.
+ *
+ * @throws {RollcallError} `net/dial` without a valid certificate of a service
+ */
 async function secureCaller(
   stream: Duplex,
   handshake: Handshake,

@@ -3,9 +3,9 @@ import type { Duplex } from "node:stream";
 import type { Clock } from "../../platform/index.ts";
 import type { Traffic } from "./traffic.ts";
 
-/** Most bytes in a TLS record (RFC 8446 §5.1). */
+/** The maximum number of bytes in a TLS record (RFC 8446 §5.1). */
 const RECORD_BYTES = 16_384;
-/** Most bytes that wait for one target. */
+/** The number of bytes that may wait for one target before reading from the source pauses. */
 const BUFFERED_BYTES_MAX = 256 * 1024;
 
 /**
@@ -27,7 +27,8 @@ export async function relay(
 }
 
 /**
- * `pipe` would need a second listener to count, and does not end the target when the source fails.
+ * Copies one direction of a connection and counts its bytes. `pipe` would need a second listener to
+ * count, and does not end the target when the source fails.
  */
 function copy(from: Duplex, to: Duplex, clock: Clock, count: (byteCount: number) => void): void {
   const uncork = (): void => to.uncork();

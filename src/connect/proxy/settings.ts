@@ -37,7 +37,7 @@ export interface InboundSettings {
 export interface UpstreamSettings {
   readonly kind: "service" | "prepared-query";
   readonly name: string;
-  /** "" for the datacenter of the agent. */
+  /** The datacenter of the upstream, or "" for the datacenter of the agent. */
   readonly datacenter: string;
   readonly listen: Address;
   readonly connectTimeoutMs: number;
@@ -62,7 +62,11 @@ export type Registration = Static<typeof Registration>;
 /** Decodes the answer to `GET /v1/agent/service/:id`. */
 export const decodeRegistration = jsonDecoder(Registration, { unknown: "ignore" });
 
-/** @throws {Error} if the service is not a proxy, or has an unsupported setting */
+/**
+ * Extracts the settings of the proxy from its service registration.
+ *
+ * @throws {Error} if the service is not a proxy, or has an unsupported setting
+ */
 export function settingsOf({ Kind, Port, Proxy }: Registration): ProxySettings {
   if (Kind !== "connect-proxy") throw new Error("service is not a Connect proxy");
   const field = unsupportedFieldOf(Proxy);

@@ -36,7 +36,7 @@ export interface UpstreamOptions {
 
 /** An instance that refused a connection is tried last for this time. */
 const AVOID_MS = 10_000;
-/** Prepared queries are executed again after this time. */
+/** How often the prepared query of an upstream is executed again. */
 const QUERY_INTERVAL_MS = 10_000;
 
 const Instances = list(
@@ -143,7 +143,11 @@ class Upstream {
     }
   }
 
-  /** @throws {Error} if no instance accepts the connection */
+  /**
+   * Connects a local client to an instance of the upstream.
+   *
+   * @throws {Error} if no instance accepts the connection
+   */
   async serve(client: Duplex): Promise<void> {
     const { platform, settings, traffic } = this.#options;
     const { clock } = platform;

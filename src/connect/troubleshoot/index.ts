@@ -48,7 +48,11 @@ const WORST_FIRST = ["failed", "partial", "unknown", "passed"] as const;
 const worstOf = (parts: readonly { readonly Status: string }[]): Finding["Status"] =>
   WORST_FIRST.find((status) => parts.some(({ Status }) => Status === status)) ?? "unknown";
 
-/** @throws {RollcallError} if the servers of the datacenter cannot be read */
+/**
+ * Examines step by step whether one service can reach another through the mesh.
+ *
+ * @throws {RollcallError} if the servers of the datacenter cannot be read
+ */
 export async function troubleshoot(
   question: Question,
   given: ReadContext & Pick<StepContext, "nowMs" | "isAllowedByDefault" | "memberTags">,

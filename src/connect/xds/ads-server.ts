@@ -71,7 +71,11 @@ export const adsService = (options: AdsServerOptions): GrpcService => ({
   },
 });
 
-/** @throws {RollcallError} if the metadata or the name exceed a limit */
+/**
+ * Returns the node name from the metadata that Envoy sends about itself, or "".
+ *
+ * @throws {RollcallError} if the metadata or the name exceed a limit
+ */
 function nodeNameIn(metadata: Uint8Array | undefined): string {
   if (metadata === undefined || metadata.length === 0) return "";
   checkRequest(undefined, metadata.length, "query");

@@ -136,7 +136,11 @@ function targetCluster(
   });
 }
 
-/** @param source a resolver or a target */
+/**
+ * Returns the connect timeout in Envoy's format, or the default if none is set.
+ *
+ * @param source a resolver or a target
+ */
 export const connectTimeoutOf = (source: { readonly ConnectTimeout: number } | undefined): string =>
   milliseconds((source?.ConnectTimeout ?? 0) / 1e6 || DEFAULT_TIMEOUT_MS);
 
@@ -277,8 +281,8 @@ function circuitBreakers(config: Config): Message {
 }
 
 /**
- * Instances that fail are excluded for some time, with Envoy's defaults for everything that is not
- * set.
+ * Builds a cluster's outlier detection, with which Envoy excludes failing instances for some time.
+ * Envoy's defaults apply to everything that is not set.
  */
 function outlierDetection(config: Config): Message {
   const check = settingsIn(config, "passive_health_check");

@@ -65,11 +65,13 @@ const REFERENCED: ReadonlySet<ResourceType> = new Set([
   "extension",
 ]);
 /**
- * Version of a resource that Envoy requests by name, but that does not exist: Envoy waits until it
- * is told so.
+ * The placeholder version of a resource that Envoy requests by name, but that does not exist. Envoy
+ * waits until it is told so.
  */
 const MISSING = "";
-/** Version of a resource that Envoy may have refused only together with another one. */
+/**
+ * The placeholder version of a resource that Envoy may have refused only together with another one.
+ */
 const UNCERTAIN = "?";
 /** The types of which Envoy requests all resources, without naming them. */
 const WILDCARD: ReadonlySet<ResourceType> = new Set(["cluster", "listener"]);
@@ -143,7 +145,11 @@ export class DeltaStream {
   /** The size of the resource names and versions that Envoy has sent. */
   #receivedBytes = 0;
 
-  /** @returns why Envoy has refused a resource, if it has */
+  /**
+   * Handles a request from Envoy: a change of its subscriptions, or its verdict on a response.
+   *
+   * @returns why Envoy has refused a resource, if it has
+   */
   receive(request: DeltaRequest): string | undefined {
     const type = ORDER.find((one) => URL_PREFIX + TYPES[one] === request.type_url);
     if (type === undefined) return undefined;

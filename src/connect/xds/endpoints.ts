@@ -45,7 +45,10 @@ export const isHealthy = (
   !hasStatus(instance, "critical") &&
   !(OnlyPassing && instance.Service.Kind !== "mesh-gateway" && hasStatus(instance, "warning"));
 
-/** Unhealthy instances are included, so that Envoy keeps their state. */
+/**
+ * Builds Envoy's endpoint for a service instance. Unhealthy instances are included, so that Envoy
+ * keeps their state.
+ */
 export function endpointOf(
   instance: CheckServiceNode,
   { Datacenter, Subset }: Pick<DiscoveryTarget, "Datacenter" | "Subset">,

@@ -42,13 +42,19 @@ export const ServiceArgument = struct("CompoundServiceName", {
   Partition: text(),
 });
 
-/** @throws {RollcallError} `request/bad` for another namespace or partition */
+/**
+ * Returns the name of the service that an argument of an extension selects.
+ *
+ * @throws {RollcallError} `request/bad` for another namespace or partition
+ */
 export function nameOfService({ Name, ...scope }: Static<typeof ServiceArgument>): string {
   requireLocalScope(scope);
   return Name;
 }
 
 /**
+ * Decodes the arguments of an Envoy extension with their schema.
+ *
  * @throws {RollcallError} for an unknown argument, one of another type, or a `ProxyType` that is no
  *   sidecar
  */
@@ -63,8 +69,8 @@ export function decodeArguments<T extends TSchema>(
 }
 
 /**
- * HCL writes a block as a list with one item, and Consul stores such a list as its item. The
- * decoder restores real lists.
+ * Replaces lists of one item by that item. HCL writes a block as such a list, and Consul stores it
+ * as its item. The decoder restores real lists.
  */
 function withoutSingleLists(value: unknown): unknown {
   if (typeof value === "bigint") return Number(value);
@@ -118,7 +124,11 @@ export function requireExactForm(schema: FieldSchema, value: unknown, path: stri
   }
 }
 
-/** @throws {RollcallError} `request/refused` */
+/**
+ * Checks that a field has one of the allowed values.
+ *
+ * @throws {RollcallError} `request/refused`
+ */
 export function requireOneOf(field: string, value: string, values: readonly string[]): void {
   if (values.includes(value)) return;
   throw refused(`unexpected ${field} ${goQuote(value)}: use one of ${values.join(", ")}`);

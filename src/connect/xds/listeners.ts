@@ -91,8 +91,8 @@ export const TLS_INSPECTOR: Message = {
 };
 
 /**
- * Permissive mutual TLS: connections to the port of the service itself pass without TLS, and
- * without intentions.
+ * Builds the filter chains for permissive mutual TLS: connections to the port of the service itself
+ * pass without TLS, and without intentions.
  */
 function plainChains(proxy: ProxySnapshot, listenerPort: number): readonly Message[] {
   const { Mode, LocalServicePort: destination_port } = proxy.service.Proxy;
@@ -124,7 +124,11 @@ export const tracingOf = oncePer((service: ProxySnapshot["service"]): Message | 
   return tracing;
 });
 
-/** @param log that of `accessLog` */
+/**
+ * Builds the Envoy filter that forwards TCP connections to a cluster.
+ *
+ * @param log that of `accessLog`
+ */
 export const tcpProxy = (statPrefix: string, cluster: string, log: Message = {}): Message => ({
   name: "envoy.filters.network.tcp_proxy",
   typed_config: typed("envoy.extensions.filters.network.tcp_proxy.v3.TcpProxy", {

@@ -28,7 +28,11 @@ export function meshGatewayResources(gateway: ProxySnapshot): ResourceMessages {
   };
 }
 
-/** @param address its name is part of the statistics */
+/**
+ * Builds the filter chains with which a mesh gateway forwards connections by their TLS server name.
+ *
+ * @param address its name is part of the statistics
+ */
 function forwardingChains(gateway: ProxySnapshot, address: string): readonly Message[] {
   const log = accessLog(gateway);
   const chain = (serverName: string, statistics: string, cluster: string): Message => ({

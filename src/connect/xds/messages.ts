@@ -92,7 +92,7 @@ export function typeOf(name: string): Type {
 }
 
 const FILTERS = "envoy.extensions.filters";
-/** Types that every proxy needs. */
+/** The protobuf types that every proxy needs. */
 const COMMON_TYPES = [
   "envoy.service.discovery.v3.DeltaDiscoveryResponse",
   "envoy.extensions.transport_sockets.tls.v3.Secret",
@@ -183,7 +183,11 @@ function withKnownTypes(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, withKnownTypes(one)]));
 }
 
-/** @throws {RollcallError} `request/refused` if the message does not fit its type */
+/**
+ * Encodes a message of an Envoy type from its JSON form into protobuf.
+ *
+ * @throws {RollcallError} `request/refused` if the message does not fit its type
+ */
 export function encodeMessage(type: string, message: Message): Uint8Array {
   loadTypesIn(message);
   const messageType = typeOf(type);
@@ -223,7 +227,11 @@ export function parseTyped(type: string, json: string): TypedMessage {
   }
 }
 
-/** @throws if the bytes are no such message */
+/**
+ * Decodes a protobuf message of an Envoy type.
+ *
+ * @throws if the bytes are no such message
+ */
 export const decodeMessage = (type: string, bytes: Uint8Array): Decoded =>
   typeOf(type).decode(bytes);
 

@@ -206,8 +206,8 @@ const ownTarget = ({ upstream: { chain } }: DialedService) =>
   );
 
 /**
- * Proxies that are only in the catalog lack the settings of config entries, so the target has
- * those.
+ * Returns the instances of a service that transparent proxies may dial directly. Proxies that are
+ * only in the catalog lack the settings of config entries, so the chain's target supplies them.
  */
 function directInstances(service: DialedService): readonly CheckServiceNode[] {
   const isCentral = ownTarget(service)?.TransparentProxy.DialedDirectly === true;

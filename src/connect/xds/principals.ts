@@ -82,8 +82,9 @@ export function uriPatternOf({ origin, name, except }: Source): string {
 }
 
 /**
- * RE2 has no negation. A text is none of these if it ends early, or continues with a character that
- * none of them has there.
+ * Builds a regular expression that matches every text except the given ones. RE2 has no negation: a
+ * text is none of these if it ends early, or continues with a character that none of them has
+ * there.
  */
 function anyTextExcept(texts: readonly string[]): string {
   const longer = texts.filter((text) => text !== "");

@@ -47,7 +47,10 @@ const PatchArgument = struct("Patch", {
   Path: text(),
   Value: any(),
 });
-/** `Debug` lists all fields in an error, which is the only form here. */
+/**
+ * The arguments of the extension. In Consul, `Debug` lists all fields in an error; here, errors
+ * always do.
+ */
 const Arguments = struct("Arguments", {
   ProxyType: text(),
   Debug: bool(),
@@ -72,7 +75,11 @@ interface Patch {
   readonly value: unknown;
 }
 
-/** @throws {RollcallError} for invalid arguments */
+/**
+ * Creates the extension that sets or removes fields of Envoy's resources.
+ *
+ * @throws {RollcallError} for invalid arguments
+ */
 export function propertyOverride(given: EnvoyExtension): Extension {
   const patches = (decodeArguments(Arguments, given).Patches ?? []).map((patch, index) => {
     try {
@@ -117,7 +124,7 @@ function fieldOf({ name: type, fieldsArray }: Type, name: string): Field {
 
 const DURATION = ".google.protobuf.Duration";
 const WRAPPER = /^\.google\.protobuf\.(Bool|String|Float|Double|U?Int\d\d)Value$/;
-/** Types whose JSON has no fields that a patch could name. */
+/** Matches the protobuf types whose JSON has no fields that a patch could name. */
 const OPAQUE = /^\.google\.protobuf\.(Any|Struct|Timestamp|(List|Bytes)?Value)$/;
 
 function messageIn({ name, repeated, map, resolvedType: type }: Field): Type {

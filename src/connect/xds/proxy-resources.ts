@@ -178,7 +178,11 @@ export function differsOnlyInInstances(one: ProxySnapshot, other: ProxySnapshot)
   return isSidecar && isDeepStrictEqual(withoutInstances(one), withoutInstances(other));
 }
 
-/** @param reusable endpoints of any proxies: those with the same content are not encoded again */
+/**
+ * Encodes the endpoints of all upstreams of a proxy.
+ *
+ * @param reusable endpoints of any proxies: those with the same content are not encoded again
+ */
 export const encodeEndpoints = (
   proxy: ProxySnapshot,
   reusable: readonly (Resources | undefined)[],
@@ -192,7 +196,11 @@ export const encodeEndpoints = (
 const resourceName = (message: TypedMessage): string =>
   String(message["cluster_name"] ?? message["name"]);
 
-/** @param reusable the first are the previous resources of the proxy */
+/**
+ * Encodes the messages of one resource type, in steps between which other work can run.
+ *
+ * @param reusable the first are the previous resources of the proxy
+ */
 function* encodeAll(
   type: ResourceType,
   messages: readonly TypedMessage[],

@@ -79,7 +79,9 @@ const withSnakeCase = oncePer((block: object): Config =>
   ),
 );
 
-/** 285 years. Envoy refuses the longest duration of Go. */
+/**
+ * The longest duration that is sent to Envoy: 285 years. Envoy refuses the longest duration of Go.
+ */
 const DURATION_MAX_MS = 9e12;
 
 /** Returns a number of milliseconds as the duration of a protobuf message. */

@@ -131,8 +131,8 @@ function filterChainOf({ proxy, chain, target, resolver, settings }: Linked): Me
 }
 
 /**
- * Mesh gateways pass the TCP connections of peers on with the name under which the service is
- * exported.
+ * Returns the TLS server names under which peers reach a linked service. Mesh gateways pass the TCP
+ * connections of peers on with the name under which the service is exported.
  */
 function namesForPeers({
   proxy,

@@ -59,7 +59,7 @@ const ACL_MEANINGS = {
   OidcMethod: "The name of an auth method of the type `oidc`.",
 };
 
-/** Built-in policy with all permissions. */
+/** The ID of the built-in policy that grants all permissions. */
 export const GLOBAL_MANAGEMENT_ID = "00000000-0000-0000-0000-000000000001";
 export const GLOBAL_READ_ONLY_ID = "00000000-0000-0000-0000-000000000002";
 /** The original names of the built-in policies, by their IDs. */
@@ -67,7 +67,7 @@ export const BUILT_IN_POLICIES: ReadonlyMap<string, string> = new Map([
   [GLOBAL_MANAGEMENT_ID, "global-management"],
   [GLOBAL_READ_ONLY_ID, "builtin/global-read-only"],
 ]);
-/** Accessor of the token for requests without a token. */
+/** The accessor ID of the anonymous token, which applies to requests without a token. */
 export const ANONYMOUS_ACCESSOR_ID = "00000000-0000-0000-0000-000000000002";
 export const ANONYMOUS_SECRET = "anonymous";
 /** IDs with this prefix belong to built-in policies and tokens. */
@@ -194,7 +194,7 @@ export const AclToken = struct(
     Hash: bytes({ description: ACL_MEANINGS.Hash }),
     ...RAFT_INDEXES,
   },
-  /** "management" or "client" for legacy tokens; "" for others. */
+  /** `Type` is "management" or "client" for legacy tokens, and "" for others. */
   { Type: text() },
 );
 export type AclToken = Static<typeof AclToken>;

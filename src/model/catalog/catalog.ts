@@ -301,7 +301,10 @@ const PeeringServiceMeta = struct("PeeringServiceMeta", {
   Protocol: text(),
 });
 
-/** `SidecarService` is only passed on: agents register sidecars as separate services. */
+/**
+ * The mesh settings of a service. `SidecarService` is only passed on: agents register sidecars as
+ * separate services.
+ */
 export const ServiceConnect = struct(
   "ServiceConnect",
   { Native: omitEmpty(bool({ description: SERVICE_MEANINGS.Native })) },

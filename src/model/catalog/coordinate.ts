@@ -42,7 +42,11 @@ export type CoordinateBatch = Static<typeof CoordinateBatch>;
 
 export const COORDINATE_DIMENSIONS = 8;
 
-/** @returns Consul's error text, or undefined if the coordinate is valid */
+/**
+ * Checks a network coordinate that a node has reported.
+ *
+ * @returns Consul's error text, or undefined if the coordinate is valid
+ */
 export function validateCoordinate(coordinate: NetworkCoordinate | null): string | undefined {
   const { Vec, Error, Adjustment, Height } = coordinate ?? {
     Vec: null,

@@ -17,7 +17,11 @@ const RESERVED_PREFIX = "consul-";
 
 const encoder = new TextEncoder();
 
-/** @returns an error text for the first invalid pair by key, or undefined */
+/**
+ * Checks the keys and values of the metadata of a node or service.
+ *
+ * @returns an error text for the first invalid pair by key, or undefined
+ */
 export function validateMetadata(
   meta: Readonly<Record<string, string>> | null,
   options: { readonly allowConsulPrefix: boolean },

@@ -17,7 +17,11 @@ export function withDefaultPort<T extends Pick<PortFields, "Port" | "Ports">>(se
   return port === Port ? service : { ...service, Port: port };
 }
 
-/** @returns undefined if the service has no port with this name */
+/**
+ * Returns the number of a service's named port, ignoring the case of the name.
+ *
+ * @returns undefined if the service has no port with this name
+ */
 export function portNamed({ Ports }: Pick<NodeService, "Ports">, name: string): number | undefined {
   return Ports?.find(({ Name }) => Name.toLowerCase() === name.toLowerCase())?.Port;
 }

@@ -23,7 +23,11 @@ export type CheckType =
   | "docker"
   | "alias";
 
-/** @returns undefined if no type is selected; types other than TTL and alias require an interval */
+/**
+ * Returns the type of check that a definition selects.
+ *
+ * @returns undefined if no type is selected; types other than TTL and alias require an interval
+ */
 export function checkTypeOf(def: CheckDefinition): CheckType | undefined {
   const isScheduled = def.Interval > 0;
   const script = hasScript(def);
@@ -39,7 +43,11 @@ export function checkTypeOf(def: CheckDefinition): CheckType | undefined {
   return def.OSService !== "" && isScheduled ? "os_service" : undefined;
 }
 
-/** @returns an error text, or undefined */
+/**
+ * Checks the definition of a health check.
+ *
+ * @returns an error text, or undefined
+ */
 export function validateCheckDefinition(def: CheckDefinition): string | undefined {
   const targets = [def.HTTP, def.TCP, def.GRPC, def.UDP, def.H2PING, def.OSService];
   const isScheduled = hasScript(def) || targets.some((target) => target !== "");
@@ -81,7 +89,10 @@ export interface ServiceProblem {
   readonly text: string;
 }
 
-/** Does not validate the checks: see `checksOfService` and `validateCheckDefinition`. */
+/**
+ * Returns the first problem of a service definition, or undefined. It does not validate the checks:
+ * see `checksOfService` and `validateCheckDefinition`.
+ */
 export function validateServiceDefinition(def: ServiceDefinition): ServiceProblem | undefined {
   const meta = validateServiceMeta(def);
   if (meta !== undefined) return { aspect: "meta", text: meta };
@@ -141,7 +152,7 @@ const GATEWAY_KINDS: ReadonlySet<string> = new Set([
 export const isProxyKind = (kind: string): boolean =>
   kind === "connect-proxy" || GATEWAY_KINDS.has(kind);
 
-/** Fields that only sidecars have. */
+/** The fields of `Proxy` that only sidecars have. */
 const SIDECAR_FIELDS = [
   "DestinationServiceName",
   "DestinationServiceID",

@@ -41,6 +41,8 @@ interface Budget {
 }
 
 /**
+ * Compiles a filter expression, as in `?filter=`.
+ *
  * @param expression empty matches all records
  * @param schema the schema of the records
  * @returns a function that reports whether a record matches; throws {LimitError} if it takes too
@@ -144,7 +146,10 @@ function invalidSelector(match: Match, depth: number): RollcallError {
   return refused(`Selector ${goQuote(part)} is not valid`);
 }
 
-/** Characters that count as one operator, for usual texts and for the slowest searches. */
+/**
+ * The number of characters whose comparison costs as much as one operator: first for usual texts,
+ * then for the slowest searches.
+ */
 const USUAL_CHARS = 64;
 const SLOWEST_CHARS = 2;
 /**
@@ -178,7 +183,11 @@ class WorkBudget {
     return result;
   }
 
-  /** @throws {LimitError} */
+  /**
+   * Subtracts work from the budget, which is refilled after the current synchronous run.
+   *
+   * @throws {LimitError}
+   */
   take(count: number): void {
     // All records are filtered in one turn: it ends before the microtask runs.
     if (this.#left === LIMITS.filter_work.value) {
@@ -283,7 +292,11 @@ function regex(pattern: string, budget: RegexBudget): (text: string) => boolean 
 /** Filters cannot use these fields in any record. */
 const HIDDEN_FIELDS: ReadonlySet<string> = new Set(["CreateIndex", "ModifyIndex", "Definition"]);
 
-/** @returns undefined if the field does not exist or filters cannot use it */
+/**
+ * Returns the schema of a field that a filter selects.
+ *
+ * @returns undefined if the field does not exist or filters cannot use it
+ */
 function selectableField(struct: FieldSchema, name: string): FieldSchema | undefined {
   const fields = struct.properties ?? {};
   const field = Object.hasOwn(fields, name) ? fields[name] : undefined;

@@ -47,7 +47,11 @@ export class Cursor {
     return true;
   }
 
-  /** @param name the character class in the grammar */
+  /**
+   * Consumes the next character if it is one of `characters`, and reports whether it was.
+   *
+   * @param name the character class in the grammar
+   */
   oneOf(characters: RegExp, name: string): boolean {
     if (!characters.test(this.#text.charAt(this.#at))) return this.#miss(name);
     this.#at++;
@@ -81,7 +85,11 @@ export class Cursor {
     return found !== -1;
   }
 
-  /** @param rule the display name of the rule that failed */
+  /**
+   * Records a syntax error at a position of the expression.
+   *
+   * @param rule the display name of the rule that failed
+   */
   report(rule: string, error: string, at: number = this.#at): void {
     if (this.#errors.size === ERRORS_MAX) return;
     this.#errors.add(`${this.#place(at)}: rule "${rule}": ${error}`);

@@ -25,7 +25,10 @@ export const MATCH_OPERATORS = [
   "Matches",
   "Not Matches",
 ] as const;
-/** go-bexpr's names, for error texts. "contains" is "In" with its operands swapped. */
+/**
+ * The comparison operators, with go-bexpr's names for error texts. "contains" is "In" with its
+ * operands swapped.
+ */
 export type MatchOperator = (typeof MATCH_OPERATORS)[number];
 
 export interface Match {
@@ -45,7 +48,11 @@ const EXPRESSION_MAX_CHARS = 65_536;
 /** Maximum nesting of parentheses and `not`. Limits the recursion over the tree. */
 const DEPTH_MAX = 200;
 
-/** @throws {RollcallError} `request/refused`; the message has no prefix */
+/**
+ * Parses a filter expression into its syntax tree.
+ *
+ * @throws {RollcallError} `request/refused`; the message has no prefix
+ */
 export function parseExpression(text: string): Expression {
   if (text.length > EXPRESSION_MAX_CHARS) {
     throw new LimitError(

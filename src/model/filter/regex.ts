@@ -35,6 +35,8 @@ export class RegexBudget {
   }
 
   /**
+   * Subtracts the instructions of a pattern from the budget for compiling.
+   *
    * @returns the estimated size of the pattern
    * @throws {RollcallError} `request/refused`, with Go's error text
    */
@@ -54,7 +56,11 @@ export class RegexBudget {
     left.transition = Math.min(STEPS_MAX, left.transition + STEPS_PER_RECORD);
   }
 
-  /** @throws {LimitError} */
+  /**
+   * Subtracts steps from the budget for matching.
+   *
+   * @throws {LimitError}
+   */
   takeSteps(count: number, kind: "search" | "transition" = "search"): void {
     this.#stepsLeft[kind] -= count;
     if (this.#stepsLeft[kind] >= 0) return this.#onSteps(count);
@@ -173,14 +179,20 @@ export function submatchFinder(pattern: string): (text: string) => readonly stri
   };
 }
 
-/** RE2 has about 700,000 instructions, and needs several for each range of a class. */
+/**
+ * The maximum size of a pattern that is sent to Envoy. RE2 allows about 700,000 instructions, and
+ * needs several for each range of a class.
+ */
 const ENVOY_SIZE_MAX = 100_000;
 /**
- * Capture groups: the name of a Unicode class, a code above 255. Later releases of Envoy match
- * bytes, and refuse such a code.
+ * Matches an escape in a pattern. It captures the name of a Unicode class, or a character code
+ * above 255. Later releases of Envoy match bytes, and refuse such a code.
  */
 const ESCAPE = /\\(?:p\{\^?([^}]*)|(x\{0*[1-9a-f][\da-f]{2,}\}|[4-7][0-7]{2})|.)/gis;
-/** re2js has further classes that RE2 does not know. */
+/**
+ * Matches the names of the Unicode classes that are accepted for Envoy. re2js has further classes
+ * that RE2 does not know.
+ */
 const ENVOY_CLASS =
   /^(?!Cn|Lc)(?:[CLMNPSZ][a-z]?|Any|Arabic|Armenian|Bengali|Common|Cyrillic|Devanagari|Georgian|Greek|Han|Hangul|Hebrew|Hiragana|Katakana|Latin|Tamil|Thai)$/;
 
@@ -211,7 +223,8 @@ function faultForEnvoy(pattern: string): string | undefined {
 }
 
 /**
- * re2js analyzes a pattern that begins with `^` for its one-pass engine, which takes cubic time.
+ * The largest pattern that re2js may analyze for its one-pass engine. It does so for a pattern that
+ * begins with `^`, which takes cubic time.
  */
 const ONE_PASS_INSTRUCTIONS_MAX = 64;
 /**
@@ -219,7 +232,11 @@ const ONE_PASS_INSTRUCTIONS_MAX = 64;
  */
 const EMPTY_GROUP = "()*?";
 
-/** @param size the estimated number of instructions */
+/**
+ * Compiles a pattern with re2js, and returns how many capture groups were added to it.
+ *
+ * @param size the estimated number of instructions
+ */
 function parse(pattern: string, size: number): { regex: RE2JS; addedGroups: number } {
   if (size > ONE_PASS_INSTRUCTIONS_MAX) {
     try {

@@ -28,8 +28,8 @@ export interface DecodeContext {
   /** The first error of the decoding, if there was one. */
   error: DecodeError | undefined;
   /**
-   * `Struct.Path.To.Field`: the innermost struct and the path from the outermost one. Undefined at
-   * the top level.
+   * The field with the wrong type, as `Struct.Path.To.Field`: the innermost struct and the path
+   * from the outermost one. It is undefined at the top level.
    */
   field: string | undefined;
   /** The path of the current field in the form `.Path.To.Field`, or "". */
@@ -102,14 +102,14 @@ export const STRUCTS_WITHOUT_NAMESPACE_NOTE: ReadonlySet<string> = new Set([
   "SidecarService",
 ]);
 
-/** Unsigned fields of all structs. */
+/** The Go types of the fields that are unsigned in all structs, for error texts. */
 const UNSIGNED_FIELDS: Readonly<Record<string, string>> = {
   CreateIndex: "uint64",
   LockIndex: "uint64",
   ModifyIndex: "uint64",
 };
 
-/** Fields with a named type. */
+/** The Go types of single fields whose schema does not show the type, for error texts. */
 const NAMED_FIELDS: Readonly<Record<string, string>> = {
   "AutopilotConfiguration.MinQuorum": "uint",
   "CheckDefinition.CheckID": "types.CheckID",

@@ -21,7 +21,11 @@ const CLOSE_OBJECT = 0x7d;
 
 type Decode = (from: JsonReader) => unknown;
 
-/** @param initial values of missing and null fields, if not Go's zero value */
+/**
+ * Creates a decoder that reads usual JSON directly from its bytes.
+ *
+ * @param initial values of missing and null fields, if not Go's zero value
+ */
 export function fastDecoder(schema: FieldSchema, initial?: object): (json: Uint8Array) => unknown {
   const decode = compile(schema, initial);
   return (json) => {

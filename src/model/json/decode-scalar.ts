@@ -14,7 +14,11 @@ import { addTypeError, type DecodeContext } from "./decode-error.ts";
 import { JsonNumber, isJsonObject, type JsonValue } from "./parse.ts";
 import type { FieldKind } from "../schema/schema.ts";
 
-/** @returns undefined after an error, and for a null that keeps the zero value */
+/**
+ * Converts a parsed JSON value into the value of a field.
+ *
+ * @returns undefined after an error, and for a null that keeps the zero value
+ */
 export type Decode = (value: JsonValue, context: DecodeContext) => unknown;
 
 export function decodeScalar(
@@ -136,7 +140,10 @@ function decodeTime(value: JsonValue, context: DecodeContext): GoTime | undefine
  */
 const ANY_DEPTH_MAX = 200;
 
-/** Numbers become doubles, like in Go. Objects have no prototype. */
+/**
+ * Converts JSON without a schema into plain values. Numbers become doubles, like in Go. Objects
+ * have no prototype.
+ */
 function decodeAny(value: JsonValue, context: DecodeContext): unknown {
   return plainValue(value, context, 0);
 }

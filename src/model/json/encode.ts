@@ -28,7 +28,7 @@ import { zeroTest } from "../schema/zero-value.ts";
 
 type Encode = (into: JsonWriter, value: unknown) => void;
 
-/** "pretty": one item per line, indented by four spaces per level. */
+/** The layout of JSON output. "pretty" has one item per line, indented by four spaces per level. */
 export type JsonStyle = "compact" | "pretty";
 
 /** Shared by all texts that are encoded at once, since its buffer has already grown. */
@@ -104,7 +104,11 @@ function layoutOf(style: JsonStyle, bytesMax: number, depth = 0): Layout {
 /** Ends an attempt to encode a value at once. This error never leaves the file. */
 const TOO_LONG = new RangeError("the text is too long");
 
-/** @returns false if the value is too long; nothing is written then */
+/**
+ * Encodes a value into the writer.
+ *
+ * @returns false if the value is too long; nothing is written then
+ */
 function tryEncode(encode: Encode, into: JsonWriter, value: unknown): boolean {
   const { lengthBytes } = into;
   try {
@@ -162,7 +166,10 @@ function compileValue(schema: FieldSchema, layout: Layout): Encode {
 
 interface FieldEncoder {
   readonly name: string;
-  /** `"Name":` with the text before the first field, and before other fields. */
+  /**
+   * The label `"Name":` with the text that precedes it: one for the first field of an object, and
+   * one for the other fields.
+   */
   readonly firstLabel: Literal;
   readonly nextLabel: Literal;
   readonly encode: Encode;

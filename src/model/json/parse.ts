@@ -277,7 +277,11 @@ class Scanner {
     }
   }
 
-  /** @returns the offset of the last character */
+  /**
+   * Checks an escape sequence in a string, and finds its end.
+   *
+   * @returns the offset of the last character
+   */
   #endOfEscape(at: number): number {
     if (SHORT_ESCAPES.has(this.#text[at] ?? "")) return at;
     this.#at = at;
@@ -322,7 +326,11 @@ class Scanner {
     return SMALL_INTEGER.test(text) ? Number(text) : new JsonNumber(text);
   }
 
-  /** @throws {RollcallError} `request/bad` if there are none */
+  /**
+   * Advances past the digits at the current position.
+   *
+   * @throws {RollcallError} `request/bad` if there are none
+   */
   #skipDigits(where: string): void {
     let at = this.#at;
     while (isDigit(this.#text.charCodeAt(at))) at++;

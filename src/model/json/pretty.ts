@@ -14,7 +14,11 @@ const CLOSE_LIST = 0x5d;
 const OPEN_OBJECT = 0x7b;
 const CLOSE_OBJECT = 0x7d;
 
-/** @param text valid JSON without whitespace between its tokens */
+/**
+ * Indents JSON, with one item per line.
+ *
+ * @param text valid JSON without whitespace between its tokens
+ */
 export function prettyJson(text: string): string {
   let out = "";
   let depth = 0;
@@ -57,7 +61,9 @@ export function prettyJson(text: string): string {
 
 const isClosing = (code: number): boolean => code === CLOSE_OBJECT || code === CLOSE_LIST;
 
-/** Deeper values have no more indentation: it could make a text a thousand times as long. */
+/**
+ * The depth at which indentation stops growing. More could make a text a thousand times as long.
+ */
 const DEPTH_MAX = 32;
 const NEW_LINES = Array.from({ length: DEPTH_MAX + 1 }, (_, depth) => `\n${INDENT.repeat(depth)}`);
 

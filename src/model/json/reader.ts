@@ -5,7 +5,10 @@
 import { dataViewOf, decodeGoText, HASHED_MAX_CHARS } from "../../msgpack/index.ts";
 import { tryDecodeBase64 } from "../../go/index.ts";
 
-/** Returned instead of a value: the full decoder has to decode the text. */
+/**
+ * The result that replaces a value if the fast decoder gives up. The full decoder then has to
+ * decode the text.
+ */
 export const NOT_DECODED: unique symbol = Symbol("not decoded");
 type NotDecoded = typeof NOT_DECODED;
 
@@ -15,7 +18,7 @@ const COLON = 0x3a;
 const DIGIT_ZERO = 0x30;
 /** A double represents all integers with this number of digits. */
 const DIGITS_MAX = 15;
-/** JSON.parse keeps surrogates that Go replaces. */
+/** Matches a UTF-16 surrogate. JSON.parse keeps surrogates that Go replaces. */
 const SURROGATE = /[\ud800-\udfff]/;
 
 const NULL = Buffer.from("null");

@@ -15,8 +15,8 @@ const SHORT_ESCAPES: Readonly<Record<string, string>> = {
 };
 
 /**
- * Longer texts are escaped in a buffer: `replace` needs a microsecond for each escape, and clients
- * can send millions.
+ * The longest text that is escaped with `replace`, which needs a microsecond for each escape.
+ * Longer texts are escaped in a buffer, because clients can send millions of escapes.
  */
 const REPLACED_MAX_CHARS = 4096;
 const ESCAPE_MAX_CHARS = 6;

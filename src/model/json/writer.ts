@@ -124,7 +124,11 @@ export class JsonWriter {
     this.lengthBytes = end + 1;
   }
 
-  /** @returns the end of the written bytes */
+  /**
+   * Grows the buffer, if needed, so that it has room for more bytes.
+   *
+   * @returns the end of the written bytes
+   */
   #reserve(moreBytes: number): number {
     const neededBytes = this.lengthBytes + moreBytes;
     if (neededBytes > this.#buffer.length) {

@@ -98,7 +98,7 @@ export const TrustBundle = messageType({
   TrustDomain: text(1),
   PeerName: text(2),
   RootPEMs: texts(4),
-  /** "" for the default partition. */
+  /** The partition of the exported service, or "" for the default partition. */
   ExportedPartition: text(5),
   CreateIndex: integer(6, "int64"),
   ModifyIndex: integer(7, "int64"),

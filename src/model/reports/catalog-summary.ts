@@ -141,7 +141,11 @@ export type StatusTimes = (check: CheckKey) => GoTime | null;
 
 const keyOfCheck = ({ Node, CheckID }: CheckKey): string => `${Node}\0${CheckID}`;
 
-/** @param known the last one counts if there are several for a check */
+/**
+ * Builds the lookup for the time since which each check has had its status.
+ *
+ * @param known the last one counts if there are several for a check
+ */
 export function statusTimes(
   known: readonly (CheckKey & { readonly Since: GoTime | null })[],
 ): StatusTimes {

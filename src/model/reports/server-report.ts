@@ -52,7 +52,7 @@ export const ServerReports = struct("ServerReports", {
 });
 export type ServerReports = Static<typeof ServerReports>;
 
-/** `Forwarded` asks a server only for its own report. */
+/** A request for the reports of the servers. `Forwarded` asks a server only for its own report. */
 export const ReportsRequest = struct(
   "ReportsRequest",
   { Datacenter: text(), Forwarded: bool() },

@@ -9,8 +9,8 @@ const CALL_WEIGHT_BYTES = 4096;
 const ROWS_MAX = 50;
 
 /**
- * `Source` selects the calls of one IP address. `limits.rpc_client_timeout` does not apply to a
- * call with `WaitMs`, the duration.
+ * A request to count the calls that arrive during `WaitMs`. `Source` selects the calls of one IP
+ * address. `limits.rpc_client_timeout` does not apply to a call with `WaitMs`.
  */
 export const TopRequest = struct(
   "TopRequest",
@@ -38,7 +38,10 @@ const TopCounts = struct("TopCounts", COUNTS);
 export type TopCounts = Static<typeof TopCounts>;
 export const NO_CALLS: TopCounts = { Calls: 0, Blocking: 0, Bytes: 0, Errors: 0 };
 
-/** `Description` is the node of an address, or that of a token. Only servers know it. */
+/**
+ * The counts of one group of calls. `Description` is the node of an address, or the description of
+ * a token. Only servers know it.
+ */
 const TopRow = struct("TopRow", {
   Name: text({
     description:
@@ -79,7 +82,11 @@ export const Top = struct("Top", {
 });
 export type Top = Static<typeof Top>;
 
-/** @throws {RollcallError} `request/bad` */
+/**
+ * Checks the parameters of a query for the most frequent calls.
+ *
+ * @throws {RollcallError} `request/bad`
+ */
 export function checkTopQuery({ By, WaitMs }: TopQuery): void {
   const fail = (text: string) => new RollcallError("request/bad", text);
   if (!GROUPS.includes(By)) throw fail(`Invalid by: use one of ${GROUPS.join(", ")}`);

@@ -29,8 +29,8 @@ export function keyGroupOf(key: string): string {
 export type UsageKind = "service" | "key" | "token" | "policy";
 
 /**
- * `Name` is that of the record for a `UsageKind`, and a prefix of keys for `list`. Only `list` has
- * `Kinds`.
+ * A question about who uses a record. `Name` is the record's name for a `UsageKind`, and a prefix
+ * of keys for `list`. Only `list` has `Kinds`.
  */
 export const UsageRequest = struct(
   "UsageRequest",

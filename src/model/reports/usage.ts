@@ -33,7 +33,7 @@ const SERVERS = "consul";
 /** Instances with the same name and kind. */
 export interface InstanceGroup {
   readonly name: string;
-  /** "" for an ordinary service. */
+  /** The kind of the service, or "" for an ordinary service. */
   readonly kind: string;
   readonly count: number;
 }

@@ -83,6 +83,8 @@ export const TableHashes = struct("TableHashes", {
 });
 export type TableHashes = Static<typeof TableHashes>;
 
-/** `Key` can be a secret; `Name` is for operators. */
+/**
+ * The hash of one record, for comparing servers. `Key` can be a secret; `Name` is for operators.
+ */
 export const RecordHash = struct("RecordHash", { Key: text(), Name: text(), Hash: text() });
 export type RecordHash = Static<typeof RecordHash>;

@@ -45,7 +45,11 @@ export function msgpackCodec<T extends TSchema>(schema: T): Codec<Static<T>> {
   return lazyCodec(() => wireSchema(schema)) as Codec<Static<T>>;
 }
 
-/** @param isStored the value is part of a record that keeps its unknown fields */
+/**
+ * Converts the schema of a field into its MessagePack schema.
+ *
+ * @param isStored the value is part of a record that keeps its unknown fields
+ */
 function wireSchema(schema: FieldSchema, isStored = false): Schema {
   const kind = fieldKind(schema);
   const plain = WIRE_SCHEMAS[kind](schema, isStored || schema["x-stored"] === true);

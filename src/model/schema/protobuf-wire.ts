@@ -23,7 +23,11 @@ export interface WireField {
   readonly encoded: Uint8Array;
 }
 
-/** @throws {RollcallError} `wire/malformed` */
+/**
+ * Yields the fields of a protobuf message, without interpreting their values.
+ *
+ * @throws {RollcallError} `wire/malformed`
+ */
 export function* readFields(bytes: Uint8Array): Iterable<WireField> {
   const from = protobuf.Reader.create(bytes);
   while (from.pos < from.len) yield readField(from);

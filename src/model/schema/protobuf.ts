@@ -11,10 +11,18 @@ export interface Field<T> {
   readonly zero: T;
   /** Returns what is written: one value for each element of a list. */
   encode(value: T): readonly WireValue[];
-  /** @param previous the value until now: a list gets another element */
+  /**
+   * Decodes one occurrence of the field in a message.
+   *
+   * @param previous the value until now: a list gets another element
+   */
   decode(wire: WireValue, previous: T): T;
   toJson(value: T): unknown;
-  /** @returns undefined for a value of another type */
+  /**
+   * Converts the field's JSON value.
+   *
+   * @returns undefined for a value of another type
+   */
   fromJson(json: unknown): T | undefined;
 }
 
@@ -26,10 +34,18 @@ export type MessageOf<F extends Fields> = {
 export interface MessageType<T> {
   readonly zero: T;
   encode(message: T): Uint8Array;
-  /** @throws {RollcallError} `wire/malformed` */
+  /**
+   * Decodes a message from protobuf.
+   *
+   * @throws {RollcallError} `wire/malformed`
+   */
   decode(bytes: Uint8Array): T;
   toJson(message: T): Readonly<Record<string, unknown>>;
-  /** @throws {RollcallError} `wire/malformed` */
+  /**
+   * Converts a message from its JSON form.
+   *
+   * @throws {RollcallError} `wire/malformed`
+   */
   fromJson(json: unknown): T;
 }
 
@@ -106,7 +122,11 @@ export const flag = (number: number): Field<boolean> => ({
   fromJson: (json) => (typeof json === "boolean" ? json : undefined),
 });
 
-/** @param type the JSON of 64-bit numbers is a string */
+/**
+ * Defines an integer field with this field number.
+ *
+ * @param type the JSON of 64-bit numbers is a string
+ */
 export const integer = (number: number, type: "int32" | "int64"): Field<number> => ({
   number,
   zero: 0,

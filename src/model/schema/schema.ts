@@ -63,7 +63,10 @@ export interface FieldSchema extends TSchema {
   "x-newest"?: boolean;
   /** Size of a number in Go, if not 64 bits. Such an integer is unsigned. */
   "x-bits"?: 32;
-  /** "string": JSON output has a Go duration ("10s") instead of nanoseconds. */
+  /**
+   * How a duration appears in JSON output. "string" selects a Go duration ("10s") instead of
+   * nanoseconds.
+   */
   "x-output"?: "string";
   properties?: Record<string, FieldSchema>;
   items?: FieldSchema;
@@ -75,7 +78,7 @@ export interface FieldSchema extends TSchema {
  */
 const schemaOf = <T>(schema: object): TUnsafe<T> => schema as TUnsafe<T>;
 
-/** `T` can list the possible values. Decoders do not check them. */
+/** Defines a string field. `T` can list the possible values, but decoders do not check them. */
 export const text = <T extends string = string>(
   options: { description?: string } = {},
 ): TUnsafe<T> => schemaOf<T>({ type: "string", ...options });
@@ -177,6 +180,8 @@ export type Struct<F extends Fields, U extends Fields = {}> = TUnsafe<
 > & { properties: F };
 
 /**
+ * Defines the schema of a record that corresponds to a Go struct.
+ *
  * @param name the name of the Go struct, for error texts
  * @param wireOnly fields that messages have and JSON does not; nearly always zero
  */

@@ -64,7 +64,7 @@ const hashMap = (values: FieldSchema, map: Fields): Hash =>
 const SCOPED =
   /ConfigEntry$|^(UpstreamConfig|IngressService|LinkedService|HTTPService|TCPService|ResourceReference|SourceIntention)$/;
 const IGNORED: ReadonlySet<string> = new Set(["Hash", "CreateIndex", "ModifyIndex"]);
-/** Fields that the Go structs do not have. */
+/** The fields that Consul's Go structs do not have, and that the hash therefore omits. */
 const ADDED: ReadonlySet<string> = new Set([
   "MeshConfigEntry.Kind",
   "MeshConfigEntry.Name",
@@ -83,7 +83,11 @@ function hashStruct(schema: FieldSchema, record: Fields): Hash {
   return hash;
 }
 
-/** @param value undefined: the zero value of a field that only messages have */
+/**
+ * Computes the hash of a value with this schema.
+ *
+ * @param value undefined: the zero value of a field that only messages have
+ */
 function hashOf(schema: FieldSchema, value: unknown): Hash {
   const kind = fieldKind(schema);
   if (value === null) return ["list", "map", "bytes"].includes(kind) ? EMPTY : hashInteger(0);

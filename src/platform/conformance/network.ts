@@ -350,7 +350,7 @@ async function chunk(stream: Duplex): Promise<string> {
   return bytes.toString();
 }
 
-/** `once` would also add an error listener. */
+/** Resolves when the stream has closed. `once` would also add an error listener. */
 function closing(stream: Duplex): Promise<void> {
   return new Promise((resolve) => stream.on("close", resolve));
 }

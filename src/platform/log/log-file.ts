@@ -67,7 +67,11 @@ export async function listLogFiles(logPath: string, disk: Disk): Promise<readonl
   return [...rotated, ...files.filter(({ name }) => name === current)];
 }
 
-/** @throws {RollcallError} `disk/failed` if the file cannot be written */
+/**
+ * Opens the log file for appending.
+ *
+ * @throws {RollcallError} `disk/failed` if the file cannot be written
+ */
 export async function openLogFile(
   settings: LogFileSettings,
   platform: Pick<Platform, "clock" | "disk">,
@@ -108,7 +112,11 @@ export class LogFile implements AsyncDisposable {
     this.#writing ??= this.#writeAll().finally(() => (this.#writing = undefined));
   }
 
-  /** @throws {RollcallError} `disk/failed` */
+  /**
+   * Checks that the file can be written, and finds the time of its last rotation.
+   *
+   * @throws {RollcallError} `disk/failed`
+   */
   async open(): Promise<void> {
     await this.#append([]);
     this.#rotatedAtNs = (await this.#listRotated()).at(-1)?.rotatedAtNs ?? 0n;

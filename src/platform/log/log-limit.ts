@@ -19,6 +19,8 @@ export class LogLimit {
   readonly #buckets = new Map<string, Bucket>();
 
   /**
+   * Decides whether a log record fits into the rate limit of its component.
+   *
    * @param chars approximate length of the record
    * @returns undefined if the record must be omitted; otherwise the number of records of this
    *   component that were omitted before it

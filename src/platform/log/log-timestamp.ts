@@ -9,19 +9,24 @@ export function secondsTimestamp(wallMs: number): string {
   return `${localTime(wallMs, 0).slice(0, -".000".length)}Z`;
 }
 
-/** `2026-11-23T13:22:48.123+0100`, or `…Z` where local time is UTC. */
+/**
+ * Formats the time of a log line: `2026-11-23T13:22:48.123+0100`, or `…Z` where local time is UTC.
+ */
 export function textTimestamp(wallMs: number, zoneOffsetMinutes: number): string {
   return `${localTime(wallMs, zoneOffsetMinutes)}${zone(zoneOffsetMinutes, "")}`;
 }
 
-/** `2026-11-23T13:22:48.123000+01:00`: with the microseconds of Consul's JSON format. */
+/**
+ * Formats the time of a JSON log record, with the microseconds of Consul's format:
+ * `2026-11-23T13:22:48.123000+01:00`.
+ */
 export function jsonTimestamp(wallMs: number, zoneOffsetMinutes: number): string {
   return `${localTime(wallMs, zoneOffsetMinutes)}000${zone(zoneOffsetMinutes, ":")}`;
 }
 
 /**
- * `2026-11-23T13:22:48.123`. A time from a peer can be outside of the range of `Date`, and must not
- * throw.
+ * Formats a time without its zone: `2026-11-23T13:22:48.123`. A time from a peer can be outside of
+ * the range of `Date`, and must not throw.
  */
 function localTime(wallMs: number, zoneOffsetMinutes: number): string {
   const date = new Date(Math.floor(wallMs) + zoneOffsetMinutes * 60_000);

@@ -175,7 +175,10 @@ function rankOf(level: LogLevel): number {
   return LOG_LEVELS.indexOf(level);
 }
 
-/** Trace and debug records are only written for an operator who wants all of them. */
+/**
+ * The lowest level that is rate-limited. Trace and debug records are only written for an operator
+ * who wants all of them.
+ */
 const LIMITED_RANK = rankOf("info");
 
 const BRACKETS: Readonly<Record<LogLevel, string>> = {
@@ -200,7 +203,7 @@ function textRecord(
   return `${timestamp} ${BRACKETS[level]} ${CONTROL.test(text) ? withoutControl(text) : text}`;
 }
 
-/** Control characters except the tab, and line separators. */
+/** Matches line separators and all control characters except the tab. */
 const CONTROL = /[^\P{Cc}\t]|[\u2028\u2029]/u;
 const CONTROLS = new RegExp(CONTROL, "gu");
 /**
@@ -219,7 +222,8 @@ function withoutControl(text: string): string {
 }
 
 /**
- * Characters of a message or a field. An error text can contain megabytes that a client has sent.
+ * The maximum number of characters of a message or a field. An error text can contain megabytes
+ * that a client has sent.
  */
 const VALUE_MAX = 8192;
 

@@ -24,6 +24,8 @@ export class RepeatLimit {
   }
 
   /**
+   * Decides whether a log record is written, or omitted as a repetition.
+   *
    * @param parts identify the record; without any, all records are equal
    * @returns undefined if the record must be omitted; otherwise the field `omitted`, if equal
    *   records were omitted before it

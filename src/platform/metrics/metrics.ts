@@ -107,7 +107,11 @@ export interface MetricsNaming {
   readonly prefix: string;
   /** Host name after the prefix of gauges; can be empty. */
   readonly gaugeHost: string;
-  /** @param name including the prefixes */
+  /**
+   * Reports whether a metric is reported.
+   *
+   * @param name including the prefixes
+   */
   readonly allows: (name: string) => boolean;
 }
 const PLAIN: MetricsNaming = { prefix: "", gaugeHost: "", allows: () => true };
@@ -385,7 +389,11 @@ class Aggregates {
     this.#limit = limit;
   }
 
-  /** @returns false if the limit of names or labels is reached */
+  /**
+   * Adds a value to the metric with this name and these labels.
+   *
+   * @returns false if the limit of names or labels is reached
+   */
   add(name: string, labels: Labels, value: number, usedAt: number): boolean {
     const running = this.#metrics.get(name)?.find(labels) ?? this.#start(name, labels);
     if (running === undefined) return false;

@@ -38,7 +38,11 @@ interface QueryOptions {
   readonly usesTcp: boolean;
 }
 
-/** @throws the signal's reason */
+/**
+ * Asks one DNS server for the addresses of a name.
+ *
+ * @throws the signal's reason
+ */
 export async function queryAddresses(
   server: IpAddress,
   question: Question,

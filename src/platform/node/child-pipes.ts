@@ -32,7 +32,11 @@ export interface PipedChild {
   readonly outputs: readonly Readable[];
 }
 
-/** @throws {NodeJS.ErrnoException} if the program cannot be started; the reason of the signal */
+/**
+ * Starts a program whose input and output are connected to this process.
+ *
+ * @throws {NodeJS.ErrnoException} if the program cannot be started; the reason of the signal
+ */
 export async function spawnPiped(
   [program, ...args]: readonly [string, ...string[]],
   { input, output, signal, ...options }: PipedOptions,
@@ -63,7 +67,10 @@ export async function spawnPiped(
 const spawn = (program: string, args: readonly string[], options: SpawnOptions): ChildProcess =>
   process.getBuiltinModule("node:child_process").spawn(program, args, options);
 
-/** POSIX gives a script the descriptors up to 9. */
+/**
+ * The file descriptors that the shell script can pass on. POSIX gives a script the descriptors up
+ * to 9.
+ */
 const SHELL_FDS = [3, 4, 5, 6, 7, 8];
 /**
  * Nests a pipeline for each descriptor. The innermost shell prints its directory in `/proc`, and

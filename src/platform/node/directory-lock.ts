@@ -33,12 +33,13 @@ const TIMING = {
 };
 const POLL_MS = 100;
 /**
- * Written by a newcomer as the modification time of a holder's file: 2000-01-01, which every file
- * system can store.
+ * The modification time with which a newcomer asks whether the holder of the lock is alive. It sets
+ * this time on the holder's file. It is 2000-01-01, which every file system can store.
  */
 const CHALLENGE_S = 946_684_800;
 /**
- * Two processes that start together withdraw and repeat, each after a random delay up to this one.
+ * The longest random delay before another attempt. Two processes that start together both withdraw
+ * and try again.
  */
 const RETRY_MAX_MS = 500;
 const RETRY_TOTAL_MS = 10_000;
@@ -49,7 +50,7 @@ interface Process {
   /** Differs between machines, and on Linux between starts of a machine. */
   readonly machine: string;
   readonly startedAt: string;
-  /** false while it looks for others. */
+  /** Whether the process holds the lock. It is false while the process looks for other holders. */
   readonly isHolder: boolean;
 }
 
@@ -88,7 +89,11 @@ export async function lockDirectory(
   };
 }
 
-/** @throws {RollcallError} `disk/failed` */
+/**
+ * Takes the lock of a directory, unless another running process holds it.
+ *
+ * @throws {RollcallError} `disk/failed`
+ */
 async function acquire(directory: string, answerTimeoutMs: number): Promise<Announcement> {
   const locks = join(directory, LOCK_DIRECTORY);
   const endsAt = performance.now() + RETRY_TOTAL_MS;
@@ -133,7 +138,11 @@ class Announcement {
     this.#server = createServer((socket) => socket.destroy()).unref();
   }
 
-  /** @throws {RollcallError} `disk/failed` */
+  /**
+   * Creates the file with which this process announces that it wants the lock.
+   *
+   * @throws {RollcallError} `disk/failed`
+   */
   static async create(locks: string): Promise<Announcement> {
     const own = new Announcement(locks, await machineId());
     try {

@@ -140,7 +140,11 @@ class LimitedStream extends Duplex implements Job {
     else if (this.#isEndUnread) this.push(null);
   }
 
-  /** @returns false if there is no complete record */
+  /**
+   * Passes the next TLS record from the unread bytes on to OpenSSL.
+   *
+   * @returns false if there is no complete record
+   */
   #passOnRecord(reader: HandshakeReader): boolean {
     const unread = this.#unread;
     const sizeBytes = unread.length < RECORD_HEADER_BYTES ? Infinity : recordBytesOf(unread);

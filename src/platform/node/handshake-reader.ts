@@ -20,8 +20,8 @@ const OCTET_STRING = 4;
 
 const RECORDS_MAX = 256;
 /**
- * OpenSSL needs 30 times the size of a ClientHello for its list of authorities. Usual ones have up
- * to 2 KB and a session ticket.
+ * The number of bytes of a ClientHello that are parsed. OpenSSL needs 30 times the size of a
+ * ClientHello for its list of authorities. Usual ones have up to 2 KB and a session ticket.
  */
 const CLIENT_HELLO_MAX_BYTES = 8192;
 /** The size of the longest handshake message. This limit and the next are also Java's defaults. */
@@ -85,7 +85,11 @@ class Fields {
     return this.#rest.length === 0;
   }
 
-  /** @throws {Error} if there are fewer bytes */
+  /**
+   * Consumes and returns a fixed number of bytes.
+   *
+   * @throws {Error} if there are fewer bytes
+   */
   take(sizeBytes: number): Buffer {
     if (sizeBytes > this.#rest.length) throw new Error("tls: failed to parse handshake message");
     const bytes = this.#rest.subarray(0, sizeBytes);
@@ -93,7 +97,11 @@ class Fields {
     return bytes;
   }
 
-  /** @param sizeBytes of the number before the field */
+  /**
+   * Consumes and returns a field that is preceded by its length.
+   *
+   * @param sizeBytes of the number before the field
+   */
   next(sizeBytes: number): Buffer {
     return this.take(this.take(sizeBytes).readUIntBE(0, sizeBytes));
   }

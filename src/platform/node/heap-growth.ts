@@ -9,26 +9,30 @@ import { memoryLimitBytes } from "./host.ts";
 
 const HAS_FLAGS_OF_NODE_24 = process.versions.v8.startsWith("13.");
 const INTERVAL_MS = 1000;
-/** CPU time within one interval above which the process is busy. */
+/** The CPU time within one interval above which the process counts as busy. */
 const BUSY_MS = 100;
 /**
  * A busy heap may grow by this much between two full collections. With less load, it grows by a
  * part of it.
  */
 const GROWTH_BYTES = 96 * 1024 * 1024;
-/** CPU time within one interval that gets all of `GROWTH_BYTES`. */
+/** The CPU time within one interval at which the heap may grow by all of `GROWTH_BYTES`. */
 const FULL_LOAD_MS = 500;
-/** Coarse steps, so that the flag does not change in every interval. */
+/**
+ * The step to which the heap's growth is rounded. It is coarse, so that V8's flag does not change
+ * in every interval.
+ */
 const GROWTH_STEP_PERCENT = 50;
 /**
- * V8 applies the factor of the heap to buffers too. They may double, or grow by about this much.
+ * How much the memory of buffers may grow, if that is more than doubling. V8 applies the growth
+ * factor of the heap to buffers too.
  */
 const BUFFER_GROWTH_BYTES = 512 * 1024 * 1024;
 /** An idle heap up to this size gets the limit of V8, which needs less memory. */
 const SMALL_HEAP_BYTES = 64 * 1024 * 1024;
 /**
- * V8 blocks for 50 to 260 ms when it compacts an idle heap of 300 MB and returns its free pages. A
- * larger heap than this keeps them, and may double.
+ * The size above which an idle heap keeps its free pages, and may double. V8 blocks for 50 to 260
+ * ms when it compacts an idle heap of 300 MB and returns its free pages.
  */
 const LARGE_HEAP_BYTES = 128 * 1024 * 1024;
 /**

@@ -21,8 +21,8 @@ const GO_OS: Readonly<Record<string, string>> = { win32: "windows", sunos: "sola
 const GO_ARCH: Readonly<Record<string, string>> = { x64: "amd64", ia32: "386", ppc64: "ppc64le" };
 
 /**
- * Sampling interval of the event loop. Each sample wakes the process, and a delay can appear
- * shorter by one interval.
+ * How often the delay of the event loop is sampled. Each sample wakes the process, and a delay can
+ * appear shorter by one interval.
  */
 const RESOLUTION_MS = 200;
 const WINDOW_MS = 10_000;
@@ -98,8 +98,8 @@ export function memoryLimitBytes(): number {
 }
 
 /**
- * V8's limit includes the young generation, which old objects cannot use. It has 24 MB in the
- * command, and 48 MB by default in Node 20.
+ * The size of V8's young generation, which its heap limit includes but old objects cannot use. It
+ * is 24 MB in the command, and 48 MB by default in Node 20.
  */
 const YOUNG_GENERATION_BYTES = 48 * 1024 * 1024;
 

@@ -167,6 +167,8 @@ const LINK_FLAGS = {
 };
 
 /**
+ * Reads the properties of a network interface from /sys.
+ *
  * @returns undefined if /sys is missing, or shows another network namespace, as after `unshare
  *   --net`
  */

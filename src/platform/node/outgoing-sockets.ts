@@ -18,10 +18,14 @@ export function enableKeepalive(stream: {
   stream.setKeepAlive(true, 15_000, 15_000, 9);
 }
 
-/** Delay before a connection attempt to the next address of a name, as in Go. */
+/** The delay before a connection attempt to the next address of a name, as in Go. */
 const NEXT_ADDRESS_AFTER_MS = 300;
 
-/** @throws {RollcallError} `net/dial`, or the signal's reason */
+/**
+ * Opens a connection to an IP address or a Unix socket.
+ *
+ * @throws {RollcallError} `net/dial`, or the signal's reason
+ */
 export function dial(
   remote: IpAddress | SocketPath,
   { signal, fromHost }: Omit<ConnectOptions, "tls">,

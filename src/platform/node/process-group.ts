@@ -54,7 +54,11 @@ export function startWatchdog(): Watchdog {
   };
 }
 
-/** @returns whether the group exists */
+/**
+ * Sends a signal to a process group. The signal 0 only tests for its existence.
+ *
+ * @returns whether the group exists
+ */
 export function signalGroup(id: number, signal: NodeJS.Signals | 0): boolean {
   try {
     return process.kill(-id, signal);

@@ -7,7 +7,10 @@ import { nodeClock } from "./clock.ts";
 
 /** The interval between two samples of a CPU profile: 100 a second, as in Go. */
 const CPU_INTERVAL_US = 10_000;
-/** `consul debug` records two at the same time: `profile` and `trace`. */
+/**
+ * The maximum number of concurrent CPU profiles. `consul debug` records two at the same time:
+ * `profile` and `trace`.
+ */
 const CPU_PROFILES_MAX = 2;
 /** The number of allocated bytes for each sample of a heap profile, as in Go. */
 const HEAP_INTERVAL_BYTES = 512 * 1024;

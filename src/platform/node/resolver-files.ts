@@ -25,7 +25,11 @@ export interface ResolverSettings {
   readonly isSequential: boolean;
 }
 
-/** @param machine the host name, whose domain is the default for `search` */
+/**
+ * Parses the text of /etc/resolv.conf.
+ *
+ * @param machine the host name, whose domain is the default for `search`
+ */
 export function parseResolvConf(text: string, machine: string): ResolverSettings {
   const lines = wordsOfLines(text, /[#;].*/);
   const options = lines.filter(([key]) => key === "options").flat();

@@ -8,7 +8,11 @@ const USERS = "/etc/passwd";
 /** Leaves the owner or the group unchanged. */
 const UNCHANGED = -1;
 
-/** @throws {RollcallError} `net/bind`: `Failed setting up socket: …` */
+/**
+ * Sets the owner, the group and the mode of a socket file.
+ *
+ * @throws {RollcallError} `net/bind`: `Failed setting up socket: …`
+ */
 export async function setSocketAccess({ path, access }: SocketPath): Promise<void> {
   if (access === undefined) return;
   const { user, group, mode } = access;

@@ -14,8 +14,9 @@ const EXIT_WAIT_MS = 1000;
 const POLL_MS = 2;
 
 /**
- * Call it before the first use of the pool, which reads the variable then. Child processes do not
- * inherit it.
+ * Starts libuv's thread pool with `THREAD_COUNT` threads. Call this before the first use of the
+ * pool, which reads its size from an environment variable then. Child processes do not inherit the
+ * variable.
  */
 export function startThreadPool(): void {
   process.env["UV_THREADPOOL_SIZE"] = String(THREAD_COUNT);
@@ -39,8 +40,8 @@ export function exitProcess(code: number, endsAt = performance.now() + EXIT_WAIT
 }
 
 /**
- * Call it when the program has ended: a disk call that it has given up would keep the process
- * running.
+ * Ends the process if a disk call is still pending after a short wait. Call this when the program
+ * has ended: a disk call that it has given up would keep the process running.
  */
 export function exitIfDiskHangs(code: number): void {
   setTimeout(() => hasDiskCall() && exitProcess(code), EXIT_WAIT_MS).unref();

@@ -151,8 +151,9 @@ function alertText(code: string): string | undefined {
 }
 
 /**
- * Key exchanges, in Go's order. The OpenSSL configuration of some machines prefers P-384, which
- * takes five times as long. With FIPS, which has no X25519, that configuration applies.
+ * The default key exchanges, in Go's order. The OpenSSL configuration of some machines prefers
+ * P-384, which takes five times as long. With FIPS, which has no X25519, that configuration
+ * applies.
  */
 const GROUPS = "X25519:P-256:P-384:P-521";
 
@@ -172,7 +173,10 @@ const SIGNATURES_WITH_SHA1 = [
   "ed25519:ed448:ECDSA+SHA1:RSA+SHA1",
 ].join(":");
 
-/** Level 0 also accepts certificates that are signed with SHA-1, so it must verify none. */
+/**
+ * Selects OpenSSL's security level. Level 0 also accepts certificates that are signed with SHA-1,
+ * so it is only for connections that verify none.
+ */
 function securityLevelOf({ acceptsWeakServers, skipVerify, context }: TlsOptions): SecurityLevel {
   if (!acceptsWeakServers || context?.ciphers?.includes("@SECLEVEL")) return "";
   return skipVerify ? ":@SECLEVEL=0" : ":@SECLEVEL=1";
@@ -246,7 +250,7 @@ async function systemAuthorities(): Promise<string[]> {
 /** The one limit for the records of all connections, which share the event loop. */
 const recordLimit = new RecordLimit();
 
-/** Call this after the handshake. */
+/** Applies the limit on TLS records to a connection. Call this after the handshake. */
 function limitRecords(secured: TLSSocket): void {
   recordLimit.add(secured);
   // After an invalid record or an alert, Node buffers all further bytes.

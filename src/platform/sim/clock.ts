@@ -16,7 +16,10 @@ import { yieldToEventLoop, runSteps } from "../node/event-loop.ts";
 import type { Clock, Instant } from "../platform.ts";
 import { TimerHeap } from "./timer-heap.ts";
 
-/** Neither 0 nor the wall-clock time, so that code that confuses them fails. */
+/**
+ * The time at which the monotonic clock starts. It is neither 0 nor the wall-clock time, so that
+ * code that confuses them fails.
+ */
 const FIRST_INSTANT_MS = 1_000_000;
 /** The wall-clock time at which a simulation starts: 2026-01-01T00:00:00Z. */
 const FIRST_WALL_MS = 1_767_225_600_000;

@@ -26,6 +26,8 @@ export type Damage =
   | Readonly<{ kind: "loss" }>;
 
 /**
+ * Selects the calls of the simulated disk by their operation and path.
+ *
  * @param operation "open" (also of `list` and `replace`), "read", "write", "sync", "truncate",
  *   "rename", "link", "mkdir" or "remove"
  */
@@ -195,7 +197,11 @@ export class SimDisk implements Disk {
     this.#replacements.clear();
   }
 
-  /** @throws {Error} if there is no such file */
+  /**
+   * Damages a file by inverting one bit.
+   *
+   * @throws {Error} if there is no such file
+   */
   flipBit(path: string, offset: number, bit: number): void {
     const content = this.#files.get(resolve("/", path));
     if (content === undefined || offset >= content.sizeBytes) throw new Error("no such byte");

@@ -43,7 +43,7 @@ type Hosts = readonly string[];
 
 const UNTRACED_MAX = 65_536;
 const QUEUE_MAX_MS = 1000;
-/** Delay of TCP's first retransmission. */
+/** The delay of TCP's first retransmission. */
 const RETRANSMIT_MS = 200;
 /** Size of the receive buffer of a paused process, in datagrams. */
 const PAUSED_DATAGRAMS_MAX = 256;
@@ -177,7 +177,11 @@ export class SimLinks {
     }
   }
 
-  /** @param deliver called once for each copy that arrives */
+  /**
+   * Sends a datagram over the simulated network, which can lose, delay or duplicate it.
+   *
+   * @param deliver called once for each copy that arrives
+   */
   sendDatagram(packet: Packet, deliver: () => void): void {
     const verdict = this.#verdict(packet);
     if (this.#isCut(packet) || verdict === "drop" || this.#isDrawn("lossRatio", packet)) {
@@ -294,7 +298,11 @@ export class SimLinks {
     );
   }
 
-  /** @returns "drop" or an additional delay in milliseconds */
+  /**
+   * Asks the injected faults what happens to a packet.
+   *
+   * @returns "drop" or an additional delay in milliseconds
+   */
   #verdict(packet: Packet): "drop" | number {
     for (const fault of this.#faults) {
       const verdict = fault(packet);
@@ -316,6 +324,8 @@ export class SimLinks {
   }
 
   /**
+   * Queues a packet on a link with limited bandwidth.
+   *
    * @returns the time until the packet has been sent; undefined if the queue is longer than `maxMs`
    */
   #queueMs(packet: Packet, maxMs: number): number | undefined {

@@ -24,7 +24,11 @@ export class SimProcesses implements Processes {
     this.#clock = clock;
   }
 
-  /** @param name the value of argv[0] */
+  /**
+   * Makes a simulated program available to the code under test.
+   *
+   * @param name the value of argv[0]
+   */
   register(name: string, program: SimProgram): void {
     this.#programs.set(name, program);
   }

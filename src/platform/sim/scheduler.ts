@@ -7,7 +7,7 @@ import type { Clock, Random } from "../platform.ts";
 import { Scheduler, SLICE_MS } from "../scheduler.ts";
 import type { SimClock } from "./clock.ts";
 
-/** Usual jobs take up to this time. */
+/** The longest simulated duration of a usual job. */
 const SHORT_JOB_MS = 0.02;
 
 type SchedulerClock = Pick<Clock, "now" | "after"> & Partial<Pick<SimClock, "afterIteration">>;

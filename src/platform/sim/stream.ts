@@ -10,7 +10,11 @@ type Done = (error?: Error | null) => void;
 /** Calls `deliver` after that many bytes have arrived, in the order of the calls. */
 export type Transmit = (bytes: number, deliver: () => void) => void;
 
-/** @param leftToRight sends from the first stream to the second */
+/**
+ * Creates the two ends of a simulated connection.
+ *
+ * @param leftToRight sends from the first stream to the second
+ */
 export function streamPair(
   leftToRight: Transmit,
   rightToLeft: Transmit,

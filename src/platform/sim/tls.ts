@@ -221,6 +221,8 @@ function record(type: number, content: Buffer): Buffer {
 }
 
 /**
+ * Reads one message of the simulated TLS handshake.
+ *
  * @throws {RollcallError} `net/dial` if the peer sends an alert or something else, or closes the
  *   connection
  */

@@ -59,7 +59,11 @@ export class AgeChecker {
       `but lacks entry ${missing.index} of ${Math.round(askedAtMs - missing.atMs)} ms ago`;
   }
 
-  /** @throws {Violation} */
+  /**
+   * Fails if an answer has understated its age.
+   *
+   * @throws {Violation}
+   */
   assertNoViolation(): void {
     if (this.#violation !== undefined) throw new Violation(this.#violation);
   }

@@ -17,7 +17,7 @@ interface HeapSnapshot {
 
 const COLLECTIONS = new Set(["Map", "Set", "Array"]);
 const POINTER_BYTES = 8;
-/** V8 allocates this much for an empty Map, and for an array with one element. */
+/** The bytes that V8 allocates for an empty Map, and for an array with one element. */
 const SMALLEST_STORE_BYTES = 152;
 
 /**

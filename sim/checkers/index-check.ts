@@ -5,6 +5,8 @@ import type { Tables } from "../../src/server/state/tables.ts";
 import { Violation } from "./invariants.ts";
 
 /**
+ * Checks each table of a server's state store against its indexes.
+ *
  * @throws {Violation} if an index, a count, a queue or the size of a table does not follow from its
  *   records
  */

@@ -65,6 +65,9 @@ export class Invariants {
   }
 
   /**
+   * Records that a server has appended an entry, and compares it with the other servers' entries at
+   * that place.
+   *
    * @param previousTerm term of the previous entry in the same log; undefined if it is compacted
    */
   appended(id: string, { index, term, data }: SeenEntry, previousTerm: number | undefined): void {
@@ -82,6 +85,9 @@ export class Invariants {
   }
 
   /**
+   * Records that a server has applied an entry, and compares it with what other servers applied at
+   * that index.
+   *
    * @param fingerprint hash of the state after the entry
    * @param ownTerm current term of the server
    */
@@ -133,7 +139,7 @@ export class Invariants {
   }
 }
 
-/** FNV-1a over the previous hash, the index and the bytes. */
+/** Computes the FNV-1a hash of the previous hash, the index and the bytes. */
 export function fnv1a(before: number, index: number, data: Uint8Array): number {
   let hash = (before ^ 0x811c9dc5 ^ index) >>> 0;
   for (const byte of data) hash = Math.imul(hash ^ byte, 0x01000193) >>> 0;

@@ -33,7 +33,9 @@ export interface Model<Call, Result> {
 
 export type Verdict<Call, Result> =
   | Readonly<{ kind: "linearizable" }>
-  /** `history`: the shortest prefix of a key's operations that is not linearizable. */
+  /**
+   * A violation. `history` is the shortest prefix of a key's operations that is not linearizable.
+   */
   | Readonly<{ kind: "not linearizable"; history: readonly Operation<Call, Result>[] }>
   /** The search gave up, because it reached `stepsMax`. */
   | Readonly<{ kind: "unknown"; key: string }>;
@@ -92,9 +94,10 @@ interface Choice {
 }
 
 /**
- * Depth-first search. The next operation is any that was called before the earliest return of the
- * remaining ones. Only the part of the history from the first remaining operation on is searched,
- * so that the cost depends on overlaps, not on the length.
+ * Searches depth first for a valid order of the operations. The next operation is any that was
+ * called before the earliest return of the remaining ones. Only the part of the history from the
+ * first remaining operation on is searched, so that the cost depends on overlaps, not on the
+ * length.
  */
 function search<Call, Result>(
   model: Model<Call, Result>,

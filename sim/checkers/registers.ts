@@ -28,7 +28,7 @@ export const REGISTER: Model<RegisterCall, RegisterResult> = {
   sameResult: (a, b) => a === b,
 };
 
-/** `id` makes every command unique. */
+/** A command in the Raft log of a simulation. `id` makes every command unique. */
 export interface Command {
   readonly id: string;
   readonly key: string;

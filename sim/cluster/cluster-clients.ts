@@ -16,7 +16,7 @@ import {
 import { pick } from "../harness/pick.ts";
 import { type Swarm } from "./cluster-swarm.ts";
 
-/** Timeout of a request, in heartbeat timeouts. */
+/** The timeout of a request, in heartbeat timeouts. */
 const REQUEST_TIMEOUT = 4;
 
 export class Clients {
@@ -60,7 +60,11 @@ export class Clients {
       : pick(this.#random, servers);
   }
 
-  /** @returns whether there was a response */
+  /**
+   * Sends one random operation to a server.
+   *
+   * @returns whether there was a response
+   */
   async #executeRandom(own: SimServer): Promise<boolean> {
     const isFollowerRead = this.#swarm.hasFollowerReads === true && this.#random.chance(0.6);
     const server = isFollowerRead ? pick(this.#random, this.#cluster.servers) : own;
@@ -71,7 +75,11 @@ export class Clients {
     return this.execute(server, operation, this.#random.chance(0.5) ? "lease" : "round");
   }
 
-  /** @returns whether there was a response in time */
+  /**
+   * Sends an operation to a server, and records its outcome.
+   *
+   * @returns whether there was a response in time
+   */
   async execute(
     { name, raft, registers }: SimServer,
     operation: PendingOperation,
@@ -102,7 +110,11 @@ export class Clients {
     }
   }
 
-  /** @throws {RaftError} */
+  /**
+   * Waits until a follower may serve a consistent read.
+   *
+   * @throws {RaftError}
+   */
   async #readOnFollower(
     name: string,
     raft: Raft<unknown>,

@@ -11,7 +11,10 @@ import { pick } from "../harness/pick.ts";
 /** Durations of faults, in heartbeat timeouts. */
 const SHORT = 1;
 const LONG = 6;
-/** Hung disks last longer, so that many reach the deadline of a disk call. */
+/**
+ * How much longer a hung disk lasts than other faults, so that many reach the deadline of a disk
+ * call.
+ */
 const HANG_FACTOR = 2.5;
 
 export class ClusterNemesis extends Nemesis<FaultKind, SimServer> {
@@ -83,6 +86,8 @@ export class ClusterNemesis extends Nemesis<FaultKind, SimServer> {
   }
 
   /**
+   * Damages a file of a server, unless no good copy would remain.
+   *
    * @param crashed servers that crash before. A target that keeps running usually restarts later,
    *   and only then reads its files
    */

@@ -101,7 +101,10 @@ export function drawSwarm(random: SimRandom): Swarm {
   };
 }
 
-/** Short runs with several clients for each key, most of which read on followers and nonvoters. */
+/**
+ * Draws the options of a short run with several clients for each key, most of which read on
+ * followers and nonvoters.
+ */
 export function drawReadSwarm(random: SimRandom): Swarm {
   const swarm = drawSwarm(random);
   const { heartbeatTimeoutMs } = swarm;
@@ -121,8 +124,8 @@ export function drawReadSwarm(random: SimRandom): Swarm {
 }
 
 /**
- * Short runs with many faults. The timeouts are those of real servers, since the deadline of a disk
- * call does not depend on them.
+ * Draws the options of a short run with many faults. The timeouts are those of real servers, since
+ * the deadline of a disk call does not depend on them.
  */
 export function drawDamageSwarm(random: SimRandom): Swarm {
   const swarm = drawSwarm(random);

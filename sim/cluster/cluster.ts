@@ -122,7 +122,11 @@ export class Cluster {
     this.clock.after(this.#restartMs, () => void this.restart(server));
   }
 
-  /** @throws {Violation} if a server failed by itself: no injected fault may cause that */
+  /**
+   * Checks that no server has failed.
+   *
+   * @throws {Violation} if a server failed by itself: no injected fault may cause that
+   */
   assertHealthy(): void {
     for (const { name, failure } of this.servers) {
       if (failure !== undefined) throw new Violation(`${name} failed: ${failure.stack}`);

@@ -120,7 +120,11 @@ export const seedsOf = ({ where, seed }: Mutant): SeedRange => ({
   count: where === "cores" ? 10_000 : 500,
 });
 
-/** @returns the violation found with that seed, if any */
+/**
+ * Runs the simulation with a deliberate bug and one seed.
+ *
+ * @returns the violation found with that seed, if any
+ */
 export async function violationOf(
   { where, mutation, expected = /./, swarm = {} }: Omit<Mutant, "name" | "seed">,
   seed: number,

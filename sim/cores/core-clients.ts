@@ -17,7 +17,7 @@ import type { CoreSwarm } from "./core-swarm.ts";
 
 export const OPERATIONS_MAX = 400;
 const REQUEST_TIMEOUT_MS = 2000;
-/** First call ID of clients; the cluster itself uses lower ones. */
+/** The first call ID of clients. The cluster itself uses lower IDs. */
 const FIRST_CALL = 1_000_000;
 
 interface PendingCall {
@@ -136,7 +136,11 @@ export class CoreClients {
     });
   }
 
-  /** @throws {Violation} */
+  /**
+   * Checks the history of the clients' operations.
+   *
+   * @throws {Violation}
+   */
   check(): void {
     this.#history.check();
   }

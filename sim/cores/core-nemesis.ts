@@ -49,7 +49,11 @@ export class CoreFaults {
     this.#scheduledEnds.push({ at, end });
   }
 
-  /** @returns a function that ends the partition early */
+  /**
+   * Partitions the cluster by blocking the selected links.
+   *
+   * @returns a function that ends the partition early
+   */
   blockLinks(isBlocked: (from: ServerId, to: ServerId) => boolean, timeouts?: number): () => void {
     const { ids, blockedLinks } = this.#cluster;
     const pairs = ids.flatMap((from) =>
@@ -114,7 +118,11 @@ export class CoreFaults {
     for (const id of up) this.#cluster.start(id);
   }
 
-  /** @param onResume called first when the server resumes */
+  /**
+   * Pauses a random server, often a leader.
+   *
+   * @param onResume called first when the server resumes
+   */
   pause(onResume: (id: ServerId) => void): void {
     const { leaders, ids } = this.#cluster;
     const isLeader = leaders.length > 0 && this.#random.chance(0.5);

@@ -33,7 +33,7 @@ export interface CoreMutation {
   readonly rules?: Partial<Rules>;
   /** Changes what a disk stores. */
   readonly persisted?: (write: Write) => Write;
-  /** "early": writes are reported as durable before they are. */
+  /** With "early", writes are reported as durable before they are. */
   readonly reports?: "early";
 }
 

@@ -113,7 +113,11 @@ export function factsOf(state: ServerState): ServerFacts {
   };
 }
 
-/** @throws {Violation} if a server's state contradicts the history */
+/**
+ * Adds a server's leadership and committed entries to the history of the cluster.
+ *
+ * @throws {Violation} if a server's state contradicts the history
+ */
 export function extendHistory(
   history: History,
   { id, isLeader, term, committed }: ServerFacts,
@@ -136,7 +140,11 @@ export function extendHistory(
   return { leaders, committed, committedIn };
 }
 
-/** @throws {Violation} if the servers' states violate an invariant together */
+/**
+ * Checks the invariants of Raft that involve several servers.
+ *
+ * @throws {Violation} if the servers' states violate an invariant together
+ */
 export function assertInvariants(
   { committed, committedIn }: History,
   servers: readonly ServerFacts[],

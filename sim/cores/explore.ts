@@ -41,8 +41,8 @@ export interface Bounds {
   readonly proposals: number;
   readonly crashes: number;
   /**
-   * "slow": writes become durable in separate steps, with any other steps between. "fast": writes
-   * become durable in the step that issues them, unless the server crashes in it.
+   * When writes become durable. "slow": in separate steps, with any other steps between. "fast": in
+   * the step that issues them, unless the server crashes in that step.
    */
   readonly disks: "slow" | "fast";
   /** Number of lost messages whose sender is notified. Any message may also stay undelivered. */
@@ -307,7 +307,12 @@ class Explorer {
     this.#depths.push((this.#depths[this.#expanding] ?? -1) + 1);
   }
 
-  /** @throws {Violation} */
+  /**
+   * Extends a history by a server's state. Arguments and result are numbers of table entries, and
+   * results are cached.
+   *
+   * @throws {Violation}
+   */
   #extendHistory(before: number, known: number): number {
     const pair = before * NUMBERS_MAX + known;
     let after = this.#histories.get(pair);
@@ -319,7 +324,11 @@ class Explorer {
     return after;
   }
 
-  /** @throws {Violation} */
+  /**
+   * Checks the invariants of Raft in one state of the cluster.
+   *
+   * @throws {Violation}
+   */
   #assertInvariants({ servers, history }: ClusterState): void {
     const facts = servers.map((id) => this.#states.at(id).facts);
     assertInvariants(this.#historyTable.at(history), facts);
@@ -370,7 +379,10 @@ function at(id: string): number {
   return IDS.indexOf(id);
 }
 
-/** Raft paper, figure 8 (b): two servers have been leaders without reaching any other. */
+/**
+ * The terms of the logs in figure 8 (b) of the Raft paper: two servers have been leaders without
+ * reaching any other.
+ */
 export const FIGURE_8: NonNullable<Bounds["logs"]> = [[1, 2], [1, 3], [1]];
 
 const NEW: Bounds = {

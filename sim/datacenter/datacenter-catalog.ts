@@ -20,7 +20,7 @@ import { pick } from "../harness/pick.ts";
 const REQUEST_TIMEOUT_MS = 5000;
 /** Maximum delay between a member event and its command. */
 const EVENT_DELAY_MS = 10_000;
-/** Commands that waited for the same majority are applied within this time. */
+/** The time within which commands that waited for the same majority are applied. */
 const BATCH_MS = 1000;
 const LEADER_SETTLED_MS = 1000;
 const APPLIED_MAX = 200;
@@ -51,7 +51,11 @@ export class CatalogChecker {
     this.#registrar?.stop();
   }
 
-  /** @throws {Violation} */
+  /**
+   * Fails if the checker has found a violation.
+   *
+   * @throws {Violation}
+   */
   assertNoViolation(): void {
     if (this.#violation !== undefined) throw new Violation(this.#violation);
   }
@@ -185,7 +189,7 @@ interface CheckJson {
   readonly Status: string;
 }
 
-/** Serf's status `alive`. */
+/** The number of Serf's member status `alive`. */
 const ALIVE = 1;
 const RPC_PORT = 8300;
 
@@ -205,7 +209,7 @@ function describe(services: readonly ServiceJson[], checks: readonly CheckJson[]
 const PAUSE_MS = 4000;
 const SERVICES = ["web", "db"] as const;
 const STATUSES = ["passing", "warning", "critical"] as const;
-/** Longer than any run, so that no check expires. */
+/** The TTL of the checks. It is longer than any run, so that no check expires. */
 const TTL = "1h";
 
 /** The port of a service at one agent; undefined if it is not registered. */
@@ -235,6 +239,8 @@ export class Registrar {
   }
 
   /**
+   * Compares the services of an agent with the registrations that it has acknowledged.
+   *
    * @returns the first service that differs from the acknowledged requests; undefined if there is
    *   none
    */

@@ -60,7 +60,11 @@ export class KvClients {
     }
   }
 
-  /** @returns whether the response contains the call's result */
+  /**
+   * Sends a KV call to an agent, and records it in the history.
+   *
+   * @returns whether the response contains the call's result
+   */
   async execute(send: SendHttp, host: string, { call, mark }: MarkedCall): Promise<boolean> {
     const operation = this.#history.called(call, mark);
     const response = await send({ host, timeoutMs: REQUEST_TIMEOUT_MS, ...requestOf(call) });

@@ -8,7 +8,10 @@ import type { Applied } from "./datacenter-stores.ts";
 import { Violation } from "../checkers/invariants.ts";
 import { checkLinearizable, type Model, type Operation } from "../checkers/linearizability.ts";
 
-/** `calledAt`, `returnedAt` and `tookEffectAt` are positions in the history, not times. */
+/**
+ * One KV call with its result. `calledAt`, `returnedAt` and `tookEffectAt` are positions in the
+ * history, not times.
+ */
 export interface KvOperation {
   /** The unique value that the operation writes, if any. */
   readonly mark: string | undefined;
@@ -76,6 +79,8 @@ export class KvHistory {
   }
 
   /**
+   * Checks the recorded history.
+   *
    * @throws {Violation} with operations that are not linearizable, or an acknowledged write that
    *   was never applied
    */
@@ -139,7 +144,7 @@ type Entries = Record<string, Entry>;
 export type KvStep =
   | Readonly<{ kind: "get"; key: string }>
   | Readonly<{ kind: "set"; key: string; value: string }>
-  /** `index` 0: the key must not exist. */
+  /** A check-and-set. An `index` of 0 means that the key must not exist. */
   | Readonly<{ kind: "cas"; key: string; value: string; index: number }>
   | Readonly<{ kind: "delete"; key: string }>;
 export type KvCall =
@@ -156,7 +161,7 @@ export interface IndexedCall {
 
 /** The result of a KV operation, as JSON so that results can be compared. */
 export type KvResult = string;
-/** Result of an applied call without a response. */
+/** The result of a call that was applied, but got no response. */
 export const UNKNOWN_RESULT: KvResult = "?";
 
 export const KV: Model<IndexedCall, KvResult> = {

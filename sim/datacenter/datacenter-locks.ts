@@ -181,7 +181,10 @@ export class LockClients {
 
 export const LOCK_KEY = "l/lock";
 const FENCED_KEY = "l/data";
-/** Simulated timers are exact, except for clock drift. */
+/**
+ * The tolerance when times are compared. It is small because simulated timers are exact, except for
+ * clock drift.
+ */
 const GRACE_MS = 5;
 
 interface KnownSession {
@@ -218,7 +221,11 @@ export class LockChecker {
     this.#datacenter = datacenter;
   }
 
-  /** @throws {Violation} */
+  /**
+   * Fails if the checker has found a violation.
+   *
+   * @throws {Violation}
+   */
   assertNoViolation(): void {
     if (this.#violation !== undefined) throw new Violation(this.#violation);
   }

@@ -85,6 +85,8 @@ export class DatacenterNemesis extends Nemesis<FaultKind, SimAgent> {
   }
 
   /**
+   * Damages a file of an agent, unless no good copy would remain.
+   *
    * @param crashed agents that crash before. A target that keeps running usually restarts later,
    *   and only then reads its files
    */

@@ -6,7 +6,7 @@ import type { Datacenter } from "./datacenter.ts";
 import { httpClient, type SendHttp } from "../harness/http-client.ts";
 import { Violation } from "../checkers/invariants.ts";
 
-/** Small, so that snapshots stay cheap. */
+/** The storage quota of the servers. It is small, so that snapshots stay cheap. */
 export const QUOTA_SETTINGS = "limits { storage_max_bytes = 300000 }";
 const FIRST_VALUE_BYTES = 64 * 1024;
 const INSUFFICIENT_STORAGE = 507;
@@ -37,7 +37,11 @@ export class QuotaFiller {
     return { [Symbol.dispose]: () => ended.abort() };
   }
 
-  /** @throws {Violation} */
+  /**
+   * Fails if this client has found a violation.
+   *
+   * @throws {Violation}
+   */
   assertNoViolation(): void {
     if (this.#violation !== undefined) throw new Violation(this.#violation);
   }

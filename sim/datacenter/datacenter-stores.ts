@@ -90,7 +90,11 @@ export class StoreObserver {
     this.violation ??= text;
   }
 
-  /** @throws {Violation} */
+  /**
+   * Fails if the observer has found a violation.
+   *
+   * @throws {Violation}
+   */
   assertNoViolation(): void {
     if (this.violation !== undefined) throw new Violation(this.violation);
   }

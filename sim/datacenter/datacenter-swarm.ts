@@ -84,7 +84,7 @@ export function drawDatacenterSwarm(random: SimRandom): DatacenterSwarm {
   };
 }
 
-/** Short runs with many faults, of which most are `DAMAGE_FAULTS`. */
+/** Draws the options of a short run with many faults, of which most are `DAMAGE_FAULTS`. */
 export function drawDamageSwarm(random: SimRandom): DatacenterSwarm {
   const swarm = drawDatacenterSwarm(random);
   const main = pick(random, DAMAGE_FAULTS);

@@ -184,7 +184,11 @@ export class Watchers {
     }
   }
 
-  /** @throws {Violation} */
+  /**
+   * Fails if a watcher has found a violation.
+   *
+   * @throws {Violation}
+   */
   assertNoViolation(): void {
     if (this.#violation !== undefined) throw new Violation(this.#violation);
   }

@@ -28,7 +28,7 @@ interface LeaderTerm {
   untilMs: number;
 }
 
-/** Delay of the restart after an exit. */
+/** The delay before an agent that has exited is restarted. */
 const RESTART_MS = 1500;
 const START_LIMIT_MS = 60_000;
 
@@ -187,7 +187,10 @@ export class Datacenter {
   }
 }
 
-/** Short delays, so that their effects occur within a run of about a minute. */
+/**
+ * The settings of all agents. Delays are short, so that their effects occur within a run of about a
+ * minute.
+ */
 const COMMON_SETTINGS =
   'ports { serf_wan = -1 dns = -1 } disable_coordinates = true session_ttl_min = "1s" ' +
   'performance { leave_drain_time = "1s" }';

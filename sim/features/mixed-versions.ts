@@ -29,7 +29,10 @@ export interface VersionsResult {
 }
 
 const OLD = 'api_compatibility = "1.8"';
-/** Autopilot would remove the old server while it is down, and the gates could then open. */
+/**
+ * The settings keep dead servers. Otherwise autopilot would remove the old server while it is down,
+ * and the feature gates could then open.
+ */
 const SETTINGS = "autopilot { cleanup_dead_servers = false }";
 const PHASE_MS = 4000;
 const STEP_MS = 1000;

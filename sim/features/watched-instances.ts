@@ -28,7 +28,10 @@ import type { SimAgent } from "../harness/simulated-agent.ts";
 const ROOT = "11111111-2222-4333-8444-555555555555";
 const READER = "22222222-2222-4333-8444-555555555555";
 const READER_ACCESSOR = "33333333-2222-4333-8444-555555555555";
-/** Autopilot would remove a partitioned server. */
+/**
+ * The settings enable ACLs and keep dead servers. Otherwise autopilot would remove a partitioned
+ * server.
+ */
 const SETTINGS =
   'autopilot { cleanup_dead_servers = false } acl { enabled = true default_policy = "deny" token_ttl = "2s" policy_ttl = "2s" ' +
   `tokens { initial_management = "${ROOT}" agent = "${ROOT}" } }`;

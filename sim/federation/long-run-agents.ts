@@ -30,7 +30,10 @@ export const STEP_MS = DAY_MS / 2;
  */
 const SPREAD_MS = 100;
 const AWAKE_MS = 150;
-/** Shorter timers are parts of some work, and longer ones are rare. Both fire on time. */
+/**
+ * The range of delays whose timers may be postponed. Shorter timers are parts of some work, and
+ * longer ones are rare, so both fire on time.
+ */
 const SHORT_MS = 20;
 const LONG_MS = 3_600_000;
 /** The lease of a leader is 17 hours then. */

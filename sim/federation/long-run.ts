@@ -58,7 +58,11 @@ const DIRECTORIES = [
   ),
 ];
 
-/** @throws {Violation} */
+/**
+ * Runs the long simulation with one seed.
+ *
+ * @throws {Violation}
+ */
 export async function runLong(options: LongRunOptions): Promise<LongRunResult> {
   await using agents = new LongRunAgents(String(options.seed), options.rules ?? {});
   const run = new LongRun(options, agents);

@@ -53,7 +53,11 @@ export interface Site {
    */
   send(method: string, path: string, body?: object): Promise<string | undefined>;
   changeLeader(): Promise<void>;
-  /** @returns a function that restores the snapshot; undefined after an error */
+  /**
+   * Takes a snapshot of the datacenter.
+   *
+   * @returns a function that restores the snapshot; undefined after an error
+   */
   save(): Promise<(() => Promise<unknown>) | undefined>;
   stop(): void;
 }
@@ -353,7 +357,11 @@ export class ModelSite implements Site {
     return this.#catchUp(leader);
   }
 
-  /** @returns the result of the last entry */
+  /**
+   * Applies the log entries that a server has not applied yet.
+   *
+   * @returns the result of the last entry
+   */
   #catchUp(server: ModelServer): ApplyResult | undefined {
     let result: ApplyResult | undefined;
     for (const entry of this.#log.slice(server.appliedCount)) {

@@ -63,7 +63,7 @@ class PeeringRun {
   readonly #random: SimRandom;
   readonly #sites = new Map<string, Site>();
   readonly #readers = new Map<Store, Delegate>();
-  /** `exporter peer service` for all that was ever exported. */
+  /** All exports that ever existed, each as `exporter peer service`. */
   readonly #everExported = new Set<string>();
   readonly #restores = new Map<string, () => Promise<unknown>>();
   #violation: string | undefined;

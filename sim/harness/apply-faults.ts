@@ -1,6 +1,9 @@
 /** Exceptions in `apply` of one server, as from a failed allocation. They outlast its restarts. */
 
-/** `always`: again whenever the server applies the index that has failed. */
+/**
+ * How often a fault occurs. With `always`, it recurs whenever the server applies the index that has
+ * failed.
+ */
 export type Repetition = "once" | "always";
 
 export interface ApplyFault extends Disposable {
@@ -30,7 +33,11 @@ export class ApplyFaults<Command> {
     };
   }
 
-  /** @throws {RangeError} if a fault hits this command */
+  /**
+   * Injects the faults before a command is applied.
+   *
+   * @throws {RangeError} if a fault hits this command
+   */
   check(index: number, command: Command): void {
     for (const fails of this.#faults) {
       if (fails(index, command)) throw new RangeError("Array buffer allocation failed");

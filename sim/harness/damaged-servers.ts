@@ -12,7 +12,10 @@ interface DamageTarget extends FaultTarget {
   readonly isCurrent: boolean;
 }
 
-/** `any`: all copies can be lost, so that only safety must hold. */
+/**
+ * Which servers may have damaged files. With `any`, all copies can be lost, so that only safety
+ * must hold.
+ */
 export type DamageScope = "minority" | "any";
 
 interface Injected {
@@ -21,7 +24,7 @@ interface Injected {
   readonly isLatent: () => boolean;
 }
 
-/** Files that protect each other. A server does not lose both at a time. */
+/** The pairs of files that protect each other. A server does not lose both at a time. */
 const PAIRS = [
   [/\/wal\/manifest/, /\/wal\/(?!manifest)/],
   [/\/damage\.json/, /\/lost\.json/],

@@ -13,10 +13,18 @@ export interface HttpCall extends WireRequest {
   readonly timeoutMs: number;
 }
 
-/** @returns undefined without a complete response in time; the request may have succeeded */
+/**
+ * Sends an HTTP request in the simulation.
+ *
+ * @returns undefined without a complete response in time; the request may have succeeded
+ */
 export type SendHttp = (send: HttpCall) => Promise<WireResponse | undefined>;
 
-/** @param host the client's own address, which is always up */
+/**
+ * Creates an HTTP client on a simulated host.
+ *
+ * @param host the client's own address, which is always up
+ */
 export function httpClient({ clock, network }: SimPlatform, host: string): SendHttp {
   const own = network.at(host);
   /** Idle connections, by agent. */

@@ -21,7 +21,7 @@ export interface FaultSchedule<Kind> {
   readonly faultIntervalMs: number;
 }
 
-/** Interval at which the targets of an active fault are marked. */
+/** The interval at which the targets of an active fault are marked. */
 const MARK_MS = 1000;
 
 export abstract class Nemesis<Kind extends string, Target extends FaultTarget> {

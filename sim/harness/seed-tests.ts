@@ -8,7 +8,7 @@ import { test } from "vitest";
 import { nodePlatform } from "../../src/platform/node/index.ts";
 import type { SeedRange } from "./seed-range.ts";
 
-/** Small enough for exact integers after additions. */
+/** The limit of random seeds. It is small enough that seeds stay exact integers after additions. */
 const SEED_MAX = 2 ** 40;
 /** The timeout of a test for which `SEEDS` selects a large range. */
 const TIMEOUT_MS = 24 * 3_600_000;

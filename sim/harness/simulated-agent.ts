@@ -39,7 +39,7 @@ export interface SimAgentOptions {
    */
   readonly stretch?: { readonly clockOf: (clock: Clock) => Clock; readonly raftMultiplier: number };
 }
-/** `exited`: the agent stopped because of an error. */
+/** An event in the life of an agent. `exited` means that the agent stopped because of an error. */
 export type AgentEvent = "is leader" | "lost leadership" | "exited";
 
 const MEMBER_EVENT = /^serf: EventMember(\w+): (\S+)/;

@@ -14,7 +14,11 @@ const GATED_WRITES = [
   ["PUT /v1/config", '{ "Kind": "service-defaults", "Name": "web", "MaxInboundConnections": 5 }'],
 ] as const;
 
-/** @throws {Violation} */
+/**
+ * Checks the cluster after the operator's last step.
+ *
+ * @throws {Violation}
+ */
 export async function checkOutcome(operator: Operator): Promise<void> {
   const { cluster } = operator;
   await operator.write();

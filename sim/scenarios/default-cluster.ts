@@ -23,7 +23,11 @@ export async function startDefaultCluster(seed: string) {
   const leader = agents.find(({ isLeader }) => isLeader);
   if (leader === undefined) throw new Error("the servers have elected no leader");
   const http = httpClient(world, "10.0.9.1");
-  /** @param request such as `GET /v1/kv/a` */
+  /**
+   * Sends an HTTP request to an agent, and runs the clock until it is answered.
+   *
+   * @param request such as `GET /v1/kv/a`
+   */
   const call = async ({ host }: SimAgent, request: string, body = "") => {
     const [method = "", path = ""] = request.split(" ");
     const response = await clock.until(

@@ -4,7 +4,10 @@ import { httpClient } from "../harness/http-client.ts";
 import { SimAgent } from "../harness/simulated-agent.ts";
 
 export const REPLICA = "read_replica = true";
-/** Long enough for a join, the stabilization time and several rounds of autopilot. */
+/**
+ * How long the cluster runs after a start: long enough for a join, the stabilization time and
+ * several rounds of autopilot.
+ */
 export const SETTLE_MS = 35_000;
 
 interface AutopilotState {
@@ -14,7 +17,11 @@ interface AutopilotState {
   readonly Servers: Readonly<Record<string, Record<"ID" | "Name" | "Status" | "NodeType", string>>>;
 }
 
-/** @param names of the agents: `s…` for a voter, `r…` for a read replica, `c…` for a client */
+/**
+ * Creates a simulated cluster with the named agents.
+ *
+ * @param names of the agents: `s…` for a voter, `r…` for a read replica, `c…` for a client
+ */
 export function createCluster(names: string, serverSettings: string) {
   const world = simPlatform({ seed: names });
   const { clock } = world;

@@ -79,7 +79,11 @@ export async function startSteeredCluster(options: SteeredClusterOptions) {
   }
 
   const http = httpClient(world, PROGRAM_HOST);
-  /** @param request such as `GET /v1/kv/a` */
+  /**
+   * Sends an HTTP request to an agent.
+   *
+   * @param request such as `GET /v1/kv/a`
+   */
   const send = async ({ host }: SimAgent, request: string, body = "", more = {}) => {
     const [method = "", path = ""] = request.split(" ");
     const headers = { "X-Consul-Token": token, Connection: "keep-alive", ...more };

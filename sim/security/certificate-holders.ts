@@ -25,7 +25,7 @@ const RPC_PORT = 8300;
 const PAUSE_MS = 4000;
 const TIMEOUT_MS = 3000;
 const PINGS_MAX = 100;
-/** Servers read their files every 10 seconds. */
+/** The time within which servers notice a changed file. They read their files every 10 seconds. */
 const READ_MS = 11_000;
 const CLOSED_MS = READ_MS + 30_000;
 

@@ -47,7 +47,10 @@ const RECOVERY_MS = 180_000;
 const RESTART_MS = 1500;
 const STEP_MS = 2000;
 const TIMEOUT_MS = 8000;
-/** Longer than the interval at which agents read their files. */
+/**
+ * The wait after a file has changed. It is longer than the interval at which agents read their
+ * files.
+ */
 const FILES_READ_MS = 21_000;
 
 const FILES = 'ca_file = "/tls/ca.pem" cert_file = "/tls/cert.pem" key_file = "/tls/key.pem"';
@@ -367,7 +370,11 @@ class CertificatesRun {
     if (lost.length > 0) throw new Violation(`lost writes: ${lost.join(", ")}`);
   }
 
-  /** @throws {Violation} if an agent does not recover in time */
+  /**
+   * Runs the simulation until all agents work again after an event.
+   *
+   * @throws {Violation} if an agent does not recover in time
+   */
   async #waitUntilWorking(event: string): Promise<void> {
     const { clock } = this.#world;
     const end = clock.now() + RECOVERY_MS;

@@ -35,7 +35,7 @@ const NO_BYTES = new Uint8Array(0);
 const GOSSIP_PORT = 8301;
 const RPC_PORT = 8300;
 const COMPOUND_MAX = 8;
-/** Too long for the length field of a part in a compound packet. */
+/** A node name that is too long for the length field of a part in a compound packet. */
 const HUGE_NAME = "x".repeat(2 ** 16);
 const NESTING_MAX = 6;
 const TIMEOUTS_NS = [0, 1, 1e9, 3600e9, 2 ** 53 - 1, -1];

@@ -51,7 +51,7 @@ export const DAMAGES = {
 } as const;
 export type Damage = keyof typeof DAMAGES;
 
-/** Short runs in each datacenter, because its start takes as long as ten of them. */
+/** The number of short runs that share a datacenter, whose start takes as long as ten of them. */
 export const RUNS_PER_SEED = 100;
 
 const KEY = Buffer.alloc(32, 9);
@@ -73,7 +73,10 @@ const WRITE_TIMEOUT_MS = 20_000;
 /** A client agent may try a failed server that the peer has announced. */
 const WRITE_LIMIT_MS = 60_000;
 const FLOOD_RATIO = 0.01;
-/** Longer than an agent waits for a ping, so that no two floods add up. */
+/**
+ * The pause after a flood. It is longer than an agent waits for a ping, so that no two floods add
+ * up.
+ */
 const FLOOD_PAUSE_MS = 1000;
 /**
  * The largest number of pending timers. It is above what the agents need for themselves and for all
@@ -258,6 +261,8 @@ class HostileRun {
   }
 
   /**
+   * Runs the simulation until `faults` returns none, for at most `limitMs`.
+   *
    * @throws {Violation} "the datacenter `problem`: …", if `faults` still returns any after this
    *   time
    */

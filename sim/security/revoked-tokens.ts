@@ -25,8 +25,8 @@ const RECOVERY_MS = 4000;
 /** The shortest lifetime of a token that Consul allows. */
 const LIFETIME_MIN_MS = 60_000;
 /**
- * Autopilot would remove a partitioned server, which then knows of no deletion until it is a member
- * again.
+ * The settings enable ACLs and keep dead servers. Otherwise autopilot would remove a partitioned
+ * server, which then knows of no deletion until it is a member again.
  */
 const SETTINGS =
   `autopilot { cleanup_dead_servers = false } acl { enabled = true default_policy = "deny" token_ttl = "${TTL_MS}ms" policy_ttl = "${TTL_MS}ms" ` +
@@ -37,7 +37,10 @@ const START_MS = 15_000;
 const FAULTS_MS = 90_000;
 const USER_COUNT = 6;
 const TIMEOUT_MS = 9000;
-/** Average lifetime of a token until its deletion, and of its use afterwards. */
+/**
+ * The average lifetime of a token until its deletion, and the average time for which it is used
+ * afterwards.
+ */
 const PHASE_MS = 8000;
 
 /** A deposed leader can answer others than consistent reads until its lease ends. */
@@ -214,7 +217,11 @@ class RevokedTokensRun {
     return send({ host, timeoutMs: TIMEOUT_MS, headers, ...request });
   }
 
-  /** @param untilWallMs by default, after a random time */
+  /**
+   * Sends requests with a token until the given time.
+   *
+   * @param untilWallMs by default, after a random time
+   */
   async #use(
     send: SendHttp,
     random: SimRandom,

@@ -88,7 +88,7 @@ function defineComparison(
   );
 }
 
-/** Capture groups: the flag, the width, the precision, the verb. */
+/** Matches a directive of `printf`, and captures its flag, width, precision and verb. */
 const DIRECTIVE = /%([-0]?)(\d{0,3})(?:\.(\d+)(?=[sv]))?(.?)/gs;
 
 /** Fails where Go prints a marker such as `%!d(string=a)`, which cannot be part of an address. */

@@ -35,7 +35,11 @@ type Scope = { readonly name: string; value: Value }[];
 /** The statement that has ended an iteration of `range`. */
 type Jump = "break" | "continue" | undefined;
 
-/** @throws {RollcallError} `config/invalid` */
+/**
+ * Executes a parsed template with the given data and functions.
+ *
+ * @throws {RollcallError} `config/invalid`
+ */
 export function executeTemplate(
   template: Template,
   data: Value,
@@ -127,7 +131,11 @@ class Execution {
     return value;
   }
 
-  /** @param piped the result of the previous command, which is the last argument */
+  /**
+   * Evaluates one command of a pipeline.
+   *
+   * @param piped the result of the previous command, which is the last argument
+   */
   #evaluateCommand([head, ...operands]: Command, piped: readonly Value[], scope: Scope): Value {
     const args = [
       ...operands.map((operand) => () => this.#evaluateCommand([operand], [], scope)),

@@ -37,7 +37,11 @@ export interface Expansion {
 
 const LISTED_ADDRESSES_MAX = 12;
 
-/** @throws {RollcallError} `config/invalid`, with the template and the cause */
+/**
+ * Evaluates a template such as `{{ GetPrivateIP }}` with the addresses of this machine.
+ *
+ * @throws {RollcallError} `config/invalid`, with the template and the cause
+ */
 export function expandAddressTemplate(
   template: string,
   network: Pick<Network, "interfaces" | "defaultInterface">,

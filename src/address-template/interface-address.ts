@@ -70,7 +70,11 @@ export class InterfaceAddress implements Struct {
     };
   }
 
-  /** @throws {RollcallError} `config/invalid` if the family of the address has no such attribute */
+  /**
+   * Returns an attribute of the address by its name.
+   *
+   * @throws {RollcallError} `config/invalid` if the family of the address has no such attribute
+   */
   readAttribute(name: string): string {
     const attributes = this.subnet.addressBits === 32 ? IPV4_ATTRIBUTES : IPV6_ATTRIBUTES;
     return selectEntry("attribute", attributes, name.toLowerCase())(this);

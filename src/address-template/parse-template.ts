@@ -48,7 +48,11 @@ export interface Template {
 /** Limits nested blocks, parentheses and calls of templates, which use the stack. */
 export const DEPTH_MAX = 100;
 
-/** @throws {RollcallError} `config/invalid` */
+/**
+ * Parses a template into its syntax tree.
+ *
+ * @throws {RollcallError} `config/invalid`
+ */
 export function parseTemplate(template: string, isFunction: (name: string) => boolean): Template {
   return new Parser(scanTemplate(template), isFunction).parse();
 }

@@ -4,7 +4,11 @@ import { executeTemplate } from "./execute-template.ts";
 import { parseTemplate } from "./parse-template.ts";
 import type { Struct } from "./template-value.ts";
 
-/** @throws {RollcallError} `config/invalid` */
+/**
+ * Parses a template and executes it with these fields as its data.
+ *
+ * @throws {RollcallError} `config/invalid`
+ */
 export function renderTemplate(template: string, fields: Struct["fields"]): string {
   const parsed = parseTemplate(template, (name) => Object.hasOwn(BUILTIN_FUNCTIONS, name));
   return executeTemplate(parsed, { text: "", fields }, BUILTIN_FUNCTIONS).text;

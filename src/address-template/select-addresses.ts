@@ -23,7 +23,11 @@ export type Addresses = readonly InterfaceAddress[];
 type Verdicts = readonly (readonly [InterfaceAddress, boolean])[];
 type Selector = (argument: string, addresses: Addresses) => Verdicts;
 
-/** @throws {RollcallError} for an unknown selector or a wrong argument */
+/**
+ * Keeps or removes the addresses that a selector matches.
+ *
+ * @throws {RollcallError} for an unknown selector or a wrong argument
+ */
 export function filterAddresses(
   mode: "include" | "exclude",
   [selector, argument]: readonly [selector: string, argument: string],

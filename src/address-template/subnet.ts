@@ -84,6 +84,8 @@ function parseOffset({ addressBits }: Subnet, text: string): bigint {
 }
 
 /**
+ * Parses the length of a network prefix.
+ *
  * @throws {RollcallError} `config/invalid`, also if the prefix is too long for the family of this
  *   subnet
  */

@@ -10,7 +10,11 @@ export interface Struct {
 }
 export type Value = string | bigint | boolean | Struct | readonly Value[];
 
-/** @throws {RollcallError} `config/invalid` for wrong arguments */
+/**
+ * A function that a template can call.
+ *
+ * @throws {RollcallError} `config/invalid` for wrong arguments
+ */
 export type TemplateFunction = (args: readonly Value[]) => Value;
 export type TemplateFunctions = Readonly<Record<string, TemplateFunction>>;
 

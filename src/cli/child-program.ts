@@ -9,7 +9,12 @@ export const shellFlag: CommandFlag = flag(
   "Run the command in a shell: $SHELL, or /bin/sh. Default: true.",
 );
 
-/** @param words the program and its arguments; at least one */
+/**
+ * Returns the command line of a child program, which runs in a shell unless the flags say
+ * otherwise.
+ *
+ * @param words the program and its arguments; at least one
+ */
 export function toChildArgv(
   words: readonly string[],
   flags: CommandFlags,
@@ -20,7 +25,11 @@ export function toChildArgv(
   return [platform.host.env("SHELL") || "/bin/sh", "-c", words.join(" ")];
 }
 
-/** @throws {Failure} `Error starting handler: …` */
+/**
+ * Starts a child program.
+ *
+ * @throws {Failure} `Error starting handler: …`
+ */
 export async function startProgram(host: CliHost, request: ChildRequest): Promise<Child> {
   try {
     return await host.startChild(request);
@@ -59,7 +68,11 @@ const SIGNAL_TEXTS: Readonly<Record<string, string>> = {
   SIGTERM: "terminated",
 };
 
-/** @returns undefined for exit code 0 */
+/**
+ * Describes how a child program has failed, with Go's text.
+ *
+ * @returns undefined for exit code 0
+ */
 export function describeExitError(end: ChildEnd): string | undefined {
   if (end.kind === "signal") return `signal: ${SIGNAL_TEXTS[end.signal] ?? end.signal}`;
   return end.code === 0 ? undefined : `exit status ${end.code}`;

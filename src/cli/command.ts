@@ -54,7 +54,11 @@ export interface CliHost {
   readonly ignoreReader: () => void;
   /** Exits immediately, without waiting for pending work. */
   readonly exit: (code: number) => void;
-  /** @throws {NodeJS.ErrnoException} if the program cannot be started */
+  /**
+   * Starts a child process.
+   *
+   * @throws {NodeJS.ErrnoException} if the program cannot be started
+   */
   readonly startChild: (request: ChildRequest) => Promise<Child>;
   /**
    * Tells systemd at this socket that the service is ready.
@@ -81,11 +85,14 @@ export type SignalName = "SIGINT" | "SIGTERM" | "SIGHUP" | "SIGQUIT" | "SIGUSR1"
 
 /** A program that a command runs. It inherits stdout and stderr. */
 export interface ChildRequest {
-  /** argv[0] is looked up in PATH. */
+  /** The program and its arguments. The program is looked up in PATH. */
   readonly argv: readonly [string, ...string[]];
   /** Added to the environment of this process. */
   readonly env: Readonly<Record<string, string>>;
-  /** "inherit": standard input of this process; "open": text passed to `Child.write`. */
+  /**
+   * The child's standard input. "inherit" is the standard input of this process; with "open", the
+   * child reads what is passed to `Child.write`.
+   */
   readonly stdin: Uint8Array | "inherit" | "none" | "open";
   /**
    * The program ends with this process, even after SIGKILL. `kill` also reaches the processes that
@@ -128,6 +135,8 @@ export interface Command {
   /** Printed before the message of a Failure, such as `==> `. */
   readonly failurePrefix?: string;
   /**
+   * Runs the command with its parsed flags and arguments.
+   *
    * @returns the exit code
    * @throws {Failure} to print an error and exit with its code
    */
@@ -173,7 +182,11 @@ export async function* prefixStreamErrors<T>(
   }
 }
 
-/** @throws {Failure} with Consul's message if there are more than `max` arguments */
+/**
+ * Checks the number of a command's arguments.
+ *
+ * @throws {Failure} with Consul's message if there are more than `max` arguments
+ */
 export function checkArgumentCount(args: readonly string[], max: number): void {
   if (args.length > max) {
     throw new Failure(`Too many arguments (expected ${max}, got ${args.length})`);
@@ -194,6 +207,8 @@ export function checkFlagOrder(args: readonly string[]): void {
 }
 
 /**
+ * Reads a file that the user has named.
+ *
  * @throws {RollcallError} with Go's message: `open x: no such file or directory`, `read x: is a
  *   directory`
  */

@@ -231,7 +231,11 @@ async function collectLogFiles(
 
 const invalid = (reason: string): Failure => new Failure(`Capture validation failed: ${reason}`);
 
-/** @throws {Failure} */
+/**
+ * Reads from the flags what to record, for how long and how often.
+ *
+ * @throws {Failure}
+ */
 function readPlan(flags: CommandFlags, nowMs: number): Plan {
   const readMs = (name: "duration" | "interval", defaultMs: number): number => {
     const ms = flags.has(name) ? flags.durationMs(name) : defaultMs;

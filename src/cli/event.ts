@@ -45,6 +45,8 @@ export function readEventFilters(flags: CommandFlags): Query {
 }
 
 /**
+ * Fires a user event through the HTTP API.
+ *
  * @returns the ID of the event.
  * @throws {RollcallError}
  */

@@ -137,7 +137,11 @@ function ignoreFailure(error: unknown): void {
   if (!(error instanceof RollcallError)) throw error;
 }
 
-/** @returns undefined if there is no command */
+/**
+ * Builds the job to execute from the arguments, the flags or standard input.
+ *
+ * @returns undefined if there is no command
+ */
 async function readJob(
   { args, flags, readStdin }: CommandContext,
   waitMs: number,

@@ -61,7 +61,11 @@ export interface FlagLine {
   readonly args: readonly string[];
 }
 
-/** @throws {RollcallError} `config/invalid`, with the message of Go's flag package */
+/**
+ * Splits a command line into its flags and its remaining arguments.
+ *
+ * @throws {RollcallError} `config/invalid`, with the message of Go's flag package
+ */
 export function parseCommandFlags(
   table: readonly CommandFlag[],
   argv: readonly string[],

@@ -83,7 +83,11 @@ const listIntentions = async (api: ApiClient): Promise<readonly Intention[]> =>
 
 type Services = Pick<Intention, "SourceName" | "DestinationName">;
 
-/** @throws {RollcallError} if a service is not local */
+/**
+ * Parses the two arguments that name the source and the destination of an intention.
+ *
+ * @throws {RollcallError} if a service is not local
+ */
 const parseServices = ([source = "", destination = ""]: readonly string[]): Services => ({
   SourceName: parseServiceName(source),
   DestinationName: parseServiceName(destination),

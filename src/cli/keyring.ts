@@ -24,7 +24,10 @@ const decodeKeyrings = jsonDecoder(list(KeyringResponse), { unknown: "ignore" })
 const PATH = "/v1/operator/keyring";
 const RELAY_FACTOR_MAX = 5;
 
-/** Exactly one of these flags must be given. Actions without a `method` list keys. */
+/**
+ * The actions of the command. Exactly one of their flags must be given. Actions without a `method`
+ * list keys.
+ */
 const ACTIONS = [
   { flag: "list", announce: "Gathering installed encryption keys", keys: "Keys" },
   {

@@ -17,6 +17,8 @@ const VERSION = new Set(["-v", "-version", "--version"]);
 const NO_SUCH_COMMAND = 127;
 
 /**
+ * Runs the command that a command line selects.
+ *
  * @param argv without the name of the program.
  * @returns the exit code
  */
@@ -162,6 +164,8 @@ async function dispatch(line: Line, host: CliHost): Promise<number> {
 }
 
 /**
+ * Checks that the word after a group of commands is not a mistyped command.
+ *
  * @throws {Failure} if an unknown word is in the place of a command. Consul prints only its help
  *   then.
  */

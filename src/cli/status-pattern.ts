@@ -15,7 +15,11 @@ const ERRORS: readonly [part: string, go: string][] = [
   ["\\ at end of pattern", "trailing backslash at end of expression"],
 ];
 
-/** @throws {Failure} `Failed to compile status regexp: …` */
+/**
+ * Compiles a regular expression into a test for the status of a member.
+ *
+ * @throws {Failure} `Failed to compile status regexp: …`
+ */
 export function compileStatusPattern(pattern: string): (status: string) => boolean {
   try {
     const expression = new RegExp(pattern, "u");

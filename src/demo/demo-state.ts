@@ -9,7 +9,11 @@ export interface DemoState {
   readonly services: readonly Readonly<{ name: string; passing: number; total: number }>[];
 }
 
-/** @throws {Error} if the client agent reaches no server */
+/**
+ * Reads the current state of the demo through its client agent.
+ *
+ * @throws {Error} if the client agent reaches no server
+ */
 export async function readDemoState(cluster: DemoCluster): Promise<DemoState> {
   const { value } = await cluster
     .connect("client-1")

@@ -106,7 +106,11 @@ async function call<T>(
   return readResponse(await waitUntil(context, `${service} responds`, send, RETRY_MS));
 }
 
-/** @throws {Error} with the text of the response, if its status is an error */
+/**
+ * Returns the JSON body of a response.
+ *
+ * @throws {Error} with the text of the response, if its status is an error
+ */
 export async function readResponse<T>(response: Response): Promise<T> {
   if (!response.ok) throw new Error((await response.text()).trim());
   return (await response.json()) as T;

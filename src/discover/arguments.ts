@@ -10,7 +10,11 @@ export type Arguments = ReadonlyMap<string, string>;
 const EQUALS = /\s*=/y;
 const TEXT = /\s*(?:"((?:[^"\\]|\\.)*)"|([^\s="][^\s=]*))/sy;
 
-/** @throws {Error} with go-discover's text in most cases */
+/**
+ * Parses the `name=value` pairs of a discovery.
+ *
+ * @throws {Error} with go-discover's text in most cases
+ */
 export function parseArguments(text: string): Arguments {
   const found = new Map<string, string>();
   const end = text.trimEnd().length;

@@ -19,7 +19,11 @@ import {
 } from "./cloud.ts";
 import { elementsAt, parseXml, xmlText } from "./xml.ts";
 
-/** @throws {Error} if there are none */
+/**
+ * Returns the first AWS credentials that one of the sources provides.
+ *
+ * @throws {Error} if there are none
+ */
 export async function findAwsCredentials(
   cloud: Cloud,
   args: Arguments,

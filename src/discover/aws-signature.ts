@@ -9,7 +9,7 @@ import { onThreads, secondsTimestamp, type Clock } from "../platform/index.ts";
 export interface AwsCredentials {
   readonly accessKeyId: string;
   readonly secretAccessKey: string;
-  /** "" for credentials that do not expire. */
+  /** The token of temporary credentials, or "" for credentials that do not expire. */
   readonly sessionToken: string;
 }
 

@@ -32,7 +32,11 @@ const API_LIMITS = { timeoutMs: 15_000, bodyMaxBytes: 16 * 1024 * 1024 };
 const METADATA_LIMITS = { timeoutMs: 3000, bodyMaxBytes: 64 * 1024 };
 const ERROR_MAX_CHARS = 300;
 
-/** @throws {Error} unless the status is 2xx, with the status and the beginning of the body */
+/**
+ * Sends a request to a provider's API, and returns the response as text.
+ *
+ * @throws {Error} unless the status is 2xx, with the status and the beginning of the body
+ */
 export async function request(
   cloud: Cloud,
   options: CloudRequest,
@@ -42,7 +46,11 @@ export async function request(
   return { ...response, body: new TextDecoder().decode(response.body) };
 }
 
-/** @throws {Error} as `request` */
+/**
+ * Sends a request to a provider's API, and returns the response as bytes.
+ *
+ * @throws {Error} as `request`
+ */
 export async function requestBytes(
   { platform, signal }: Cloud,
   { method = "GET", ...rest }: CloudRequest,
@@ -66,12 +74,20 @@ export async function requestMetadata(cloud: Cloud, options: CloudRequest): Prom
   return body;
 }
 
-/** @throws {Error} as `request`, or if the body is not JSON */
+/**
+ * Sends a request to a provider's API, and parses the response as JSON.
+ *
+ * @throws {Error} as `request`, or if the body is not JSON
+ */
 export async function requestJson(cloud: Cloud, options: CloudRequest): Promise<unknown> {
   return parseJson((await request(cloud, options)).body, options.url);
 }
 
-/** @param source named in the error */
+/**
+ * Parses JSON, with an error that does not repeat the text.
+ *
+ * @param source named in the error
+ */
 export function parseJson(text: string, source: string): unknown {
   try {
     return JSON.parse(text);
@@ -146,7 +162,11 @@ export function listAt(document: unknown, ...path: readonly string[]): readonly 
   return Array.isArray(value) ? value : [];
 }
 
-/** @throws {Error} naming the path, if the text is missing */
+/**
+ * Returns the text at a path of a JSON document.
+ *
+ * @throws {Error} naming the path, if the text is missing
+ */
 export function requiredAt(document: unknown, ...path: readonly string[]): string {
   const text = textAt(document, ...path);
   if (text === "") throw new Error(`the response has no ${path.join(".")}`);
@@ -164,7 +184,11 @@ export function argumentOr(
   return values.find((value) => value !== undefined && value !== "") ?? "";
 }
 
-/** @throws {Error} if the file cannot be read */
+/**
+ * Reads a text file, such as one with credentials.
+ *
+ * @throws {Error} if the file cannot be read
+ */
 export async function readText({ platform }: Cloud, path: string): Promise<string> {
   const bytes = await platform.disk.read(path);
   if (bytes === undefined) throw new Error(`open ${path}: no such file or directory`);

@@ -17,7 +17,11 @@ export interface KubernetesApi {
 /** The directory in which Kubernetes mounts the credentials of a pod's service account. */
 const SERVICE_ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount";
 
-/** @throws {Error} if there are no credentials, or they are not supported */
+/**
+ * Finds the address of the Kubernetes API and the credentials for it.
+ *
+ * @throws {Error} if there are no credentials, or they are not supported
+ */
 export async function findKubernetesApi(cloud: Cloud, args: Arguments): Promise<KubernetesApi> {
   const { host, disk } = cloud.platform;
   const configured = args.get("kubeconfig") || host.env("KUBECONFIG");

@@ -78,7 +78,11 @@ export function locate(
   return [...new Set(addresses)];
 }
 
-/** @throws {RollcallError} `wire/malformed`; earlier records are kept */
+/**
+ * Adds the records of an mDNS response to `into`.
+ *
+ * @throws {RollcallError} `wire/malformed`; earlier records are kept
+ */
 function readRecords(message: Uint8Array, service: Uint8Array, into: Records): void {
   const view = new DataView(message.buffer, message.byteOffset, message.byteLength);
   if (message.length < HEADER_BYTES) return;

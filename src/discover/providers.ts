@@ -110,7 +110,11 @@ function parsed(text: string): Arguments {
   }
 }
 
-/** @throws {Error} that names the provider */
+/**
+ * Returns the addresses that a text such as `provider=aws …` finds.
+ *
+ * @throws {Error} that names the provider
+ */
 export async function discover(cloud: Cloud, text: string): Promise<readonly string[]> {
   const { name, args, provider } = parseDiscovery(text);
   try {

@@ -26,6 +26,8 @@ interface Entry {
 }
 
 /**
+ * Formats an HCL document, and can rename its items.
+ *
  * @param renameKey returns the new name of an item, for example `key_prefix` for `key`
  * @throws {RollcallError} `config/invalid`, if the document is invalid or the result too long
  */

@@ -4,7 +4,11 @@ import type { Value } from "./value.ts";
 
 const CODE_ESCAPE = /^(?:([0-7]{3})|x([0-9A-Fa-f]{2})|u([0-9A-Fa-f]{4})|U([0-9A-Fa-f]{8}))/;
 
-/** @returns undefined for an invalid string literal */
+/**
+ * Returns the value of a quoted string literal.
+ *
+ * @returns undefined for an invalid string literal
+ */
 export function unquote(quoted: string): string | undefined {
   if (quoted.length < 2 || !quoted.startsWith('"') || !quoted.endsWith('"')) return undefined;
   const body = quoted.slice(1, -1);
@@ -62,7 +66,11 @@ export function heredocText(token: string): string {
   return lines.map((line) => `${strip ? line.slice(indent.length) : line}\n`).join("");
 }
 
-/** @returns the value, or Go's error text */
+/**
+ * Converts the text of a number literal.
+ *
+ * @returns the value, or Go's error text
+ */
 export function numberValue(text: string, kind: "int" | "float"): Value | string {
   if (kind === "int") {
     const { value, error } = parseInt64(text);

@@ -19,7 +19,7 @@ import {
   type Value,
 } from "./value.ts";
 
-/** Capture groups: punctuation mark, string, number, word. */
+/** Matches the next token, and captures a punctuation mark, a string, a number or a word. */
 const TOKEN =
   /[ \t\r\n]*(?:([{}[\]:,])|("[^"\\\n]*(?:\\[^\n][^"\\\n]*)*")|(-?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d*)?)|(true|false|null)(?!\w)|$)/y;
 
@@ -36,7 +36,11 @@ type TokenType =
   | "EOF"
   | "ILLEGAL";
 
-/** @throws {RollcallError} `config/invalid`, with the text of HCL's parser */
+/**
+ * Parses an HCL document in JSON syntax into its top-level map.
+ *
+ * @throws {RollcallError} `config/invalid`, with the text of HCL's parser
+ */
 export function parseHclJson(text: string, onRepeatedKey?: OnRepeatedKey): MapValue {
   return new Parser(text, onRepeatedKey).document();
 }

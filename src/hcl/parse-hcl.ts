@@ -25,6 +25,8 @@ import {
 } from "./value.ts";
 
 /**
+ * Parses an HCL document.
+ *
  * @returns the top-level map
  * @throws {RollcallError} `config/invalid`: `At 1:7: …`
  */
@@ -145,7 +147,11 @@ class Parser {
     );
   }
 
-  /** @returns undefined if the token is not a literal */
+  /**
+   * Converts a token into a literal value.
+   *
+   * @returns undefined if the token is not a literal
+   */
   #literal({ type, text, position }: Token): Value | undefined {
     if (type === "BOOL") return { kind: "bool", value: text === "true" };
     if (type === "STRING") return { kind: "string", value: this.#stringText(text, position) };

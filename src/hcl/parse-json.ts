@@ -11,6 +11,8 @@ import {
 } from "./value.ts";
 
 /**
+ * Parses a JSON configuration file.
+ *
  * @returns the top-level map; empty for `null`
  * @throws {RollcallError} `config/invalid`, with Go's error text and the position
  */

@@ -194,7 +194,10 @@ export class HclScanner {
     if (char !== EOF) this.#unread();
   }
 
-  /** `${ … }` may contain quotes and line breaks. It ends at the matching brace. */
+  /**
+   * Scans a string literal. A `${ … }` in it may contain quotes and line breaks, and ends at the
+   * matching brace.
+   */
   #string(): void {
     let braces = 0;
     for (;;) {

@@ -177,7 +177,10 @@ export function effectText({ reason, services, down }: NodeProblem): string {
     .join(". ");
 }
 
-/** Services without a passing instance are first. */
+/**
+ * Orders services by their health, worst first. Services without a passing instance come before all
+ * others.
+ */
 export function worstFirst(a: ServiceHealth, b: ServiceHealth): number {
   const isDown = ({ passing, status }: ServiceHealth): number =>
     Number(passing === 0 && status === "critical");
@@ -233,6 +236,8 @@ function proxiesByService(
 }
 
 /**
+ * Combines the health of a service with the health of its sidecar proxies.
+ *
  * @param parts the service and its proxies. Its own numbers lack only the proxies on other nodes.
  */
 function healthOf(

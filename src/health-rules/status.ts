@@ -33,7 +33,10 @@ export function statusOfCheck(check: Check): Status {
   return check.Status === "critical" || check.Status === "warning" ? check.Status : "passing";
 }
 
-/** Maintenance mode hides other problems, because somebody knows about them. */
+/**
+ * Returns the combined status of checks. Maintenance mode hides other problems, because somebody
+ * knows about them.
+ */
 export function statusOfChecks(checks: readonly Check[]): Status {
   if (checks.length === 0) return "none";
   const statuses = checks.map(statusOfCheck);

@@ -6,8 +6,8 @@ import { keyGroupOf, type TxnOp } from "../model/index.ts";
 
 export interface AnsweredCall {
   /**
-   * `api`: HTTP and DNS. `agent`: port 8300. `server`: the same, from a server that has recorded
-   * the call itself, or makes its own.
+   * How the call arrived. `api`: by HTTP or DNS. `agent`: at port 8300. `server`: at port 8300,
+   * from a server that has recorded the call itself, or makes its own.
    */
   readonly via: "api" | "agent" | "server";
   /** An IP address; "" on a Unix socket. */

@@ -23,7 +23,7 @@ export interface Viewer {
 }
 export interface RecordingOptions extends Viewer {
   readonly query: TopQuery;
-  /** `agent`: only HTTP and DNS. `server`: also port 8300. */
+  /** Which calls are recorded. `agent`: only HTTP and DNS. `server`: also those at port 8300. */
   readonly scope: "agent" | "server";
   readonly config: Pick<RuntimeConfig, "nodeName" | "advertiseAddr" | "acl">;
 }

@@ -165,8 +165,8 @@ const isManager = ({ Policies }: Grants): boolean =>
   (Policies ?? []).some(({ ID }) => ID === GLOBAL_MANAGEMENT_ID);
 
 /**
- * Heading of the list: how many tokens have the management policy, by themselves or through a role.
- * Other policies can allow as much.
+ * Returns the heading of the list: how many tokens have the management policy, by themselves or
+ * through a role. Other policies can allow as much.
  */
 export function managersTitle(
   tokens: readonly ACLTokenListStub[],

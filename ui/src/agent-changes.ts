@@ -7,7 +7,7 @@ import { client, datacenter } from "./connection.ts";
 
 export interface AgentTarget {
   readonly node: string;
-  /** "" for the node itself. */
+  /** The ID of the service to change, or "" for the node itself. */
   readonly serviceId: string;
 }
 

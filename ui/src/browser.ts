@@ -5,7 +5,11 @@
 import { signal } from "@preact/signals";
 
 export const wallMs = (): number => Date.now();
-/** @param text as in RFC 3339 */
+/**
+ * Converts a time to milliseconds since 1970.
+ *
+ * @param text as in RFC 3339
+ */
 export const parseTimeMs = (text: string): number => Date.parse(text);
 /** Returns the time as in RFC 3339. */
 export const formatTimeMs = (atMs: number): string => new Date(atMs).toISOString();

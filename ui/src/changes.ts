@@ -29,7 +29,7 @@ export interface ChangeLine {
   /** NaN if the time is unknown. */
   readonly atMs: number;
   readonly group: ChangeGroup | "gap";
-  /** undefined for changes that are neither good nor bad. */
+  /** The status that the line shows. It is undefined for changes that are neither good nor bad. */
   readonly status: Status | undefined;
   readonly subject: string;
   /** The node of a subject that is an instance. */
@@ -77,8 +77,8 @@ export function authorOf({ Author }: StateChange): string {
 }
 
 /**
- * Equal changes within this time are one line. Writes of the same key always are: some programs
- * write one every second.
+ * The time within which equal changes are folded into one line. Writes of the same key always are:
+ * some programs write one every second.
  */
 const FOLD_MS = 10_000;
 
@@ -112,7 +112,11 @@ function foldRequests(changes: readonly StateChange[]): readonly FoldedChange[] 
   });
 }
 
-/** @param wanted in lower case */
+/**
+ * Reports whether a line contains the search text.
+ *
+ * @param wanted in lower case
+ */
 export function matchesLine(line: ChangeLine, wanted: string): boolean {
   const { subject, node = "", text, detail, author, keys = [], isPrefix } = line;
   return (
@@ -352,7 +356,11 @@ export const WINDOWS = {
 } as const;
 export type ChangeWindow = keyof typeof WINDOWS;
 
-/** @param isComplete whether all changes of that time are loaded */
+/**
+ * Returns the heading that says how many changes the time window has.
+ *
+ * @param isComplete whether all changes of that time are loaded
+ */
 export function changesTitle(
   count: number,
   window: ChangeWindow,

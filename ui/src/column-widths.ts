@@ -36,6 +36,8 @@ function widestPx(texts: readonly string[], weight: number): number {
 export type ColumnWidths = Readonly<Record<string, string>>;
 
 /**
+ * Computes the width of each column from its longest text.
+ *
  * @param columns returns the text of an item for each column. Columns whose key begins with `name`
  *   are bold.
  */

@@ -12,7 +12,10 @@ const KEY = "fail-open";
 /** The fields that an entry without settings has. */
 const IDENTITY = /^(Kind|Name|Hash|CreateIndex|ModifyIndex)$/;
 
-/** `active`: no instance is healthy, and DNS returns failing ones. */
+/**
+ * The state of a service that fails open. With `active`, no instance is healthy, and DNS returns
+ * failing ones.
+ */
 export type FailOpenState = "on" | "active";
 
 /**

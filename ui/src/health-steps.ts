@@ -65,7 +65,10 @@ export function healthSteps(present: PresentHealth, recorded: RecordedChanges): 
     );
 }
 
-/** `critical` has the ID of the instance for the ID of each check; "" for a check of the node. */
+/**
+ * The instances and critical checks of a node. `critical` maps the ID of each check to the ID of
+ * its instance, or to "" for a check of the node.
+ */
 type NodeHealth = Readonly<{ ids: Set<string>; critical: Map<string, string> }>;
 
 /** The catalog ignores the case of names. */

@@ -37,7 +37,11 @@ async function read(connection: Connection) {
   return { all, known: sameConnection(all, connection) };
 }
 
-/** @returns the intention as the servers have stored it */
+/**
+ * Applies a change to one intention.
+ *
+ * @returns the intention as the servers have stored it
+ */
 async function write({ connection, from, to }: Change): Promise<Rule> {
   const api = client.peek();
   const { source, destination, peer } = connection;

@@ -12,7 +12,7 @@ import type {
 export const ANY = "*";
 
 export interface Connection {
-  /** "" if the user has not entered it. */
+  /** The name of the calling service, or "" if the user has not entered it. */
   readonly source: string;
   readonly destination: string;
   /** The peer of the source; none for a service of this cluster. */

@@ -15,7 +15,11 @@ const BATCH_MAX_BYTES = 350_000;
 /** The parts of an entry that a copy has too. */
 type KeyRecord = Pick<KvEntry, "Key" | "Value" | "exactFlags" | "ModifyIndex">;
 
-/** @returns whether the key still had the index of `seen`; undefined stands for no key */
+/**
+ * Writes a key with check-and-set.
+ *
+ * @returns whether the key still had the index of `seen`; undefined stands for no key
+ */
 export function saveKey(
   api: Client,
   key: string,
@@ -38,7 +42,11 @@ export async function restoreValue(api: Client, before: KvEntry, written: string
   }
 }
 
-/** @returns whether the key still had the index of `seen` */
+/**
+ * Deletes a key with check-and-set.
+ *
+ * @returns whether the key still had the index of `seen`
+ */
 export async function deleteKey(api: Client, seen: KeyRecord): Promise<boolean> {
   const { value } = await api.call("DELETE /v1/kv/:key", { path: seen.Key, cas: seen.ModifyIndex });
   return value;

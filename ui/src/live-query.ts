@@ -47,8 +47,8 @@ const WAIT = "55s";
 /** Changes are shown at most four times a second. */
 const PAUSE_MIN_MS = 250;
 /**
- * Large results are requested less often, so that a busy catalog does not keep the browser and the
- * agent busy.
+ * The rate that sets the pause after a result. Large results are requested less often, so that a
+ * busy catalog does not keep the browser and the agent busy.
  */
 const BYTES_PER_MS = 500;
 const POLL_MS = 5000;

@@ -19,7 +19,10 @@ export interface LookupRequest {
   readonly dc: string;
 }
 
-/** src/rpc/methods/health.ts. Instances with the reason `registration` are not in the catalog. */
+/**
+ * Why a lookup excludes an instance, as src/rpc/methods/health.ts reports it. Instances with the
+ * reason `registration` are not in the catalog.
+ */
 type Reason =
   | Readonly<{ Kind: "check"; CheckID: string; Status: string; Output: string }>
   | Readonly<{ Kind: "maintenance"; CheckID: string; Notes: string }>
@@ -39,6 +42,8 @@ export interface LookupResult {
 }
 
 /**
+ * Combines the explanation of a lookup with the details of the instances.
+ *
  * @param all the instances without any restriction: the explanation has no address of those that it
  *   excludes
  */

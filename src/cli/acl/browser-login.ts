@@ -30,11 +30,15 @@ const CALLBACK_PATH = "/oidc/callback";
 export interface BrowserLogin {
   readonly method: string;
   readonly meta: Readonly<Record<string, string>>;
-  /** `host:port` of the redirect URI. */
+  /** The `host:port` of the redirect URI. */
   readonly address: string;
 }
 
-/** @throws {Failure} if the login fails or is interrupted */
+/**
+ * Lets the user log in with a browser, and returns the new token.
+ *
+ * @throws {Failure} if the login fails or is interrupted
+ */
 export async function loginWithBrowser(
   context: CommandContext,
   api: ApiClient,

@@ -43,7 +43,11 @@ type ExpandedToken = Static<typeof ExpandedToken>;
 const decodeExpanded = jsonDecoder(ExpandedToken, { unknown: "ignore" });
 export const expandedTokenToJson = jsonEncoder(ExpandedToken, "pretty");
 
-/** @throws {Failure} */
+/**
+ * Reads a token together with its policies and roles.
+ *
+ * @throws {Failure}
+ */
 export async function readExpandedToken(api: ApiClient, id: string): Promise<ExpandedToken> {
   const reading = api.fetch("GET", `/v1/acl/token/${id}`, { query: [["expanded", "true"]] });
   const token = await prefixErrors(`Error reading token "${id}"`, reading.then(decodeExpanded));

@@ -83,7 +83,11 @@ Usage: rollcall login [options]
   },
 };
 
-/** @throws {Failure} without a file, or if it is empty */
+/**
+ * Reads the bearer token from the file that `-bearer-token-file` names.
+ *
+ * @throws {Failure} without a file, or if it is empty
+ */
 async function readBearerToken({ flags, platform }: CommandContext): Promise<string> {
   const file = flags.text("bearer-token-file");
   if (file === "") throw new Failure("Missing required '-bearer-token-file' flag");

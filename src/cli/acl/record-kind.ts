@@ -11,7 +11,7 @@ export interface KindDescription<T extends TSchema, S extends TSchema> {
   readonly name: string;
   /** Returns the message if no ID has a prefix. Default: `No such role ID with prefix: x`. */
   readonly describeUnknownId?: (prefix: string) => string;
-  /** `/v1/acl/role`; the ID or name of a record follows. */
+  /** The path of the endpoint, such as `/v1/acl/role`. The ID or name of a record follows it. */
   readonly path: string;
   readonly listPath: string;
   /** Path of a record by its name, if the API has one. */
@@ -64,7 +64,11 @@ export function defineKind<T extends TSchema, S extends TSchema>(
   };
 }
 
-/** @throws {Failure} if no flag selects a record */
+/**
+ * Checks that the flags select a record to read, update or delete.
+ *
+ * @throws {Failure} if no flag selects a record
+ */
 export function requireSelector(
   kind: RecordKind,
   action: "read" | "update" | "delete",
@@ -129,7 +133,11 @@ async function findByName(api: ApiClient, kind: RecordKind, name: string): Promi
   return kind.idOf(found);
 }
 
-/** @throws {RollcallError} as `ApiClient.fetch` does */
+/**
+ * Reads all ACL records of a kind.
+ *
+ * @throws {RollcallError} as `ApiClient.fetch` does
+ */
 export async function fetchList<S extends TSchema>(
   api: ApiClient,
   { listPath, decodeList }: RecordKind<TSchema, S>,
@@ -138,7 +146,11 @@ export async function fetchList<S extends TSchema>(
   return decodeList(await api.fetch("GET", listPath, { query })) ?? [];
 }
 
-/** @throws {Failure} `Error reading role "x": …`, `Role not found with ID "x"` */
+/**
+ * Reads one ACL record by its ID or name.
+ *
+ * @throws {Failure} `Error reading role "x": …`, `Role not found with ID "x"`
+ */
 export async function readRecord<T extends TSchema>(
   api: ApiClient,
   kind: RecordKind<T>,

@@ -13,7 +13,10 @@ const decode = jsonDecoder(AclRecording, { unknown: "ignore" });
 
 /** A server that restarts loses what it has recorded since the last request. */
 const REQUEST_INTERVAL_MS = 30_000;
-/** Longer than the interval, so that the recording has no gap when a request is late. */
+/**
+ * How long each request extends the recording. It is longer than the interval of requests, so that
+ * the recording has no gap when one is late.
+ */
 const CONTINUE_FOR = "2m";
 /** The longest blocking query: a program can wait that long before it uses a permission again. */
 const DEFAULT_DURATION_MS = 600_000;

@@ -37,14 +37,22 @@ export const replaceTemplatedPolicyFlags = policyFlags("replace-", " Existing on
 /** The flags that name a templated policy, to any of which -var can belong. */
 const NAME_FLAGS = [NAME, `append-${NAME}`, `replace-${NAME}`];
 
-/** @param prefix `append-` or `replace-`, for the flags with these names */
+/**
+ * Reads the templated policies that the flags select.
+ *
+ * @param prefix `append-` or `replace-`, for the flags with these names
+ */
 export const readTemplatedPolicies = (
   context: CommandContext,
   prefix = "",
 ): Promise<readonly AclTemplatedPolicy[]> =>
   templatedPoliciesOf(context, `${prefix}${NAME}`, `${prefix}${FILE}`);
 
-/** @throws {Failure} for an invalid file or variable */
+/**
+ * Reads the templated policies from a flag with a name and a flag with a file.
+ *
+ * @throws {Failure} for an invalid file or variable
+ */
 export async function templatedPoliciesOf(
   { flags, platform }: CommandContext,
   nameFlag: string,

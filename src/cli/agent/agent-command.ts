@@ -230,7 +230,7 @@ async function stopOnRequest(
 
 type StopReason = "graceful" | "leave request" | "immediate" | "failure";
 
-/** Reasons after which the agent leaves its cluster before it stops. */
+/** The reasons to stop for which the agent first leaves its cluster. */
 const LEAVES: ReadonlySet<StopReason> = new Set(["graceful", "leave request"]);
 
 /**

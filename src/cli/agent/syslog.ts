@@ -20,7 +20,11 @@ export interface Syslog extends Disposable {
   write(record: string): void;
 }
 
-/** @throws {Error} if the facility is unknown or `logger` cannot be started */
+/**
+ * Opens a log sink that writes to syslog.
+ *
+ * @throws {Error} if the facility is unknown or `logger` cannot be started
+ */
 export async function openSyslog(facility: string, host: CliHost): Promise<Syslog> {
   const code = syslogFacility(facility);
   if (code === undefined) {

@@ -17,7 +17,7 @@ import { HttpConnection, type HttpResponse } from "./http-connection.ts";
 
 /** The time limit for connecting, which is the default of Go's HTTP client. */
 const DIAL_TIMEOUT_MS = 30_000;
-/** Close to the maximum length of a string in V8. */
+/** The size limit of a response body. It is close to the maximum length of a string in V8. */
 const BODY_MAX_BYTES = 500 * 1024 * 1024;
 const REDIRECTS_MAX = 10;
 
@@ -89,7 +89,11 @@ export class ApiClient implements Disposable {
     });
   }
 
-  /** @throws {RollcallError} as `fetch` does */
+  /**
+   * Sends a request and returns the whole response body as bytes.
+   *
+   * @throws {RollcallError} as `fetch` does
+   */
   async fetchBytes(request: ApiRequest): Promise<Uint8Array> {
     const chunks: Uint8Array[] = [];
     try {
@@ -227,7 +231,11 @@ async function* withAbort(
   }
 }
 
-/** @throws {Failure} `Error connecting to Consul agent: …` if the settings are invalid */
+/**
+ * Creates a client for the agent that the flags and the environment select.
+ *
+ * @throws {Failure} `Error connecting to Consul agent: …` if the settings are invalid
+ */
 export async function createApiClient(context: CommandContext): Promise<ApiClient> {
   const config = await prefixErrors("Error connecting to Consul agent", readApiConfig(context));
   return new ApiClient(config, context.platform, context.setAdvice);
@@ -312,8 +320,8 @@ function requireRepeatable({ method, body }: ApiRequest, status: number, target:
 }
 
 /**
- * Agents redirect paths such as `/v1/kv/a//b`. Redirects to other hosts are refused: they would
- * receive the ACL token.
+ * Returns the target of a redirect. Agents redirect paths such as `/v1/kv/a//b`. Redirects to other
+ * hosts are refused: they would receive the ACL token.
  */
 function redirectTarget({ status, headers }: HttpResponse, origin: string): string {
   const given = headers.get("location");

@@ -8,7 +8,7 @@ import type { Disk, IpAddress, SocketPath, TlsContext, TlsOptions } from "../../
 import { readNamedFile, type CommandContext } from "../command.ts";
 
 export interface ApiConfig {
-  /** `http://127.0.0.1:8500`, as error messages show it. */
+  /** The agent's URL as error messages show it, such as `http://127.0.0.1:8500`. */
   readonly origin: string;
   /** Prefix of `/v1`: "", or a path without a trailing slash. */
   readonly pathPrefix: string;
@@ -29,7 +29,11 @@ export interface ApiConfig {
 const DEFAULT_ADDRESS = "127.0.0.1:8500";
 const DEFAULT_PORTS = { http: 80, https: 443 } as const;
 
-/** @throws {RollcallError} `config/invalid` or `disk/failed` */
+/**
+ * Reads the settings for the connection to the agent from the flags and the environment.
+ *
+ * @throws {RollcallError} `config/invalid` or `disk/failed`
+ */
 export async function readApiConfig(context: CommandContext): Promise<ApiConfig> {
   const { flags, platform } = context;
   const setting = (flag: string, variable: string): string =>
@@ -55,6 +59,8 @@ export async function readApiConfig(context: CommandContext): Promise<ApiConfig>
 }
 
 /**
+ * Parses the address of the agent's HTTP API.
+ *
  * @param ssl CONSUL_HTTP_SSL; overrides the scheme `http://`
  * @throws {RollcallError} `config/invalid`
  */

@@ -9,11 +9,19 @@ export interface ApiProxy {
   /** Precedes the path of each request, so that the proxy knows the agent. */
   readonly targetPrefix: string;
   readonly headers: Readonly<Record<string, string>>;
-  /** @throws {Error} with the message of Go's client */
+  /**
+   * Opens a connection for requests through the proxy.
+   *
+   * @throws {Error} with the message of Go's client
+   */
   connect(signal: AbortSignal): Promise<Duplex>;
 }
 
-/** @returns undefined for a direct connection */
+/**
+ * Selects the proxy for the agent's address from the environment variables.
+ *
+ * @returns undefined for a direct connection
+ */
 export async function findApiProxy(
   { origin, remote, tls }: ApiConfig,
   { host, network }: Platform,

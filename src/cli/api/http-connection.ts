@@ -71,7 +71,11 @@ export class HttpConnection implements Disposable {
     return wasReusable;
   }
 
-  /** @throws {RollcallError} `net/dial` if there is no response */
+  /**
+   * Sends a request on this connection and returns its response.
+   *
+   * @throws {RollcallError} `net/dial` if there is no response
+   */
   async send({ method, target, headers, body }: HttpRequest): Promise<HttpResponse> {
     const fields = Object.entries(headers).map(([name, value]) => {
       if (/[\r\n\0]/.test(String(value))) {
@@ -193,7 +197,11 @@ export class HttpConnection implements Disposable {
   }
 }
 
-/** @throws {RollcallError} if the first bytes are not those of a response */
+/**
+ * Checks that the peer speaks HTTP.
+ *
+ * @throws {RollcallError} if the first bytes are not those of a response
+ */
 function checkProtocol(bytes: Buffer): void {
   const start = bytes.toString("latin1", 0, PROTOCOL.length);
   if (!PROTOCOL.startsWith(start)) throw malformed(JSON.stringify(start));

@@ -32,6 +32,8 @@ export interface BackupSource {
 }
 
 /**
+ * Finds the storage of the backups: the one in `-from`, or else the one that the servers use.
+ *
  * @throws {Failure} if the servers make no backups and there is no flag, or if the storage does not
  *   respond
  */

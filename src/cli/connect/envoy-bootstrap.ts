@@ -68,7 +68,11 @@ const socketAddress = ({ host, port }: { readonly host: string; readonly port: n
   socket_address: { address: host, port_value: port },
 });
 
-/** @throws {RollcallError} `request/refused` if a setting is invalid */
+/**
+ * Builds the text of Envoy's bootstrap configuration, from the user's template if there is one.
+ *
+ * @throws {RollcallError} `request/refused` if a setting is invalid
+ */
 export function bootstrap(options: BootstrapOptions): string {
   const template = textOf(options.config, "envoy_bootstrap_json_tpl");
   return template === ""

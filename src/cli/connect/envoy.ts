@@ -33,7 +33,7 @@ import { findGrpcAddress, resolveAddress } from "./grpc-address.ts";
 import { readProxySelection } from "./proxy-selection.ts";
 
 /**
- * Interval at which the command checks whether Envoy has read its file, and the time after which it
+ * How often the command checks whether Envoy has read its file, and the time after which the file
  * is removed anyway.
  */
 const READ_CHECK = { everyMs: 100, forMs: 30_000 } as const;
@@ -208,7 +208,11 @@ Usage: rollcall connect envoy [options] [-- envoy options]
 
 type ServiceRecord = Static<typeof Service>;
 
-/** @throws {Failure} with Consul's text */
+/**
+ * Reads the registration of the proxy or gateway that the flags select.
+ *
+ * @throws {Failure} with Consul's text
+ */
 async function findService(context: CommandContext, api: ApiClient): Promise<ServiceRecord> {
   const { flags } = context;
   const { proxyId, sidecarFor } = readProxySelection(context);
@@ -347,7 +351,11 @@ async function bootstrapOptions(
   };
 }
 
-/** @throws {Failure} if only some of the flags are set */
+/**
+ * Reads the TLS settings of the metrics listener from the flags.
+ *
+ * @throws {Failure} if only some of the flags are set
+ */
 function readMetricsTls({ flags }: CommandContext): MetricsTls | undefined {
   const [cert = "", key = "", caFile = "", caPath = ""] = [
     "cert-file",

@@ -132,7 +132,11 @@ const replaceOrAppend = <T>(
     ? [...(items ?? []), item]
     : (items ?? []).map((one) => (one === old ? item : one));
 
-/** @returns false if an intention for these two services already allows the connection */
+/**
+ * Writes an intention that allows `source` to connect to `destination`.
+ *
+ * @returns false if an intention for these two services already allows the connection
+ */
 async function allow(api: ApiClient, source: string, destination: string): Promise<boolean> {
   const path = "/v1/connect/intentions/exact";
   const query = [

@@ -22,7 +22,11 @@ interface ServiceAddress {
   readonly Port: number;
 }
 
-/** @returns the gateway's ID */
+/**
+ * Registers the gateway that the flags describe with the agent.
+ *
+ * @returns the gateway's ID
+ */
 export async function registerGateway(
   context: CommandContext,
   api: ApiClient,

@@ -17,7 +17,11 @@ const decodeSelf = jsonDecoder(
   { unknown: "ignore" },
 );
 
-/** @throws {Failure} if the agent has no gRPC port, or its authority is unknown */
+/**
+ * Finds the address and the TLS settings with which Envoy reaches the agent's gRPC port.
+ *
+ * @throws {Failure} if the agent has no gRPC port, or its authority is unknown
+ */
 export async function findGrpcAddress(
   context: CommandContext,
   api: ApiClient,

@@ -189,7 +189,11 @@ interface Configuration {
   readonly summary: readonly (readonly [label: string, value: string])[];
 }
 
-/** @throws {Error} with Consul's text */
+/**
+ * Determines the proxy's configuration, from its registration or from the flags.
+ *
+ * @throws {Error} with Consul's text
+ */
 async function configure(
   context: CommandContext,
   api: AgentApi,
@@ -247,7 +251,11 @@ function withListeners(
   ];
 }
 
-/** @throws {Error} with Consul's text unless there is exactly one */
+/**
+ * Returns the ID of the sidecar proxy that is registered for a service.
+ *
+ * @throws {Error} with Consul's text unless there is exactly one
+ */
 async function findSidecar(api: AgentApi, serviceId: string, signal: AbortSignal): Promise<string> {
   const reading = api.get({ path: "/v1/agent/services" }, signal).then(decodeServices);
   const errorPrefix = `Failed looking up sidecar proxy info for ${serviceId}`;
@@ -264,7 +272,11 @@ async function findSidecar(api: AgentApi, serviceId: string, signal: AbortSignal
   );
 }
 
-/** @throws {Error} */
+/**
+ * Builds the settings of a proxy that only its flags define.
+ *
+ * @throws {Error}
+ */
 function settingsFromFlags({ flags }: CommandContext): ProxySettings {
   const service = flags.text("service");
   if (service === "") {
@@ -292,7 +304,11 @@ function settingsFromFlags({ flags }: CommandContext): ProxySettings {
   };
 }
 
-/** @throws {Error} */
+/**
+ * Parses the value of the flag `-upstream`, which has a name and an address.
+ *
+ * @throws {Error}
+ */
 function parseUpstream(given: string): UpstreamSettings {
   const [, name = "", address = ""] = /^([^:]+):(.+)$/.exec(given) ?? [];
   if (name === "") throw new Error(`invalid upstream ${goQuote(given)}: expected name:port`);
@@ -305,7 +321,11 @@ function parseUpstream(given: string): UpstreamSettings {
   };
 }
 
-/** @throws {Error} */
+/**
+ * Parses `host:port` from a flag.
+ *
+ * @throws {Error}
+ */
 function parseAddress(given: string, defaultHost: string): Address {
   const parsed = splitHostPort(given);
   if (typeof parsed === "string") throw new Error(parsed);
@@ -399,7 +419,11 @@ function trafficText(traffic: TrafficTable): string {
   }).join("");
 }
 
-/** @param address "" serves nothing */
+/**
+ * Serves the proxy's traffic metrics at an address.
+ *
+ * @param address "" serves nothing
+ */
 async function serveMetrics(
   { network, host }: Platform,
   address: string,

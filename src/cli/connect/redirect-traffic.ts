@@ -143,7 +143,7 @@ function requireIpv4({ flags, platform, stderr }: CommandContext): void {
   );
 }
 
-/** fe80::/10. Nearly every interface has such an address. */
+/** Matches a link-local IPv6 address (fe80::/10). Nearly every interface has such an address. */
 const LINK_LOCAL = /^fe[89ab]/i;
 
 type Ports = Pick<Redirection, "inboundPort" | "outboundPort" | "excludedInboundPorts">;

@@ -98,7 +98,11 @@ export class DemoScreen {
     if (!this.#canRedraw) this.print("", ...this.#formatMenu(demo));
   }
 
-  /** @param state undefined if it could not be read */
+  /**
+   * Redraws the panel with the state of the demo, if the terminal allows it.
+   *
+   * @param state undefined if it could not be read
+   */
   showPanel(demo: Demo, state: DemoState | undefined): void {
     if (!this.#canRedraw) return;
     const panel = [

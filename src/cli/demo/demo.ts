@@ -114,7 +114,11 @@ async function run(context: CommandContext): Promise<number> {
   return exitCode;
 }
 
-/** @throws {Failure} that names each address that cannot be used, and the flag that changes it */
+/**
+ * Reads the demo's ports from the flags, and checks that they are free.
+ *
+ * @throws {Failure} that names each address that cannot be used, and the flag that changes it
+ */
 async function readPorts(context: CommandContext, host: string): Promise<typeof DEFAULT_PORTS> {
   const { flags } = context;
   const { network } = context.platform;

@@ -49,7 +49,11 @@ export interface HealthRequest {
 }
 export type HealthResult = Readonly<{ report: HealthReport; index: bigint }>;
 
-/** @throws {RollcallError} if a request fails */
+/**
+ * Reads the health of all services, or of the instances of the requested service.
+ *
+ * @throws {RollcallError} if a request fails
+ */
 export function readHealth(request: HealthRequest): Promise<HealthResult> {
   const { service } = request;
   return service === undefined ? readServices(request) : readInstances(request, service);

@@ -82,7 +82,11 @@ export async function installCompletion({ platform, program }: CliHost): Promise
   });
 }
 
-/** @throws {Failure} */
+/**
+ * Removes the completion from the startup files of the shells.
+ *
+ * @throws {Failure}
+ */
 export async function uninstallCompletion({ platform, program }: CliHost): Promise<void> {
   await eachShell(platform.host.env("HOME") ?? "", platform.disk, async (file, path, shell) => {
     const own = shell.lines(program).at(-1) ?? "";
@@ -98,7 +102,11 @@ interface StartupFile {
   readonly lines: readonly string[];
 }
 
-/** @param change returns an error if it did not change the file */
+/**
+ * Applies a change to the startup file of each shell.
+ *
+ * @param change returns an error if it did not change the file
+ */
 async function eachShell(
   home: string,
   disk: Disk,

@@ -6,7 +6,11 @@ import { COMMANDS, GROUPS, listSubcommands } from "../registry.ts";
 
 const joinWords = (...words: readonly string[]): string => words.filter(Boolean).join(" ");
 
-/** @param group the words before the unknown word; "" at the top level */
+/**
+ * Returns the error text for an unknown command, with the nearest valid one.
+ *
+ * @param group the words before the unknown word; "" at the top level
+ */
 export function explainUnknownCommand(group: string, word: string): string {
   const nearest = findNearestCommand(group, word);
   const suggestion = nearest === undefined ? "" : `Did you mean "rollcall ${nearest}"?`;

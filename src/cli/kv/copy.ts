@@ -64,7 +64,11 @@ Usage: rollcall kv mv [options] SOURCE TARGET
   run: (context) => transferKeys(context, "Moved", moveKey),
 };
 
-/** @returns false if the target exists */
+/**
+ * Copies or moves one entry to the key `target`.
+ *
+ * @returns false if the target exists
+ */
 type Transfer = (
   api: ApiClient,
   entry: DirEntry,
@@ -72,7 +76,7 @@ type Transfer = (
   isForced: boolean,
 ) => Promise<boolean>;
 
-/** Another client can write the key again and again. */
+/** The maximum number of attempts for one key. Another client can write the key again and again. */
 const ATTEMPTS_MAX = 10;
 
 async function moveKey(

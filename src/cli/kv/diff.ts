@@ -7,7 +7,7 @@ import { checkArgumentCount, Failure, type Command } from "../command.ts";
 import { readEntries } from "./key-pages.ts";
 import { withoutLeadingSlash } from "./kv-api.ts";
 
-/** Exit code if there are differences. */
+/** The exit code if there are differences. */
 const DIFFERENT = 2;
 
 export const kvDiff: Command = {

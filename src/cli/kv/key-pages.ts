@@ -8,7 +8,7 @@ import type { ApiClient } from "../api/api-client.ts";
 import { prefixErrors } from "../command.ts";
 import { listKeys, readPrefix, type PageOptions } from "./kv-api.ts";
 
-/** Values have up to 512 KiB each. */
+/** The maximum number of entries that are read at once. Values have up to 512 KiB each. */
 const ENTRIES_MAX = 32;
 const NAMES_MAX = 5000;
 

@@ -39,7 +39,11 @@ export interface WriteOptions {
   readonly signal?: AbortSignal;
 }
 
-/** @returns false if the condition in `options` is not met */
+/**
+ * Writes the value of a key.
+ *
+ * @returns false if the condition in `options` is not met
+ */
 export async function putKey(
   api: ApiClient,
   key: string,
@@ -71,7 +75,11 @@ export async function putKey(
   return response.includes("true");
 }
 
-/** @returns false if the key's ModifyIndex is not `cas` */
+/**
+ * Deletes a key, or with `recurse` all keys with this prefix.
+ *
+ * @returns false if the key's ModifyIndex is not `cas`
+ */
 export async function deleteKeys(
   api: ApiClient,
   key: string,
@@ -206,7 +214,10 @@ function decodeFound<T>({ status, body }: ApiResponse, decode: (json: string) =>
 
 const keyPath = (key: string): string => `/v1/kv/${key}`;
 
-/** Commands that read or delete accept a key with a leading slash; keys are stored without it. */
+/**
+ * Removes a leading slash. Commands that read or delete accept a key with one, but keys are stored
+ * without it.
+ */
 export function withoutLeadingSlash(key: string): string {
   return key.startsWith("/") ? key.slice(1) : key;
 }

@@ -16,7 +16,11 @@ import { Failure } from "../command.ts";
 const encodeOps = jsonEncoder(ApiTxnOps);
 const decodeResponse = jsonDecoder(TxnResponse, { unknown: "ignore" });
 
-/** @throws {Failure} if the key has no path: transactions cannot wait for changes */
+/**
+ * Checks that a key can be watched with a blocking query.
+ *
+ * @throws {Failure} if the key has no path: transactions cannot wait for changes
+ */
 export function checkCanWaitFor(key: string): void {
   if (!isRedirectedKey(key)) return;
   throw new Failure(
@@ -26,11 +30,15 @@ export function checkCanWaitFor(key: string): void {
 
 type KeyOp = NonNullable<NonNullable<NonNullable<ApiTxnOps>[number]>["KV"]>;
 
-/** Errors of operations whose condition is not met, and of `get` for an unknown key. */
+/** Matches the errors of operations whose condition is not met, and of `get` for an unknown key. */
 const CONDITION_FAILED =
   /^(?:failed to (?:set|delete|lock|unlock) key |failed (?:to check index, |index check for )|key ".*" doesn't exist$)/s;
 
-/** @returns the entries in the result, or undefined if the condition of the operation is not met */
+/**
+ * Runs a transaction that consists of one KV operation.
+ *
+ * @returns the entries in the result, or undefined if the condition of the operation is not met
+ */
 export async function runKeyOperation(
   api: ApiClient,
   op: Pick<KeyOp, "Verb" | "Key"> & Partial<KeyOp>,

@@ -7,12 +7,12 @@ import { pause, type Clock } from "../../platform/index.ts";
 import type { ApiClient } from "../api/api-client.ts";
 import type { SessionFields } from "./session.ts";
 
-/** Wait of one blocking query during an acquisition without a timeout. */
+/** The wait time of one blocking query during an acquisition without a timeout. */
 const QUERY_WAIT_MS = 15_000;
 const RETRY_MS = 1000;
 /**
- * Errors that may be temporary: the agent responds with an error, or is unreachable during a
- * restart.
+ * The codes of errors that may be temporary: the agent responds with an error, or is unreachable
+ * during a restart.
  */
 const TEMPORARY = new Set(["request/refused", "net/dial"]);
 
@@ -36,7 +36,11 @@ export interface DistributedLock {
   readonly announcement: string;
   /** The fields of a session that excludes other holders for `EXCLUSIVE_MS` after each renewal. */
   readonly session: SessionFields;
-  /** @returns undefined after the timeout */
+  /**
+   * Waits until the session holds the lock.
+   *
+   * @returns undefined after the timeout
+   */
   acquire(session: string, signal: AbortSignal): Promise<AcquiredLock | undefined>;
   /** Waits for a change after `lastIndex`, and returns whether the session still holds the lock. */
   waitForChange(
@@ -59,7 +63,11 @@ export interface DistributedLock {
  */
 export type NextWait = () => number | undefined;
 
-/** @param timeoutMs undefined: no timeout */
+/**
+ * Returns a function that tells how long the next query of an acquisition may wait.
+ *
+ * @param timeoutMs undefined: no timeout
+ */
 export function acquireTimeout(clock: Clock, timeoutMs: number | undefined): NextWait {
   const startedAt = clock.now();
   let isFirst = true;

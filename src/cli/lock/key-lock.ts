@@ -11,7 +11,7 @@ import { prefixMessage, type DistributedLock, type LockOptions } from "./distrib
 import { EXCLUSIVE_MS } from "./lease.ts";
 
 const LOCK_FLAGS = 3304740253564472344n;
-/** Pause before the next attempt while a lock-delay prevents the acquisition of a free lock. */
+/** The pause before the next attempt while a lock-delay prevents the acquisition of a free lock. */
 const LOCK_DELAY_RETRY_MS = 5000;
 const UNKNOWN_RETRY_MS = 250;
 

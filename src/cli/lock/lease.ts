@@ -8,7 +8,10 @@
 import { every, type Clock } from "../../platform/index.ts";
 import type { KeySession } from "./session.ts";
 
-/** Longer than the election of a leader. */
+/**
+ * How long a holder uses its lock without a confirmation. It is longer than the election of a
+ * leader.
+ */
 export const LEASE_MS = 14_000;
 /** Time between SIGTERM and SIGKILL. */
 export const GRACE_MS = 5000;

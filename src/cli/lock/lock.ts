@@ -171,7 +171,11 @@ async function acquire(
   }
 }
 
-/** @returns the exit code */
+/**
+ * Runs the child program until it exits, the lock is lost or the user interrupts the command.
+ *
+ * @returns the exit code
+ */
 async function runProgram(
   context: CommandContext,
   words: readonly string[],
@@ -218,7 +222,11 @@ async function runProgram(
   return 0;
 }
 
-/** @returns the reason to stop the program, or undefined after it has exited */
+/**
+ * Waits until the program exits or must be stopped.
+ *
+ * @returns the reason to stop the program, or undefined after it has exited
+ */
 function waitForExit(
   exited: Promise<unknown>,
   { lost, interrupted }: { readonly lost: AbortSignal; readonly interrupted: Interruption },

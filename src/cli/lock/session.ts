@@ -8,7 +8,7 @@ import { deadlineSignal, pause, type Clock } from "../../platform/index.ts";
 import type { ApiClient } from "../api/api-client.ts";
 
 const TTL_MS = 15_000;
-/** Delay after a failed renewal. */
+/** The delay before a failed renewal is repeated. */
 const RETRY_MS = 1000;
 /** Limits how long an agent that does not respond delays the end of the command. */
 const DESTROY_TIMEOUT_MS = 5000;
@@ -36,7 +36,11 @@ export interface SessionFields {
   readonly TTL?: string;
 }
 
-/** @throws {RollcallError} if the session cannot be created. Disposing it never throws. */
+/**
+ * Creates a session, and renews it until it is disposed.
+ *
+ * @throws {RollcallError} if the session cannot be created. Disposing it never throws.
+ */
 export async function openSession(
   api: ApiClient,
   clock: Clock,

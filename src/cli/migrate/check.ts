@@ -74,7 +74,9 @@ async function readDatacenter(context: CommandContext): Promise<Omit<Facts, "con
   return { snapshot, cluster: await readCluster(api, alive) };
 }
 
-/** Stand for settings that agents often get as flags. The files override them. */
+/**
+ * Placeholders for settings that agents often get as flags. The configuration files override them.
+ */
 const USUAL_FLAGS = { data_dir: "/nonexistent", bind_addr: "127.0.0.1" };
 
 async function checkConfig({ args, platform }: CommandContext): Promise<Facts["config"]> {

@@ -38,7 +38,11 @@ export function detectorsOf(row: Detection): (readonly [keyof Detectors, Detecto
 export const isAcceptable = (id: string): boolean =>
   ROWS.some(([other, row]) => other === id && "allows" in row);
 
-/** @param accepted the rows whose changes from denied to allowed the user wants */
+/**
+ * Runs all detectors on the facts, and collects what they found and what they could not check.
+ *
+ * @param accepted the rows whose changes from denied to allowed the user wants
+ */
 export function runDetectors(
   facts: Facts,
   accepted: readonly string[] = [],

@@ -28,7 +28,10 @@ export interface AccessChanges {
   readonly lost: string[];
 }
 
-/** Neither a snapshot nor the members tell the default policy. */
+/**
+ * The default ACL policies, both of which are checked: neither a snapshot nor the members tell
+ * which one applies.
+ */
 const DEFAULT_POLICIES = ["deny", "allow"] as const;
 
 const byFoldedName = (names: Iterable<string>): ReadonlyMap<string, readonly string[]> =>

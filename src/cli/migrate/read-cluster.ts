@@ -71,6 +71,8 @@ const FAILED = 4;
 const UNHEALTHY = 429;
 
 /**
+ * Downloads a snapshot of the servers' state.
+ *
  * @throws {RollcallError} that names the permission, if the token lacks it
  * @throws {Failure} with the exit code 2 between a change of the servers and the next write, when
  *   Consul takes no snapshot
@@ -93,6 +95,8 @@ export async function downloadSnapshot(api: ApiClient): Promise<Uint8Array> {
 }
 
 /**
+ * Reads the facts about the running agents of the datacenter.
+ *
  * @param aliveNodes the agents that the catalog lists as alive. The list of members omits those
  *   that the token may not read, without an error.
  * @throws {RollcallError} that names the permission, if the token lacks it

@@ -23,7 +23,7 @@ export interface Report {
 
 interface AgentRow {
   readonly Name: string;
-  /** `Rollcall`, or `Consul` with its version. */
+  /** The program that the agent runs: `Rollcall`, or `Consul` with its version. */
   readonly Program: string;
 }
 
@@ -152,7 +152,10 @@ function conclusionOf({ Ready, NextServer, Findings, Steps }: Report): string {
   return `Nothing blocks the move.${NextServer === "" ? "" : ` The next server is ${NextServer}.`}`;
 }
 
-/** Does not break a command in quotes, so that it can be copied. */
+/**
+ * Breaks a text into lines. It does not break a command in quotes, so that the command can be
+ * copied.
+ */
 function wrap(prefix: string, text: string): string {
   const lines: string[] = [];
   for (const [word] of text.matchAll(/(?:"[^"\n]*"|\S)+/g)) {

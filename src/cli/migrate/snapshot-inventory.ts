@@ -72,7 +72,11 @@ export class SnapshotInventory {
   }
 }
 
-/** @throws {RollcallError} if the archive is incomplete or a checksum is wrong */
+/**
+ * Decodes a snapshot archive and collects its inventory.
+ *
+ * @throws {RollcallError} if the archive is incomplete or a checksum is wrong
+ */
 export async function takeInventory(archive: Uint8Array): Promise<SnapshotInventory> {
   const inventory = new SnapshotInventory();
   const addFault = (error: unknown): void => void inventory.faults.add(messageOf(error));

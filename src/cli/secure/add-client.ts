@@ -76,6 +76,8 @@ const readAgentConfig = async (disk: Disk, directory: string): Promise<string> =
   Buffer.from((await disk.read(`${directory}/agent.hcl`)) ?? "").toString("utf8");
 
 /**
+ * Reads the name of the datacenter from the configuration of the client agents.
+ *
  * @throws {Failure} unless the clients' configuration exists, and has no token that writes nodes
  */
 async function readDatacenter(disk: Disk, root: string): Promise<string> {

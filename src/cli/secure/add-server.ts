@@ -120,7 +120,11 @@ function nextName(servers: readonly IssuedCertificate[]): string {
   return `server-${Math.max(servers.length, ...numbers) + 1}`;
 }
 
-/** @throws {Failure} if a rotation of the key has changed only some of the files */
+/**
+ * Checks that the configurations in the directory have the same gossip key.
+ *
+ * @throws {Failure} if a rotation of the key has changed only some of the files
+ */
 async function checkGossipKeys(
   disk: Disk,
   root: string,
@@ -184,7 +188,11 @@ function adaptConfig(text: string, server: NewServer): string {
   });
 }
 
-/** @throws {Failure} if an operator has added a setting that two servers cannot share */
+/**
+ * Checks that a server's configuration can serve as the template for another server.
+ *
+ * @throws {Failure} if an operator has added a setting that two servers cannot share
+ */
 function checkShareable(path: string, text: string, addresses: readonly string[]): void {
   const shared = OWN_LINES.reduce((rest, [line]) => rest.replace(line, ""), text);
   const hasAddress = (value: Value): boolean =>

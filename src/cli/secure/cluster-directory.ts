@@ -41,6 +41,8 @@ const DAY_MS = 86_400_000;
 const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
 
 /**
+ * Reads the certificate authority and the other files of the cluster's directory.
+ *
  * @throws {Failure} if a file is missing, or if agents would refuse the certificates of the
  *   authority
  */

@@ -138,7 +138,11 @@ export async function writeNewDirectory(
   }
 }
 
-/** @throws {Failure} */
+/**
+ * Checks that a directory is empty or does not exist.
+ *
+ * @throws {Failure}
+ */
 export async function requireEmptyDirectory(disk: Disk, path: string): Promise<void> {
   if (((await disk.list(path)) ?? []).length === 0) return;
   throw new Failure(`The directory ${path} is not empty. Nothing was written.`);
@@ -146,7 +150,11 @@ export async function requireEmptyDirectory(disk: Disk, path: string): Promise<v
 
 const isIp = (text: string): boolean => parseIp(text) !== undefined;
 
-/** @throws {Failure} unless the address of a server is an IP address or a host name */
+/**
+ * Checks an address that the user has given for a server.
+ *
+ * @throws {Failure} unless the address of a server is an IP address or a host name
+ */
 export function checkAddress(address: string): void {
   if (/^[\w.-]+$/.test(address) || isIp(address)) return;
   throw new Failure(
@@ -274,6 +282,9 @@ telemetry {
 }
 
 /**
+ * Returns the shell script that sets the environment variables with which commands reach the
+ * cluster.
+ *
  * @param server "" keeps the address of the environment
  * @param token with all permissions; without one, that of the environment stays in use
  */

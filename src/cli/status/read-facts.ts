@@ -32,10 +32,17 @@ export interface Facts {
   readonly storage: Fact<StorageUsage>;
 }
 
-/** Autopilot's status for a complete response in which a server is unhealthy. */
+/**
+ * The HTTP status with which autopilot's endpoint sends a complete response in which a server is
+ * unhealthy.
+ */
 const UNHEALTHY = 429;
 
-/** @throws {RollcallError} if the settings of the connection are invalid */
+/**
+ * Reads the facts about the cluster, as far as they arrive within `timeoutMs`.
+ *
+ * @throws {RollcallError} if the settings of the connection are invalid
+ */
 export async function readFacts(context: CommandContext, timeoutMs: number): Promise<Facts> {
   const config = await readApiConfig(context);
   using api = new ApiClient(config, context.platform, context.setAdvice);

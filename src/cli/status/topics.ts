@@ -8,7 +8,8 @@ import { DATA_SHARE, hasTemporaryData, type ServerReport } from "../../model/ind
 import type { Fact, Facts } from "./read-facts.ts";
 
 /**
- * Worst first. An unknown topic can hide a critical problem, so it counts as worse than a warning.
+ * The levels of a topic, worst first. An unknown topic can hide a critical problem, so it counts as
+ * worse than a warning.
  */
 const LEVELS = ["critical", "unknown", "warning", "ok"] as const;
 export type Level = (typeof LEVELS)[number];

@@ -47,7 +47,11 @@ export async function saveKeyPair(
   stdout(`==> Saved ${files.certificate}\n==> Saved ${files.privateKey}\n`);
 }
 
-/** @throws {Failure} if a file exists */
+/**
+ * Checks that neither the certificate's file nor the key's file exists yet.
+ *
+ * @throws {Failure} if a file exists
+ */
 export async function checkAbsence(disk: Disk, files: KeyPairFiles): Promise<void> {
   const existing = await existingFile(disk, files);
   if (existing !== undefined) throw new Failure(`${existing} already exists.`);

@@ -4,7 +4,10 @@ import { deadlineSignal } from "../../platform/index.ts";
 import { Failure, type Command, type CommandContext } from "../command.ts";
 import { flag } from "../flags.ts";
 
-/** DNS, HTTP, HTTPS, gRPC, gRPC with TLS, LAN gossip, WAN gossip, and RPC. */
+/**
+ * The ports that are tested by default: DNS, HTTP, HTTPS, gRPC, gRPC with TLS, LAN gossip, WAN
+ * gossip, and RPC.
+ */
 const DEFAULT_PORTS = "8600,8500,8501,8502,8503,8301,8302,8300";
 const TIMEOUT_MS = 5000;
 

@@ -280,7 +280,7 @@ function Answer({ dc, answer }: { readonly dc: string; readonly answer: Answers 
     </section>
   );
 }
-/** Further tokens are shown after a click. */
+/** The number of tokens that are shown at first. Further tokens are shown after a click. */
 const ALLOWED_MAX = 20;
 
 function OwnToken({ own }: { readonly own: ACLToken | undefined }) {

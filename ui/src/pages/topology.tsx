@@ -48,7 +48,11 @@ const KINDS: Readonly<Record<string, string>> = {
   "terminating-gateway": "terminating gateway",
 };
 
-/** @param input reading starts again when it changes */
+/**
+ * Reads data about a service at intervals, as a hook.
+ *
+ * @param input reading starts again when it changes
+ */
 const usePolled = <T,>(
   { service, dc }: Subject,
   read: (options: ReadOptions) => Promise<T>,

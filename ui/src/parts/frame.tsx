@@ -251,7 +251,10 @@ function Banner() {
   );
 }
 
-/** Screen readers hear about new problems, but not about every update. */
+/**
+ * The delay before a new title is announced, so that screen readers hear about new problems, but
+ * not about every update.
+ */
 const ANNOUNCE_MS = 10_000;
 
 function Announcement() {

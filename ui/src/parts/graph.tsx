@@ -21,7 +21,7 @@ export interface GraphColumn {
 export interface GraphEdge {
   readonly from: string;
   readonly to: string;
-  /** `closed` is like `denied`, but needs no work. */
+  /** The style of the line. `closed` is like `denied`, but needs no work from the user. */
   readonly kind?: "plain" | "denied" | "closed" | "dashed";
   /** The weight of the edge, from 0 to 1. A higher one makes the line wider. */
   readonly weight?: number;
@@ -36,7 +36,7 @@ interface GraphProps {
 type Anchor = Readonly<Record<"left" | "right" | "y", number>>;
 type Anchors = Readonly<Record<string, Anchor>>;
 
-/** graph.css has the same distance between columns. */
+/** The distance between columns. graph.css has the same value. */
 const GAP_PX = 64;
 /** The middle of the first line of a card. */
 const ANCHOR_PX = 19;

@@ -37,7 +37,11 @@ export function useHold(): Hold {
   };
 }
 
-/** @param reset the list is sorted again when this text changes: the user's own filter and order */
+/**
+ * Returns the items in sorted order, or in their previous order while the user is in the list.
+ *
+ * @param reset the list is sorted again when this text changes: the user's own filter and order
+ */
 export function useHeldOrder<T>(
   sorted: readonly T[],
   keyOf: (item: T) => string,
@@ -61,7 +65,7 @@ export function useHeldOrder<T>(
   };
 }
 
-/** Items without a place in `keys` are last. */
+/** Sorts items into the order of `keys`. Items without a place in `keys` are last. */
 export function inOrder<T>(
   items: readonly T[],
   keyOf: (item: T) => string,

@@ -30,6 +30,8 @@ export function useVersions(name: string, index: number): readonly KvVersion[] {
 }
 
 /**
+ * Describes how long ago a time was.
+ *
  * @param time as in RFC 3339
  * @returns `3 min ago`
  */

@@ -42,7 +42,10 @@ const edgesAt = (side: Side, service: string, { Edges }: UsageReport): readonly 
       : isFrom(edge, service) && !isSame(edge.To, service),
   );
 
-/** Failing services come first, so that the limit of cards never hides them. Nodes come last. */
+/**
+ * Sorts the edges of one side of the graph. Failing services come first, so that the limit of cards
+ * never hides them. Nodes come last.
+ */
 function sorted(side: Side, edges: readonly UsageEdge[]): readonly UsageEdge[] {
   const rank = (edge: UsageEdge): number => {
     if (isNodeAt(side, edge)) return 3;

@@ -6,7 +6,11 @@ import type { Page } from "../routes.ts";
 import { TextFilter } from "./filters.tsx";
 import "./mesh-tabs.css";
 
-/** @param children controls after the filter */
+/**
+ * Renders the tabs of the mesh's lists, and the filter.
+ *
+ * @param children controls after the filter
+ */
 export function MeshTabs({ children }: { readonly children?: ComponentChildren }) {
   const dc = datacenter.value;
   const tabs: Readonly<Record<string, Page>> = {

@@ -9,7 +9,7 @@ import { rowHeightPx } from "../preferences.ts";
 
 /** Tables up to this size are rendered completely, which also lets the browser search in them. */
 const COMPLETE_MAX = 150;
-/** Rendered rows above and below the visible ones. */
+/** The number of rows that are rendered above and below the visible ones. */
 const MARGIN_ROWS = 15;
 /**
  * The number of new or removed rows above which they are rendered in two steps. The first step

@@ -20,7 +20,10 @@ import { StatusIcon } from "./status-icon.tsx";
 
 const RESULTS_MAX = 5;
 
-/** Preact's types allow this role only together with a `<datalist>`. */
+/**
+ * The attributes of the search field. Preact's types allow this role only together with a
+ * `<datalist>`.
+ */
 const COMBOBOX: object = { type: "search", role: "combobox" };
 
 interface Result {

@@ -2,7 +2,11 @@
 import { wallMs } from "../browser.ts";
 import { dayOf, duration, timeOfDay } from "../time.ts";
 
-/** @param ms time at which it began; 0 if that is unknown */
+/**
+ * Renders the cell that shows how long a problem has lasted.
+ *
+ * @param ms time at which it began; 0 if that is unknown
+ */
 export function Since({ ms }: { readonly ms: number }) {
   if (ms === 0) return null;
   return (

@@ -9,7 +9,7 @@ import { startSteeredCluster, type SteeredCluster } from "./steered-cluster.ts";
 const NAMES_PER_ROUND = 120;
 /** Two rounds then fill the ring of 512 recent events. */
 const EVENTS_PER_NAME = 3;
-/** Of a table in the last round. */
+/** The largest accepted growth of a table in the last round. */
 const GROWTH_MAX = NAMES_PER_ROUND / 3 - 1;
 /** Longer than the lifetimes of tombstones, of the history and of unused refreshes. */
 const ROUND_MS = 21 * 60_000;

@@ -132,7 +132,7 @@ test.each(ROWS)(
     FAULTS[fault]?.(faulty === used ? cluster.used : cluster.leader, cluster);
     const faultAt = clock.now();
     /**
-     * By program: the last time after the fault at which it lacked a change that was started two
+     * The last time after the fault at which each program lacked a change that was started two
      * intervals before.
      */
     const outdatedMs: Record<string, number> = {};

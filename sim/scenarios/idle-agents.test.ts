@@ -12,7 +12,7 @@ import { startDefaultCluster } from "./default-cluster.ts";
 const DURATION_S = 60;
 
 test("idle agents wake up only a few times a second", async () => {
-  /** By host: the milliseconds in which it has run. */
+  /** The milliseconds in which each host has run, by its address. */
   const wakeUps = new Map<string, Set<number>>();
   let record = (_host: string): void => {};
   const after = HostClock.prototype.after;

@@ -19,9 +19,6 @@ export function zeroFactory(schema: FieldSchema): () => unknown {
  * Returns a function that creates a record with zero values, even if the schema is nullable. Fields
  * have the schema's order. Each record is a copy of a template, because V8 turns an object into a
  * dictionary if many fields are added one by one.
- *
- * Records are copies of a template: V8 turns an object into a dictionary if many fields are added
- * one by one.
  */
 export function zeroRecordFactory(struct: FieldSchema): () => Record<string, unknown> {
   const fields = Object.entries(struct.properties ?? {}).map(([name, field]) => ({

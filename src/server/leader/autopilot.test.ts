@@ -16,7 +16,7 @@ const statsWith = (kind: Condition["kind"], lastIndex: number): RaftStats => {
   return raftStatsOf({ condition, lastContactMs: 10, lastTerm: 1, lastIndex } as Consensus, false);
 };
 
-/** By default, `MinQuorum` permits each removal. */
+/** Sets up autopilot for these servers. By default, `MinQuorum` permits each removal. */
 function setup(
   ids: readonly string[],
   servers: readonly Server[],

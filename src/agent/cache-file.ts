@@ -35,9 +35,9 @@ const UNCHANGED_INTERVAL_MS = 600_000;
 const SHUTDOWN_MAX_MS = 2000;
 
 const EMPTY_RECORD = {
-  /** SHA-256 of the cache key. */
+  /** The SHA-256 hash of the cache key. */
   Key: "",
-  /** SHA-256 of the token's secret. */
+  /** The SHA-256 hash of the token's secret. */
   Reader: "",
   /** The permissions of the token that read the result, as its `ResolvedToken.fingerprint`. */
   Permissions: "",

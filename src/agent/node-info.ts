@@ -100,7 +100,10 @@ async function repairCopies(
   await writeIdFile(disk, dataDir, id);
 }
 
-/** Files with an ID of a Linux machine, in Consul's order. Only root can read the first one. */
+/**
+ * The files that contain an ID of a Linux machine, in the order in which Consul tries them. Only
+ * root can read the first file.
+ */
 const HOST_ID_FILES = [
   "/sys/class/dmi/id/product_uuid",
   "/etc/machine-id",

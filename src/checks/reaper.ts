@@ -40,7 +40,10 @@ export interface DueService {
   readonly checkId: string;
 }
 
-/** Returns the definition's time, at least the minimum, or 0 if it has none. */
+/**
+ * Returns after how many milliseconds in the status critical a check's service is deregistered: the
+ * definition's time, but at least the minimum, or 0 if the definition has none.
+ */
 export function deregisterAfterMs(definition: CheckDefinition): number {
   const afterMs = definition.DeregisterCriticalServiceAfter / MILLISECOND;
   return afterMs > 0 ? Math.max(afterMs, MIN_DEREGISTER_AFTER_MS) : 0;

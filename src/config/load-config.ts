@@ -137,7 +137,10 @@ async function mergeAndValidate({ fragments, devMode, platform }: Sources): Prom
   };
 }
 
-/** A missing directory is valid: the agent creates it. */
+/**
+ * Returns the error text if the data directory cannot be used, or undefined. A missing directory is
+ * valid: the agent creates it.
+ */
 async function findDataDirError(
   settings: Settings,
   devMode: boolean,

@@ -40,7 +40,7 @@ export interface AnswerBlock extends EncodedRecord {
    * A number that is equal for answers with the same SRV target, or -1 for other types of records.
    */
   readonly targetId: number;
-  /** All additional records of this answer. */
+  /** All additional records that belong to this answer record. */
   readonly full: Blocks;
   /**
    * The additional records to send if space is limited: an address of the target, and CNAMEs on the

@@ -73,8 +73,8 @@ export function metaRecords(node: Node, name: Name, ttlS: number): RecordOf<"TXT
 }
 
 /**
- * Returns `key=value`. A backtick escapes "=" and outer spaces in the key; backticks are doubled in
- * both.
+ * Formats a pair of node metadata as `key=value` for a TXT record. A backtick escapes "=" and outer
+ * spaces in the key; backticks are doubled in both.
  */
 export function metaText(key: string, value: string): string {
   if (key.toLowerCase().startsWith(PLAIN_KEY_PREFIX)) return value;

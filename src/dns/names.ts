@@ -156,7 +156,10 @@ function isLabelStart(name: Name, offset: number): boolean {
   return at === offset;
 }
 
-/** Ignores case. Length bytes are not affected, because they are smaller than any letter. */
+/**
+ * Reports whether a name ends with a suffix, ignoring case. That does not affect the length bytes
+ * of labels, because they are smaller than any letter.
+ */
 function endsWithBytes(name: Name, suffix: Name, from: number): boolean {
   for (let i = 0; i < suffix.length; i++) {
     if (lowerCase(name[from + i] ?? 0) !== lowerCase(suffix[i] ?? 0)) return false;

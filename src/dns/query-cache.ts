@@ -20,7 +20,7 @@ export class QueryCache<T> {
     return entry !== undefined && isSameQuery(entry.packet, packet) ? entry.value : undefined;
   }
 
-  /** Copies the packet. Replaces an entry with the same hash. */
+  /** Caches a value for a copy of the query packet. It replaces an entry with the same hash. */
   set(packet: Uint8Array, value: T): void {
     if (packet.length > PACKET_MAX_BYTES) return;
     this.#byHash.set(hashQuery(packet), { packet: packet.slice(), value });

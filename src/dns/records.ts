@@ -54,7 +54,7 @@ export const RECORD_TYPES = {
   },
 } as const;
 
-/** Types that occur only in queries or, like OPT, have their own encoding. */
+/** The record types that occur only in queries or, like OPT, have their own encoding. */
 export const QUERY_TYPES = { OPT: 41, AXFR: 252, ANY: 255 } as const;
 
 export type RecordTypeName = keyof typeof RECORD_TYPES;

@@ -63,7 +63,8 @@ import { UDP_PLAIN_ANSWERS_MAX } from "./truncate.ts";
 const RESOLVED_RECORDS_PLAIN_MAX = 5;
 
 /**
- * Returns approximate bytes. A record of about 32 bytes needs 16 times as many with its objects.
+ * Estimates the memory of a reply in bytes. A record of about 32 bytes needs 16 times as many with
+ * its objects.
  */
 const memoryOf = ({ total, additional }: CompiledReply): number =>
   1024 + 16 * (total.sizeBytes + additional.sizeBytes);
@@ -375,8 +376,9 @@ export class Resolver {
   }
 
   /**
-   * Builds a reply. Its catalog result has an account from the first other name that the reply
-   * needs: on a client agent, each query has a copy of its own, which can have megabytes.
+   * Builds the reply to a question from a catalog result. If the reply needs other names to be
+   * resolved, the result counts against a memory account meanwhile: on a client agent, each query
+   * has a copy of its own, which can have megabytes.
    *
    * @throws {LimitError} `memory_requests`
    */

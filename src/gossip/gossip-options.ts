@@ -73,7 +73,7 @@ export interface GossipOptions {
    * machine.
    */
   readonly advertise?: IpAddress;
-  /** Six version bytes, see `GossipMember.vsn`. */
+  /** The six bytes with this node's protocol versions. See `GossipMember.vsn`. */
   readonly vsn: Uint8Array;
   readonly profile: GossipProfile;
   /** The encryption keys. Packets and streams are encrypted if there are any. */
@@ -207,7 +207,10 @@ export interface GossipProfile {
    * take over only the name of a member that left.
    */
   readonly deadNodeReclaimMs: number;
-  /** Compression of streams. Packets are sent uncompressed. Both are accepted either way. */
+  /**
+   * How streams are compressed. Packets are always sent uncompressed. Compressed messages of both
+   * kinds are accepted with either setting.
+   */
   readonly compression: "lzw" | "none";
   /** Maximum size of a packet, all headers included. */
   readonly packetBytesMax: number;

@@ -18,7 +18,10 @@ export class Keyring {
     for (const key of keys) this.install(key);
   }
 
-  /** The primary key first. Replaced, not modified, on each change. */
+  /**
+   * The installed keys, the primary key first. Each change replaces the array, and does not modify
+   * it.
+   */
   get keys(): readonly GossipKey[] {
     return this.#keys;
   }

@@ -25,7 +25,7 @@ interface LoopLagOptions {
    * shows a stall.
    */
   readonly probeTimeoutMs: number;
-  /** Lag that raises the health score by one more point. */
+  /** The probe interval. Each further interval of lag raises the health score by one more point. */
   readonly probeIntervalMs: number;
   readonly mode: "counts" | "ignored";
   readonly onLag: (lateMs: number) => void;

@@ -17,7 +17,10 @@ interface MembershipDriverOptions {
   readonly broadcasts: Broadcasts;
   readonly awareness: Awareness;
   readonly lag: LoopLag;
-  /** Additional time after a stall, to process refutations that are still in the socket buffer. */
+  /**
+   * The additional time that timers wait after a stall of this process, so that it can handle
+   * refutations that are still in the socket buffer.
+   */
   readonly graceMs: number;
   readonly onMoved: (former: GossipMember) => void;
   readonly delegate: Pick<GossipDelegate, "onJoin" | "onLeave" | "onUpdate" | "onConflict">;

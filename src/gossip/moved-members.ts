@@ -67,7 +67,10 @@ export class MovedMembers implements Disposable {
     for (const name of this.#checks.keys()) this.#end(name);
   }
 
-  /** Starts a check. During one, the member's first address remains the former one. */
+  /**
+   * Starts to check a member whose address has changed. While a check runs, further moves do not
+   * change the former address that it pings.
+   */
   moved(former: GossipMember): void {
     if (this.#checks.has(former.name) || this.#checks.size >= CHECKS_MAX) return;
     const check = {

@@ -64,7 +64,8 @@ interface ProberOptions {
 }
 
 /**
- * Pings per `probeTimeoutMs`. On a healthy network an ack rarely takes longer than a quarter of it.
+ * The number of pings that a probe sends per `probeTimeoutMs`. On a healthy network, an ack rarely
+ * takes longer than a quarter of that timeout.
  */
 const PINGS_PER_TIMEOUT = 4;
 

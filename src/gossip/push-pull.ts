@@ -94,7 +94,10 @@ export class PushPulls {
     }
   }
 
-  /** Replies with our state, then merges the request's. */
+  /**
+   * Answers a push/pull of another member with this node's state, and then merges that member's
+   * state.
+   */
   respond(request: PushPull): StreamResponse {
     const purpose = request.Join ? "join" : "refresh";
     return {

@@ -28,7 +28,7 @@ const OTHER_KEYS_MAX = 1024;
 
 interface OtherKey {
   readonly key: GossipKey;
-  /** The primary key that the member does not have. */
+  /** The primary key of this node, which the member does not have. */
   readonly primary: GossipKey | undefined;
   readonly since: Instant;
 }

@@ -91,7 +91,10 @@ export interface MaintenanceOptions extends Requested {
   readonly token: string;
 }
 
-/** The agent. Changes of services and checks resolve after they were written to the catalog. */
+/**
+ * The local agent, as the HTTP handlers use it. Changes of services and checks resolve after they
+ * were written to the catalog.
+ */
 export interface LocalAgent {
   /**
    * Returns why this server is not ready: its condition, or the lack of its vote. Otherwise
@@ -207,7 +210,12 @@ export interface LocalAgent {
    *
    * @throws {RollcallError} `agent: No node found with name 'x'`
    */
-  /** @param options.pools `wan`: only in the WAN pool */
+  /**
+   * Forces a failed member into the status `left`, or with `prune` removes it from the list of
+   * members.
+   *
+   * @param options.pools `wan`: only in the WAN pool
+   */
   forceLeave(
     node: string,
     options: { readonly prune: boolean; readonly pools: "all" | "wan" },
@@ -290,7 +298,10 @@ export interface HttpContext {
  * the names of objects.
  */
 export interface AuditedRequest {
-  /** Accessor of its token; "" for an unknown token, and without access control. */
+  /**
+   * The accessor ID of the request's token. It is "" for an unknown token, and without access
+   * control.
+   */
   readonly accessor: string;
   readonly method: string;
   readonly path: string;

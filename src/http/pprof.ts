@@ -5,7 +5,7 @@
 import type { HeapProfiler, Profiler, Runtime } from "node:inspector";
 import * as pprof from "pprof-format";
 
-/** Functions, the called one first. */
+/** A call stack of a profile, with the innermost function first. */
 type Stack = readonly Runtime.CallFrame[];
 type Sample = readonly [stack: Stack, ...values: number[]];
 type Unit = readonly [type: string, unit: string];

@@ -209,7 +209,7 @@ export class HttpRequest {
   }
 }
 
-/** Memory of a decoded object, with the default values of its fields. */
+/** The estimated memory of one decoded object, with the default values of its fields. */
 const OBJECT_BYTES = 384;
 const OPEN_OBJECT = 0x7b;
 

@@ -191,8 +191,8 @@ const COMPRESSIONS_MAX = 32;
 /** The waiting and running compressions of the whole process, which has one pool of threads. */
 let compressionCount = 0;
 /**
- * Each queue uses one thread, and they take turns. More threads would take the processors from the
- * event loop, and delay disk calls.
+ * The queues in which responses are compressed. Each uses one thread, and they take turns. More
+ * threads would take the processors from the event loop, and delay disk calls.
  */
 const compressionQueues = Array.from({ length: 4 }, () => new SerialQueue());
 

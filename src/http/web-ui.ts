@@ -132,7 +132,10 @@ function compressedBody(bytes: Uint8Array, type: string): Body {
   };
 }
 
-/** Headers of the built UI. Those in `http_config.response_headers` replace them. */
+/**
+ * Returns the response headers for the files of the web UI. Headers in
+ * `http_config.response_headers` replace them.
+ */
 function headersOf(request: HttpRequest, caching: readonly string[]): readonly string[] {
   const configured = Object.keys(request.config.http.responseHeaders).map((name) =>
     name.toLowerCase(),

@@ -94,7 +94,8 @@ function createRead({ declared, sorted, zero, keepsUnknown }: Layout): StructCod
   };
 
   /**
-   * A struct counts with all of its fields: otherwise a message of few bytes could fill the memory.
+   * Counts a struct against the message's limit of elements, with all of its fields. Otherwise a
+   * message of few bytes could fill the memory.
    */
   const countFields = (from: MsgpackReader, count: number): number => {
     if (count < requiredCount) from.countOmitted(requiredCount - count);

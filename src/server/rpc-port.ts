@@ -20,7 +20,10 @@ import {
 } from "../rpc/index.ts";
 import type { GatewayRoutes } from "./server-pool.ts";
 
-/** Memory for the request, its token and the buffers of the connection. */
+/**
+ * The memory that is reserved for a snapshot connection: for the request, its token and the
+ * buffers.
+ */
 const SNAPSHOT_CONNECTION_BYTES = 192 * 1024;
 
 interface RpcPortOptions {

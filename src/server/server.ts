@@ -284,7 +284,10 @@ function compareClocks(
 /** The parts of a server that `start` adds to those of `createParts`. */
 interface StartedParts extends Entry {
   readonly port: RpcPort;
-  /** Undefined unless this server is configured to bootstrap a cluster. */
+  /**
+   * The component that bootstraps a new cluster. It is undefined unless this server is configured
+   * to do so.
+   */
   readonly bootstrap: Bootstrapper | undefined;
   readonly clockComparison: ClockComparison;
   /** Makes calls fail at once, instead of waiting for a leader. */

@@ -50,7 +50,7 @@ export interface ContainerState {
 
 export interface ContainerServices {
   readonly services: readonly ServiceDefinition[];
-  /** Labels that have no effect, with the reason. */
+  /** The labels of the container that have no effect, each with the reason. */
   readonly problems: readonly string[];
 }
 
@@ -67,7 +67,9 @@ const DEFAULT_CHECK_INTERVAL_NS = 10 * SECOND;
  */
 const HEALTH_TTL_NS = 90 * SECOND;
 const ANY_ADDRESSES = new Set(["", "0.0.0.0", "::"]);
-/** Labels with a meaning of their own. All others become metadata. */
+/**
+ * Matches the names of labels that have a meaning of their own. All other labels become metadata.
+ */
 const RESERVED = /^(?:NAME|ID|TAGS|PORT|IGNORE|CHECK_.*)$/;
 
 /** Returns whether a service with this metadata was registered for a container. */

@@ -110,7 +110,8 @@ interface SharedRead<T> {
 }
 
 /**
- * The reads in flight. Callers with the same key share one, which is aborted with the last of them.
+ * Shares the reads that are in progress. Callers with the same key share one read, which is aborted
+ * when its last caller aborts.
  */
 class SharedReads<T> {
   readonly #reads = new Map<string, SharedRead<T>>();

@@ -237,8 +237,8 @@ export class AntiEntropy implements Disposable {
   }
 
   /**
-   * Compares both sides. Returns false if the servers refuse to return the catalog: changes are
-   * written all the same.
+   * Compares the local state with the catalog. Returns false if the servers refuse to return the
+   * catalog: changes are written all the same.
    */
   async #tryToCompare(): Promise<boolean> {
     try {

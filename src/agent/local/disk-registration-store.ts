@@ -119,7 +119,7 @@ const SIDECAR_PORTS = "sidecar-ports.json";
 const LISTS_MARKER_ID = "rollcall-check-lists";
 const LISTS_MARKER = join(SERVICES, "configs", FILE_FORMATS["1.8"].nameOf(LISTS_MARKER_ID));
 const BROKEN = "broken";
-/** Suffix of files that an interrupted write leaves. They are ignored. */
+/** The suffix of the files that an interrupted write leaves. Such files are ignored. */
 const TEMPORARY = ".tmp";
 
 const decodePorts = (json: string) => jsonDecoder(map(int()), { unknown: "ignore" })(json);

@@ -29,7 +29,10 @@ export class FloodJoin implements Disposable {
     this.update();
   }
 
-  /** Joins missing servers. Called after each change of a server in the LAN pool. */
+  /**
+   * Joins the servers of the LAN pool that are missing in the WAN pool. Called after each change of
+   * a server in the LAN pool.
+   */
   update(): void {
     if (this.#options.pools.wan === undefined || this.#abort.signal.aborted) return;
     this.#isStale = true;

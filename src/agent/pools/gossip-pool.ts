@@ -205,7 +205,7 @@ export function poolsOf({ server, ports }: RuntimeConfig): readonly PoolName[] {
   return server && ports.serfWan > 0 ? ["wan", "lan"] : ["lan"];
 }
 
-/** The default network segment. */
+/** The name of the default network segment, which is the only one. */
 export const SEGMENT = "";
 
 export function poolNodeName({ nodeName, datacenter }: RuntimeConfig, pool: PoolName): string {

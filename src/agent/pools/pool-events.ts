@@ -11,7 +11,11 @@ import { UserEvents } from "../user-events.ts";
 import type { Base } from "../start/base.ts";
 import type { Cluster } from "../start/cluster.ts";
 
-/** @param delegate calls the servers with the agent's own token */
+/**
+ * Creates the component that fires and receives user events (`consul event`).
+ *
+ * @param delegate calls the servers with the agent's own token
+ */
 export function createUserEvents(
   { scope, platform, logger, config }: Base,
   { pools, role, rpcRate }: Cluster,

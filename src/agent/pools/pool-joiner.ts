@@ -146,7 +146,7 @@ function retriedAddresses(config: RuntimeConfig, pool: PoolName): readonly strin
 export interface RetryJoinOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** "LAN" or "WAN", for the log. */
+  /** The name of the pool for the log: "LAN" or "WAN". */
   readonly cluster: string;
   readonly intervalMs: number;
   /** The number of attempts after the first one. 0 means no limit. */

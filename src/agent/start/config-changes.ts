@@ -16,7 +16,10 @@ export interface ConfigChanges {
   readonly setToken: LocalAgent["setToken"];
 }
 
-/** The changes run one at a time, because two concurrent reloads would mix their registrations. */
+/**
+ * Creates the component that applies reloads and other changes of the configuration. The changes
+ * run one at a time, because two concurrent reloads would mix their registrations.
+ */
 export function createConfigChanges(
   base: Base,
   cluster: Cluster,

@@ -10,7 +10,10 @@ export interface MeshCertificates {
   readonly leaves: LeafCertificates;
 }
 
-/** Neither cache calls a server before its first use. */
+/**
+ * Creates the caches of the mesh's root and leaf certificates. Neither cache calls a server before
+ * its first use.
+ */
 export function createMeshCertificates(
   { scope, platform, config, tls, autoTls }: Base,
   { delegate, tokenlessDelegate }: Calls,

@@ -26,7 +26,10 @@ import {
 
 export type WatchParameter = keyof typeof WATCH_PARAMETERS;
 
-/** The given parameters. Only `tag` can have several values. */
+/**
+ * The parameters of a watch, such as `key` or `service`, with their values. Only `tag` can have
+ * several values.
+ */
 export type WatchParameters = ReadonlyMap<WatchParameter, readonly string[]>;
 
 /** Query parameters, not yet URL-encoded. */

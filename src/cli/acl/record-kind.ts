@@ -35,7 +35,7 @@ export interface KindDescription<T extends TSchema, S extends TSchema> {
   readonly showsNotFound?: boolean;
   /** Returns the text to print. `withMetadata` adds the hash and the indexes. */
   readonly format: (record: Static<T>, withMetadata: boolean) => string;
-  /** Returns "" for an empty list. */
+  /** Formats a list of records for the terminal. Returns "" for an empty list. */
   readonly formatList: (entries: readonly Static<S>[], withMetadata: boolean) => string;
 }
 

@@ -68,7 +68,7 @@ export class IncomingQuery {
   }
 }
 
-/** memberlist protocol version that supports relaying. */
+/** The first version of memberlist's protocol in which members relay responses. */
 const RELAY_PROTOCOL = 5;
 
 interface QueryResponderOptions {

@@ -21,7 +21,7 @@ const NORMAL_TIME_MAX = 2 ** 51;
  * millions of messages per second then needs weeks to double the time.
  */
 const STEP_MAX = 2 ** 10;
-/** The last time. A clock that reaches it stops. */
+/** The highest Lamport time. A clock that reaches it stops. */
 const TIME_MAX = Number.MAX_SAFE_INTEGER - 1;
 /** Maximum time in a snapshot file. */
 const STORED_TIME_MAX = 2 ** 52 - 1;

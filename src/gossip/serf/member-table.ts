@@ -33,9 +33,12 @@ interface LeaveDecision {
 
 interface Entry {
   member: SerfMember;
-  /** Lamport time of the last intent that counted; 0 before the first. */
+  /**
+   * The Lamport time of the last accepted intent, which is a member's announcement that it joins or
+   * leaves. It is 0 before the first.
+   */
   statusLTime: number;
-  /** Lamport time of the last leave intent that counted. */
+  /** The Lamport time of the member's last accepted announcement that it leaves. */
   leaveLTime: number;
   /** Time at which memberlist reported that the node had left. */
   leaveTime: Instant | undefined;
@@ -273,7 +276,10 @@ export interface Intent {
   readonly LTime: number;
 }
 
-/** Latest intents of unknown members: an intent can arrive before memberlist reports the member. */
+/**
+ * Keeps the latest join or leave announcement (intent) of each unknown member. An intent can arrive
+ * before memberlist reports the member.
+ */
 export class RecentIntents {
   readonly #byName = new Map<string, Intent & { readonly receivedAt: Instant }>();
 

@@ -49,7 +49,9 @@ export class SerfMembership implements Disposable {
   readonly table: SerfMemberTable;
   readonly #options: SerfMembershipOptions;
   #intention: "staying" | "leaving" = "staying";
-  /** Timers of members to erase after they had time to leave. */
+  /**
+   * The timers that erase members from the table after they have had time to leave, by member name.
+   */
   readonly #pruning = new Map<string, Disposable>();
   /** Callbacks that end the waits for broadcasts. */
   readonly #waits = new Set<() => void>();

@@ -71,7 +71,7 @@ export interface SerfSettings {
    * this many messages or twice the number of members, whichever is higher.
    */
   readonly queueDepthMin: number;
-  /** Queue length that is logged as a warning. */
+  /** The length of a broadcast queue at which a warning is logged. */
   readonly queueDepthWarning: number;
   readonly eventSizeLimit: number;
   /** Whether this node stops if it loses a vote about its name. */

@@ -72,7 +72,7 @@ export class Queries implements Disposable {
   readonly #options: QueriesOptions;
   /** The IDs of recent queries, by which duplicates are recognized. */
   readonly #recent: RecentMessages<number>;
-  /** Local queries by Lamport time, which is unique. */
+  /** The running queries that this node has started, by their Lamport time, which is unique. */
   readonly #running = new Map<number, RunningQuery>();
 
   constructor(options: QueriesOptions) {

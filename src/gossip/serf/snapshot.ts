@@ -130,7 +130,10 @@ export interface SnapshotOptions {
   readonly lastSeenTime: () => number;
 }
 
-/** State from before the restart: members to join, and last seen times. */
+/**
+ * The state that the snapshot file has from before the restart: the members to join again, and the
+ * last seen values of the three Lamport clocks.
+ */
 export interface Recovered {
   readonly members: readonly { readonly name: string; readonly address: string }[];
   readonly clock: number;

@@ -13,7 +13,8 @@ import type { SerfUserEvent } from "./events.ts";
  */
 export const USER_EVENT_BYTES_MAX = 512;
 /**
- * Memory limit for deduplication: a few hundred large events, or the whole ring if they are small.
+ * The memory limit of the recent events that are kept to detect duplicates: a few hundred large
+ * events, or the whole ring buffer if they are small.
  */
 const RECENT_BYTES_MAX = 4 * 1024 * 1024;
 /** Memory cost of an event in addition to its name and payload. */

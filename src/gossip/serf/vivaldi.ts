@@ -96,7 +96,10 @@ const ERROR_SHARE = 0.25;
 const MOVE_SHARE = 0.25;
 const ADJUSTMENT_SAMPLES = 20;
 const LATENCY_SAMPLES = 3;
-/** Distance in seconds at which gravity is one second. */
+/**
+ * The distance from the origin, in seconds, at which gravity pulls a coordinate back by one second.
+ * Gravity keeps coordinates from drifting.
+ */
 const GRAVITY_RHO_S = 150;
 const RTT_MAX_S = 10;
 const ORIGIN = newCoordinate();

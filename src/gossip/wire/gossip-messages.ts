@@ -117,8 +117,8 @@ export const PUSH_PULL_NODE_SCHEMA = struct({
   Addr: bytes,
   Port: uint16,
   /**
-   * A view. With thousands of new ArrayBuffers, V8 marks the whole heap without a pause if a
-   * garbage collection has started.
+   * The member's metadata, decoded as a view into the message. With thousands of new ArrayBuffers,
+   * V8 marks the whole heap without a pause if a garbage collection has started.
    */
   Meta: sharedBytes,
   Incarnation: uint32,

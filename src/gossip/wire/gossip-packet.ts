@@ -47,7 +47,9 @@ export interface UnwrappedPacket {
   readonly rejected: readonly string[];
 }
 export interface UnwrapOptions {
-  /** The primary key first. Empty: encryption is disabled. */
+  /**
+   * The keys to decrypt with, the primary key first. The list is empty if encryption is disabled.
+   */
   readonly keys: readonly GossipKey[];
   /** Whether messages must be encrypted. It is false while a cluster migrates to encryption. */
   readonly verifyIncoming: boolean;

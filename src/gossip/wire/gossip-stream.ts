@@ -238,7 +238,7 @@ export interface PushPull {
   readonly Join: boolean;
   /** All nodes that the sender knows, in any state, including the sender itself. */
   readonly nodes: readonly PushPullNode[];
-  /** User state: Serf's push/pull message. */
+  /** The state of the layer above memberlist, which is Serf's push/pull message. */
   readonly userState: Uint8Array;
 }
 export type StreamMessage =

@@ -34,8 +34,8 @@ const METHODS = ["GET ", "PUT ", "POST ", "DELETE "] as const;
 const REQUEST_LINE = /^(GET|PUT|POST|DELETE) ([!-~\x80-\xff]+) HTTP\/1\.1$/;
 const FIELD = /^([!#$%&'*+.^_`|~0-9A-Za-z-]+):([\t -~\x80-\xff]*)$/;
 /**
- * Headers that change how a connection or a body is read, except for those that `parseHeaders`
- * handles.
+ * The headers that change how a connection or a body is read, except for those that `parseHeaders`
+ * handles. A request with one of them is not plain.
  */
 const NOT_PLAIN_HEADERS = new Set(["transfer-encoding", "expect", "te", "trailer"]);
 /**

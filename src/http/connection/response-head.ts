@@ -1,7 +1,7 @@
 /** Formats the heads of HTTP/1.1 responses as texts with one character for each byte. */
 import { STATUS_CODES } from "node:http";
 
-/** Characters that are invalid in headers. Prevents header injection. */
+/** Matches a character that is invalid in a header. The check prevents header injection. */
 const INVALID_IN_HEADER = /[^\t -~\x80-\xff]/;
 
 /**

@@ -167,7 +167,10 @@ function nameOf({ pathParameter }: HttpRequest, action: keyof typeof ACTIONS): s
   return pathParameter.endsWith(suffix) ? pathParameter.slice(0, -suffix.length) : pathParameter;
 }
 
-/** Resolves `_agent`. The server that runs the query resolves `_ip` and the default. */
+/**
+ * Returns the parameter `?near=`, with `_agent` replaced by this node's name. The server that runs
+ * the query resolves `_ip` and the default.
+ */
 function nearOf({ query, config }: HttpRequest): string {
   const near = query.get("near");
   return near === "_agent" ? config.nodeName : near;

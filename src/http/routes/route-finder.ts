@@ -9,7 +9,7 @@ import { ROUTES } from "./routes.ts";
 import { statusRoutes } from "./status.ts";
 
 /**
- * Parameters for names that a request body can set to any text. Keys are not among them:
+ * The path parameters for names that a request body can set to any text. Keys are not among them:
  * transactions can address each key.
  */
 const NAME_PARAMETERS = new Set(["service", "check", "node", "gateway", "kindAndName"]);

@@ -406,9 +406,9 @@ const BOOTSTRAP_TERM = 1;
 const NEW_CLUSTER_SPEEDUP = 4;
 
 /**
- * Random part of election timeouts, which prevents split votes (paper §5.2). hashicorp/raft uses 1.
- * Less is sufficient here, since pre-votes are randomized too, and a candidate that detects a split
- * vote does not wait.
+ * The random part of election timeouts, as a share of their fixed part. It prevents split votes
+ * (paper §5.2). hashicorp/raft uses 1. Less is sufficient here, since pre-votes are randomized too,
+ * and a candidate that detects a split vote does not wait.
  */
 export const TIMEOUT_SPREAD = 0.5;
 

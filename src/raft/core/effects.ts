@@ -22,7 +22,10 @@ export type CallId = number;
 export const NO_CALL: CallId = 0;
 /** The number by which a reply is matched to the request of another server. */
 export type RpcId = number;
-/** Sequence number of a write, from 1. */
+/**
+ * The sequence number of a write to the disk, starting at 1. The driver reports it back when the
+ * write is durable.
+ */
 export type Ticket = number;
 
 export interface HardState {
@@ -87,7 +90,7 @@ export type Input =
   | Readonly<{ kind: "transfer"; call: CallId; to: ServerId | undefined }>
   | Readonly<{ kind: "impairment"; impairment: Impairment | undefined }>
   | Readonly<{ kind: "persisted"; ticket: Ticket }>
-  /** Answers "load". Empty if the entries no longer exist. */
+  /** The entries that the effect "load" asked for. The list is empty if they no longer exist. */
   | Readonly<{ kind: "loaded"; to: ServerId; entries: readonly Entry[] }>
   | Readonly<{ kind: "snapshotTaken"; snapshot: SnapshotMeta }>
   /**

@@ -22,8 +22,8 @@ export interface AppendEntriesRequest extends Origin {
   readonly entries: readonly Entry[];
   readonly commitIndex: Index;
   /**
-   * An index such that a state with it has all writes that were acknowledged before this request.
-   * hashicorp/raft does not send it.
+   * The index up to which a state must be applied to contain all writes that were acknowledged
+   * before this request. hashicorp/raft does not send it.
    */
   readonly readIndex?: Index;
 }
@@ -75,7 +75,8 @@ export function senderOf(request: Request): ServerId | undefined {
 }
 
 /**
- * Term of the follower's entry at the previous index, and the first index of that term in its log.
+ * Where a follower's log contradicts the leader's: the term of the follower's entry at the
+ * request's previous index, and the first index of that term in its log.
  */
 export interface Conflict {
   readonly term: Term;

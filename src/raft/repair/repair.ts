@@ -89,7 +89,7 @@ export class Repair implements Disposable {
     return this.#writes.run(() => saveDamageMark(this.#options, mark));
   }
 
-  /** Continues the repair. Call it after each step of the core. */
+  /** Takes the next step of a repair, if one is needed. Call it after each step of the core. */
   review(hasState: boolean): void {
     const { damage } = this;
     if (damage !== undefined) return this.#reviewDamage(damage);

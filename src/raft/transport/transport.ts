@@ -27,7 +27,10 @@ import { fromWireResponse } from "./wire-messages.ts";
 
 /** hashicorp/raft's timeout for a command. */
 const COMMAND_TIMEOUT_MS = 10_000;
-/** Timeout of a vote, in short timeouts: the voter writes to its disk before it responds. */
+/**
+ * The timeout of a vote request, as a multiple of `shortTimeoutMs`. The voter writes to its disk
+ * before it responds.
+ */
 const VOTE_TIMEOUTS = 5;
 
 export interface TransportOptions {

@@ -311,7 +311,10 @@ export class SegmentChain implements AsyncDisposable {
     this.#segments.at(-1)?.truncateAfter(index);
   }
 
-  /** Returns the size up to which the file is preallocated. */
+  /**
+   * Preallocates more of the file if a batch needs it, and returns the size up to which the file is
+   * preallocated.
+   */
   async #preallocatedEnd(end: number, batchBytes: number): Promise<number> {
     const { disk, directory, segmentMaxBytes } = this.#options;
     const ahead = end + Math.max(PREALLOCATED_BYTES, PREALLOCATED_BATCHES * batchBytes);

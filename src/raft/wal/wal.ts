@@ -81,7 +81,10 @@ export interface Wal extends AsyncDisposable {
    * @throws {RollcallError} `disk/failed` if files cannot be deleted; the next call tries again
    */
   dropThrough(index: number): Promise<void>;
-  /** Removes all entries. The next one has `index + 1`; `term` is that of `index`. */
+  /**
+   * Removes all entries. The next appended entry gets `index + 1`, and `term` counts as the term of
+   * the entry at `index`.
+   */
   resetTo(index: number, term: number): Promise<void>;
   /**
    * Reads all entries from the disk.

@@ -96,7 +96,7 @@ class SharedQuery {
   readonly #onEmpty: () => void;
   readonly #aborting = new AbortController();
   readonly #callers = new Set<Caller>();
-  /** Callers that need the current index. */
+  /** The callers that wait until the current index is known. */
   #unchecked = new Set<Caller>();
   #isBlocking = false;
   #isChecking = false;

@@ -93,7 +93,10 @@ export class ClientConnection implements Disposable {
   /** The streams of the calls in progress that `interrupt` ends. */
   readonly #movable = new Set<ClientStream>();
   #calls = 0;
-  /** The part of `#calls` that the server should answer at once. */
+  /**
+   * The number of calls in `#calls` that the server should answer at once, because they do not
+   * block.
+   */
   #promptCalls = 0;
   #isRetired = false;
   #hasReply = false;

@@ -279,8 +279,8 @@ export class ConnectionDispatcher implements Disposable {
   }
 
   /**
-   * Performs the handshake. Without `protocols`, the connection begins with a first byte again
-   * inside TLS.
+   * Performs the TLS handshake. Without `protocols`, the client then selects the protocol with
+   * another first byte inside TLS.
    */
   async #secure(accepted: Accepted, protocols?: readonly string[]): Promise<void> {
     const secured = await this.#options.tls.accept(accepted.stream, accepted.peer, protocols);

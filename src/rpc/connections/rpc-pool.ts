@@ -85,7 +85,8 @@ export class RpcPool implements AsyncDisposable {
     connection[Symbol.dispose](),
   );
   /**
-   * The most recent key. Joining and hashing a new one takes longer than the rest of the search.
+   * The key of the most recently used connection, with its parts. Joining and hashing a new key
+   * takes longer than the rest of the search.
    */
   #lastKey: Readonly<{ name: string; address: string; isBulk: boolean; key: string }> | undefined;
   /** The replacement connections that are not established yet. */

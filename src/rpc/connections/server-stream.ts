@@ -87,8 +87,8 @@ const writer = new MsgpackWriter({ maxBytes: LIMITS.reply_size.value, tooLarge: 
 const smallWriter = new MsgpackWriter({ maxBytes: SMALL_REPLY_BYTES });
 
 /**
- * Unused controllers, since creating one costs more than a call. They belong to no stream, because
- * an idle stream with a controller would use twice the memory.
+ * A pool of unused AbortControllers, since creating one costs more than a call. They belong to no
+ * stream, because an idle stream with a controller would use twice the memory.
  */
 const controllers: AbortController[] = [];
 const CONTROLLERS_MAX = 256;

@@ -118,8 +118,8 @@ const INSTANCES = answer(
   {
     Nodes: list(CheckServiceNode),
     /**
-     * Is 1 if the server has applied `Status`. Consul's servers do not, so the caller must filter
-     * itself.
+     * The value is 1 if the server has filtered by `Status`. Consul's servers do not, so the caller
+     * must then filter itself.
      */
     StatusKept: extension(int()),
     Excluded: extension(

@@ -15,7 +15,7 @@ import {
   type TSchema,
 } from "../../model/index.ts";
 
-/** Arguments of every query. Build from `DEFAULT_QUERY`. */
+/** The arguments that every query has. Build them from `DEFAULT_QUERY`. */
 export interface QueryOptions {
   /** The datacenter that answers the query. Empty means the agent's own. */
   readonly Datacenter: string;

@@ -80,8 +80,8 @@ export interface RpcBounds {
   readonly messageBytes: number;
   readonly tooLarge: () => LimitError;
   /**
-   * Total number of elements of all lists and maps, since they use more memory than bytes on the
-   * wire.
+   * The maximum total number of elements in all lists and maps of a message. Elements use more
+   * memory than their bytes on the wire.
    */
   readonly elements: number;
   readonly tooMany: () => LimitError;

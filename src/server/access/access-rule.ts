@@ -20,6 +20,8 @@ import type { FilteredValue, FilteredValues } from "./filtered-values.ts";
  */
 export interface PendingRecords {
   /**
+   * Returns the names that a service instance can have once the pending writes are applied.
+   *
    * @throws {RollcallError} `request/refused` if there are too many, as do the other methods that
    *   return a list
    */

@@ -14,7 +14,10 @@ export interface CaSettings {
   readonly rootLifetimeMs: number;
   /** The number of certificates that may be signed per second. 0 means no limit. */
   readonly csrMaxPerSecond: number;
-  /** Applies without `csrMaxPerSecond`. 0: no limit. */
+  /**
+   * The maximum number of certificates that are signed at the same time, or 0 for no limit. It
+   * applies only without `csrMaxPerSecond`.
+   */
   readonly csrMaxConcurrent: number;
   readonly key: KeySettings;
   /**

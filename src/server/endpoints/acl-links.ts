@@ -137,7 +137,10 @@ function mergeServiceIdentities(
   return sorted([...merged.values()], ({ ServiceName }) => ServiceName);
 }
 
-/** Omits equal records. All have the fields in the order of their schema. */
+/**
+ * Removes duplicate records. It compares their JSON, which works because all have their fields in
+ * the order of the schema.
+ */
 function distinct<T extends object>(
   records: readonly T[],
   nameOf: (record: T) => string,

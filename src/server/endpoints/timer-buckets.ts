@@ -10,7 +10,7 @@ export interface Expiring {
   expire(): void;
 }
 
-/** Everything that times out at one instant. */
+/** The requests that time out at the same instant, and share one timer. */
 export class TimerBucket {
   readonly #waiting = new Set<Expiring>();
   readonly #timer: Disposable;

@@ -132,7 +132,8 @@ export class AclReplicator implements Disposable {
   }
 
   /**
-   * The loops are independent. A new token without its new policy would be refused, and client
+   * Waits until the policies and roles that these records link to have been replicated. The loops
+   * for the types are independent: a new token without its new policy would be refused, and client
    * agents would cache that.
    */
   async #waitForLinks<T>(

@@ -14,7 +14,10 @@ const REQUIRED = ["Host", "CACert", "ServiceAccountJWT"] as const;
 const SERVICE_ACCOUNT = { namespace: text(), name: text(), uid: text() };
 /** An annotation of a service account, which replaces its name. */
 const SERVICE_NAME = "consul.hashicorp.com/service-name";
-/** Kubernetes 1.30 and later name the node of the pod for which they have issued a token. */
+/**
+ * The key under which Kubernetes 1.30 and later name the node of the pod for which they have issued
+ * a token.
+ */
 const NODE_NAME = "authentication.kubernetes.io/node-name";
 const TOKEN_REVIEW = { kind: "TokenReview", apiVersion: "authentication.k8s.io/v1" };
 

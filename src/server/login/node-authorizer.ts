@@ -52,7 +52,10 @@ function assertionFault(assertion: string): string | undefined {
   return findSelectorFault(example, jwt);
 }
 
-/** The variables besides `node`. There are no network segments, and no other partitions. */
+/**
+ * The variables besides `node` that assertions can use. Their values are fixed, because there are
+ * no network segments and no other partitions.
+ */
 const CONSTANTS: ReadonlyMap<string, string> = new Map([
   ["segment", ""],
   ["partition", "default"],

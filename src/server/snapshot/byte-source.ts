@@ -39,7 +39,11 @@ export class ByteSource {
     return bytes.subarray(0, at);
   }
 
-  /** @param text of the error if the stream ends early */
+  /**
+   * Reads exactly `length` bytes from the stream.
+   *
+   * @param text of the error if the stream ends early
+   */
   async readExactly(length: number, text: string): Promise<Uint8Array> {
     const bytes = await this.readUpTo(length);
     if (bytes.length < length) throw refused(text);

@@ -49,6 +49,8 @@ export function encodeTarHeader(file: TarFile, modifiedSeconds: number): Uint8Ar
 }
 
 /**
+ * Decodes the header block of a file in a tar archive.
+ *
  * @returns undefined for a block of zeros
  * @throws {RollcallError} `request/refused`
  */

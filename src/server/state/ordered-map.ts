@@ -79,7 +79,10 @@ export class OrderedMap<V> {
     this.#cacheLast(key, undefined);
     return this.#tree.delete(key);
   }
-  /** Deletes several keys. Deletes neighbors together, which takes a fraction of the time. */
+  /**
+   * Deletes several keys. Neighboring keys are deleted together, which takes a fraction of the
+   * time.
+   */
   deleteAll(keys: readonly string[]): void {
     this.#lastKey = undefined;
     this.#lastValue = undefined;

@@ -153,8 +153,8 @@ export class ResultCache {
   #droppingBytes = 0;
   #dropper: Iterator<readonly [string, Entry]> = this.#dropping.entries();
   /**
-   * Dropped results that had waiters: a change must still wake them, and other callers can share
-   * the result.
+   * The results that were dropped from the cache while queries waited on them. A change must still
+   * wake those queries, and other callers can share the result.
    */
   readonly #watched: Generation = new Map();
   #watchedBytes = 0;

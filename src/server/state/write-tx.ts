@@ -58,7 +58,10 @@ export class WriteTx {
   readonly #watches: WatchRegistry;
   readonly #changed: Set<string>;
   readonly #changedKeys: string[] = [];
-  /** Nodes whose services have this command's index already. */
+  /**
+   * The nodes whose services have been given this command's index already, so that this is done
+   * only once.
+   */
   readonly nodesWithBumpedServices = new Set<string>();
   /** The changes so far, oldest first, from which the transaction can be undone. */
   readonly #undo: RecordChange[];

@@ -54,6 +54,8 @@ export class StateRecording implements Disposable {
   #liveTables: Tables | undefined;
 
   /**
+   * Starts a recording with a copy of the current state.
+   *
    * @throws {RollcallError} `request/refused` if this server's state cannot be used, for example
    *   because it is damaged or has not caught up since its start
    */

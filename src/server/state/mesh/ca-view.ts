@@ -28,7 +28,10 @@ export class CaView {
     return record && decodeConfiguration(record);
   }
 
-  /** Contains private keys. Records no dependency. */
+  /**
+   * Returns the stored states of the CA providers, which contain private keys. The read records no
+   * dependency, so a change wakes no blocking query.
+   */
   providerStates(): readonly CaProviderState[] {
     return this.#tables.caProviderStates.rows.values().map(decodeProviderState);
   }

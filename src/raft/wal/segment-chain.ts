@@ -312,8 +312,8 @@ export class SegmentChain implements AsyncDisposable {
   }
 
   /**
-   * Preallocates more of the file if a batch needs it, and returns the size up to which the file is
-   * preallocated.
+   * Returns the size up to which the file should be preallocated for a batch that ends at `end`. The
+   * result is `end` itself if nothing should be preallocated, as after a failed write.
    */
   async #preallocatedEnd(end: number, batchBytes: number): Promise<number> {
     const { disk, directory, segmentMaxBytes } = this.#options;

@@ -46,7 +46,10 @@ const isAgent = process.argv[2] === "agent";
 if (isAgent) process.on("SIGHUP", () => {});
 if (isAgent) startThreadPool();
 
-/** bin/rollcall passes on its name, which child processes must not inherit. */
+/**
+ * The name under which the user called the program. bin/rollcall passes on its name, which child
+ * processes must not inherit.
+ */
 const calledAs = isSea() ? process.argv0 : (process.env["ROLLCALL_CALLED_AS"] ?? "");
 delete process.env["ROLLCALL_CALLED_AS"];
 

@@ -12,7 +12,8 @@ import { UsedPermissions } from "./used-permissions.ts";
 interface Recording {
   readonly used: UsedPermissions;
   /**
-   * Recorded tokens by their original permissions: filtered results are cached for each authorizer.
+   * The recording copies of tokens, by their original permissions. They are reused because filtered
+   * results are cached for each authorizer.
    */
   readonly tokens: WeakMap<Authorizer, ResolvedToken>;
   endsAt: number;

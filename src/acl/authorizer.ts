@@ -42,7 +42,11 @@ export interface Decision {
 }
 
 export interface Authorizer {
-  /** @param name ignored for resources that have one rule for the whole cluster */
+  /**
+   * Reports whether the permissions grant this access to the resource with this name.
+   *
+   * @param name ignored for resources that have one rule for the whole cluster
+   */
   allows(resource: AclResource, name: string, access: AclAccess): boolean;
   /**
    * Returns whether the access is allowed for every possible name that begins with the prefix
@@ -73,13 +77,13 @@ export interface Authorizer {
 export interface ResolvedToken {
   /** The accessor ID of the token, or "" for a legacy token that no leader has upgraded. */
   readonly accessor: string;
-  /** Tokens with equal permissions have the same object. */
+  /** The token's permissions. Tokens with equal permissions share the same object. */
   readonly authorizer: Authorizer;
   /** Marks a token that has no permissions only because no server responds. */
   readonly isUnresolved?: true;
   /**
-   * Equal for equal permissions, also after a restart. Set, with the expiry, for a token that a
-   * client agent has read from a server.
+   * A text that is equal for equal permissions, also after a restart. It is set, with the expiry,
+   * for a token that a client agent has read from a server.
    */
   readonly fingerprint?: string;
   readonly expiresAtMs?: number;
@@ -224,8 +228,8 @@ class RuleAuthorizer implements Authorizer {
   }
 
   /**
-   * Intentions for `*` apply to all services: one readable service suffices to read them, and all
-   * must be writable.
+   * Finds the rule that decides an access. Intentions for `*` apply to all services: one readable
+   * service suffices to read them, and all must be writable to write them.
    */
   #find(resource: AclResource, name: string, access: AclAccess): SourcedRule | undefined {
     const rules = this.#rules[resource];

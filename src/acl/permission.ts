@@ -111,7 +111,10 @@ export const partlyDeniedError = (
 ): RollcallError =>
   lacksPermission(caller, `'key:${access}' on all keys under ${quoteStart(prefix)}`);
 
-/** A transaction can have a thousand errors. */
+/**
+ * The maximum number of characters of a name that an error quotes. A transaction can have a
+ * thousand errors.
+ */
 const QUOTED_MAX_CHARS = 256;
 const quoteStart = (name: string): string =>
   goQuote(name.length > QUOTED_MAX_CHARS ? `${name.slice(0, QUOTED_MAX_CHARS)}…` : name);

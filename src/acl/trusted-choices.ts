@@ -159,8 +159,9 @@ const extensionsOf = (owner: Pick<ConnectProxyConfig, "EnvoyExtensions"> | null)
   (owner?.EnvoyExtensions ?? []).map(({ Name, Arguments }) => [Name, Arguments ?? {}]);
 
 /**
- * Proxies ignore the case of keys. Templates of bootstrap files insert the other `envoy_*` values,
- * in which a quote starts JSON.
+ * Returns the settings of a proxy that can inject JSON into Envoy's configuration. Proxies ignore
+ * the case of keys. Templates of bootstrap files insert the other `envoy_*` values, in which a
+ * quote starts JSON.
  */
 const envoyJsonIn = (config: ConnectProxyConfig["Config"] | undefined): unknown[] =>
   Object.entries(config ?? {}).filter(([key, value]) =>
@@ -210,6 +211,9 @@ export function privilegedSettingsOf(
 }
 
 /**
+ * Checks that the caller has the permissions for all names, kinds and settings that a write has
+ * chosen.
+ *
  * @param stored as for `privilegedSettingsOf`
  * @throws {RollcallError} `request/forbidden`
  */

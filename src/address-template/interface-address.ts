@@ -83,7 +83,10 @@ export class InterfaceAddress implements Struct {
 
 type Attributes = Readonly<Record<string, (address: InterfaceAddress) => string>>;
 
-/** IPv4 reserves the first and the last address of a network with more than two. */
+/**
+ * Returns how many addresses are reserved at each end of a network. IPv4 reserves the first and the
+ * last address of a network with more than two.
+ */
 const countReserved = ({ addressBits, prefixBits }: Subnet): bigint =>
   addressBits === 32 && prefixBits < 31 ? 1n : 0n;
 

@@ -13,7 +13,7 @@ export type Token = Readonly<{
   constant?: string | bigint;
 }>;
 
-/** Everything between `{{` and `}}`. `source` includes them. */
+/** An action of a template: everything between `{{` and `}}`. `source` includes these braces. */
 export type Action = Readonly<{ source: string; tokens: readonly Token[] }>;
 
 const SPACE = " \t\r\n";

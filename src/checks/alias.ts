@@ -27,7 +27,10 @@ const ALIAS_REFRESH_MS = 60_000;
  */
 const ALIAS_PREFIX_MAX_CHARS = 1_024;
 
-/** A single failed query is normal during a leader election. */
+/**
+ * The number of failed queries that make an alias critical. A single failed query is normal during
+ * a leader election.
+ */
 const FAILURES_BEFORE_CRITICAL = 2;
 const RETRY_MAX_MS = 60_000;
 /** Prevents a busy loop when blocking queries return at once. */

@@ -42,13 +42,18 @@ export interface CheckContext {
   readonly exposedAt?: () => IpAddress | undefined;
   /** Receives every result that passes the thresholds, even if nothing changed. */
   readonly report: (result: CheckResult) => void;
-  /** Required by alias checks without `AliasNode`. */
+  /** Access to this agent's checks. Alias checks without `AliasNode` require it. */
   readonly localChecks?: LocalChecks;
-  /** Required by alias checks with `AliasNode`. */
+  /**
+   * Access to the checks of other nodes in the catalog. Alias checks with `AliasNode` require it.
+   */
   readonly catalogChecks?: CatalogChecks;
 }
 
-/** Dispose to stop its timers, connections and processes. It reports nothing afterwards. */
+/**
+ * A check that has been started. Dispose it to stop its timers, connections and processes. It
+ * reports nothing afterwards.
+ */
 export interface RunningCheck extends Disposable {
   /** Sets status and output. Only TTL checks have it. */
   readonly setTtl?: (result: CheckResult) => void;

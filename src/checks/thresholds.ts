@@ -17,7 +17,10 @@ export interface Thresholds {
   readonly failuresBeforeCritical: number;
 }
 
-/** Consecutive results. After the first result, one of the counts is 0. */
+/**
+ * The numbers of consecutive successes and failures of a check. After the first result, one of the
+ * counts is 0.
+ */
 export interface Streak {
   readonly successes: number;
   readonly failures: number;

@@ -7,7 +7,10 @@ import { MILLISECOND } from "../go/index.ts";
 import type { CheckContext, CheckResult, RunningCheck } from "./check-context.ts";
 import { capturedHead } from "./output.ts";
 
-/** A busy event loop delays timers by less than this. */
+/**
+ * The shortest delay of a timer that counts as a pause of the process. A busy event loop delays
+ * timers by less than this.
+ */
 const PAUSE_MIN_MS = 100;
 
 export function startTtl(context: CheckContext): RunningCheck {

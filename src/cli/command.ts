@@ -87,7 +87,7 @@ export type SignalName = "SIGINT" | "SIGTERM" | "SIGHUP" | "SIGQUIT" | "SIGUSR1"
 export interface ChildRequest {
   /** The program and its arguments. The program is looked up in PATH. */
   readonly argv: readonly [string, ...string[]];
-  /** Added to the environment of this process. */
+  /** The variables that the child gets in addition to the environment of this process. */
   readonly env: Readonly<Record<string, string>>;
   /**
    * The child's standard input. "inherit" is the standard input of this process; with "open", the
@@ -132,7 +132,7 @@ export interface Command {
   /** Help text without the flags. Its first line is `Usage: rollcall <name> …`. */
   readonly usage: string;
   readonly flags: readonly CommandFlag[];
-  /** Printed before the message of a Failure, such as `==> `. */
+  /** A text that is printed before the message of a `Failure`, such as `==> `. */
   readonly failurePrefix?: string;
   /**
    * Runs the command with its parsed flags and arguments.
@@ -245,7 +245,7 @@ export async function readText(
 }
 
 export interface Interruption extends Disposable {
-  /** Aborted by the first signal. */
+  /** A signal that is aborted when the process receives its first interrupt. */
   readonly signal: AbortSignal;
   /** Returns the name of the first signal received. */
   caught(): SignalName | undefined;

@@ -68,7 +68,7 @@ export const checkShape: StructShape = struct(
   },
 );
 
-/** KV replication. Not in Consul. */
+/** The keys of a block that configures KV replication, which Consul does not have. */
 export const replicationShape: StructShape = struct({
   prefix: "string",
   from: "string",

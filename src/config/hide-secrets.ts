@@ -29,7 +29,7 @@ export function withoutSecrets([name, value]: readonly [string, unknown]): [stri
 const SECRET_ARGUMENT =
   /((?:key|token|secret|password)\w*"?)\s*=\s*(?:"(?:[^"\\]|\\.)*"|[^\s&]+)/gi;
 
-/** An option and its value in the command of a shell. */
+/** Matches an option and its value in the command of a shell. */
 const OPTION = /((?:^|\s)--?[\w-]+\s+)(?!-)(?:"[^"]*"|'[^']*'|\S+)/g;
 
 const SECRET_MEMBER = /("\w*(?:key|token|secret|password)\w*"\s*:\s*)"(?:[^"\\]|\\.)*"/gi;

@@ -8,7 +8,7 @@ export interface DnsConfig {
   /** The greatest age of a cached result that DNS may use. 0 means no limit. */
   readonly cacheMaxAgeMs: number;
   readonly nodeTtlS: number;
-  /** Exact names, `prefix*` entries and `*`. */
+  /** The TTL of service records in seconds, by exact service name, `prefix*` or `*`. */
   readonly serviceTtlS: Readonly<Record<string, number>>;
   readonly onlyPassing: boolean;
   readonly aRecordLimit: number;
@@ -42,9 +42,9 @@ export interface DnsConfig {
 /** Settings of the LAN or WAN gossip pool. */
 export interface PoolConfig {
   readonly bindAddr: string;
-  /** Joined once at startup: `host` or `host:port`. */
+  /** The members that are joined once at startup, as `host` or `host:port`. */
   readonly startJoin: readonly string[];
-  /** Retried until one of them responds. */
+  /** The members that are tried again and again until one of them responds. */
   readonly retryJoin: readonly string[];
   readonly retryIntervalMs: number;
   /** The largest number of attempts of `retry_join`. 0 means no limit. */
@@ -64,7 +64,10 @@ export interface PoolConfig {
 export interface GossipConfig {
   readonly lan: PoolConfig;
   readonly wan: PoolConfig;
-  /** Base64. Empty: gossip is not encrypted, unless a keyring file exists. */
+  /**
+   * The gossip encryption key in base64. If it is empty, gossip is not encrypted, unless a keyring
+   * file exists.
+   */
   readonly encrypt: string;
   readonly verifyIncoming: boolean;
   readonly verifyOutgoing: boolean;
@@ -77,7 +80,7 @@ export interface GossipConfig {
 /** TLS of one kind of connection. Files that are not set are "". */
 export interface TlsSettings {
   readonly caFile: string;
-  /** Ignored if `caFile` is set. */
+  /** A directory with the certificates of trusted authorities. It is ignored if `caFile` is set. */
   readonly caPath: string;
   readonly certFile: string;
   readonly keyFile: string;
@@ -95,7 +98,7 @@ export interface TlsSettings {
 }
 
 export interface TlsConfig {
-  /** Connections between agents (port 8300). */
+  /** The TLS settings of the connections between agents (port 8300). */
   readonly rpc: TlsSettings & {
     /** Calls to servers use TLS, and verify the authority of the certificate. */
     readonly verifyOutgoing: boolean;
@@ -168,7 +171,7 @@ export interface TokenSlots {
   readonly default: string;
   /** The token for the agent's own requests. */
   readonly agent: string;
-  /** Accepted by this agent only, also while no server responds. */
+  /** The recovery token. Only this agent accepts it, also while no server responds. */
   readonly agentRecovery: string;
   /** The token with which a server replicates from other datacenters. */
   readonly replication: string;
@@ -222,7 +225,10 @@ export interface RuntimeConfig {
   readonly advertiseAddrWan: string;
   readonly taggedAddresses: Readonly<Record<string, string>>;
   readonly translateWanAddrs: boolean;
-  /** IP addresses. `httpAddrs` and `httpsAddrs` may also have `unix:///path`. */
+  /**
+   * The IP addresses on which the agent serves clients. `httpAddrs` and `httpsAddrs` may also have
+   * `unix:///path`.
+   */
   readonly clientAddrs: readonly string[];
   readonly httpAddrs: readonly string[];
   readonly httpsAddrs: readonly string[];
@@ -305,7 +311,7 @@ export interface RuntimeConfig {
     readonly kvVersions: number;
     /** Size of the memory budget. 0: it follows from the machine. */
     readonly memoryMaxBytes: number;
-    /** The storage quota. 0: it follows from the machine. */
+    /** The storage quota in bytes. With 0, it is computed from the machine's memory. */
     readonly storageMaxBytes: number;
     readonly txnMaxReqLenBytes: number;
   };
@@ -355,7 +361,7 @@ export interface RuntimeConfig {
   readonly rpcHoldTimeoutMs: number;
   readonly enableStreaming: boolean;
   readonly leaveDrainTimeMs: number;
-  /** Longest stop after which a server starts with its data. */
+  /** The longest time for which a server can have been stopped and still start with its data. */
   readonly serverRejoinAgeMaxMs: number;
   readonly logLevel: "TRACE" | "DEBUG" | "INFO" | "WARN" | "ERR";
   readonly logJson: boolean;
@@ -435,7 +441,7 @@ export interface RuntimeConfig {
   readonly enableDebug: boolean;
   readonly ui: {
     readonly isEnabled: boolean;
-    /** Files of another UI; "": the built-in one. */
+    /** The directory with the files of another UI, or "" for the built-in UI. */
     readonly directory: string;
     /** The URL path below which the UI is served, with a slash at both ends. */
     readonly contentPath: string;
@@ -446,7 +452,10 @@ export interface RuntimeConfig {
       /** The URL to which the proxy forwards requests, or "" if there is no proxy. */
       readonly baseUrl: string;
       readonly headers: readonly Readonly<Record<"name" | "value", string>>[];
-      /** Whole paths of the backend; none: all are allowed. */
+      /**
+       * The whole paths of the backend that may be requested. If the list is empty, all are
+       * allowed.
+       */
       readonly allowedPaths: readonly string[];
     };
   };

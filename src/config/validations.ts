@@ -27,7 +27,10 @@ type Rule = (config: RuntimeConfig, settings: Settings) => string | undefined;
 const DATACENTER = /^[a-z0-9_-]+$/;
 const RAFT_MULTIPLIER_MAX = 10;
 const BACKUP_INTERVAL_MIN_MS = 60_000;
-/** A smaller budget would refuse a transaction of the size that Consul allows. */
+/**
+ * The smallest memory budget that can be configured. A smaller budget would refuse a transaction of
+ * the size that Consul allows.
+ */
 const MEMORY_MIN_BYTES = 16 * 1024 * 1024;
 const REJOIN_AGE_MIN_MS = 6 * 3_600_000;
 const PERSIST_MAX_MS = 72 * 3_600_000;

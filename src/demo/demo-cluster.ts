@@ -24,7 +24,7 @@ export class DemoCluster implements AsyncDisposable {
   readonly #context: DemoContext;
   readonly #directory: string;
   readonly #managementToken: string;
-  /** A crashed agent stays here, because it restarts on the same ports. */
+  /** The agents by name. A crashed agent stays here, because it restarts on the same ports. */
   readonly #agents = new Map<NodeName, EmbeddedAgent>();
 
   constructor(context: DemoContext, directory: string) {

@@ -10,7 +10,7 @@ export interface DemoContext {
   readonly platform: Platform;
   /** Owns all that the demo opens, also if its start fails halfway. */
   readonly scope: DisposableScope;
-  /** Ends all waits. The caller aborts it before it disposes `scope`. */
+  /** A signal that ends all waits. The caller aborts it before it disposes `scope`. */
   readonly signal: AbortSignal;
   /** The IP address on which the API, DNS and the storefront listen. */
   readonly host: string;

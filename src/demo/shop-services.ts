@@ -11,7 +11,9 @@ import { waitUntil, type DemoContext } from "./demo-context.ts";
 
 /** The key with the discount, in percent. */
 export const DISCOUNT_KEY = "shop/discount";
-/** A failed call is repeated for so long. A health check notices a failed instance much earlier. */
+/**
+ * For how long a failed call is repeated. A health check notices a failed instance much earlier.
+ */
 const RETRY_MS = 10_000;
 
 /** The response of the storefront. The last three fields name the instances that took part. */

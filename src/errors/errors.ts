@@ -30,7 +30,9 @@ export const ERRORS = {
 
 export type ErrorCode = keyof typeof ERRORS;
 
-/** `message` is `detail` if given, otherwise the text of the code. */
+/**
+ * An expected failure with a code. `message` is `detail` if given, otherwise the text of the code.
+ */
 export class RollcallError extends Error {
   readonly code: ErrorCode;
   constructor(code: ErrorCode, detail?: string, options?: ErrorOptions) {

@@ -7,7 +7,10 @@
 export type IpBytes = Uint8Array;
 
 const MAPPED_PREFIX = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff];
-/** An address has up to 45 characters, or more with leading zeros. */
+/**
+ * The length limit of an address as text. An address has up to 45 characters, or more with leading
+ * zeros.
+ */
 const IP_MAX_CHARS = 64;
 
 /**

@@ -48,8 +48,8 @@ const BASES: readonly (readonly [digits: RegExp, prefix: string])[] = [
   [/^(0|[1-9][0-9_]*)$/, ""],
 ];
 /**
- * A digit must follow each underscore. One expression for digits and underscores would need a stack
- * as long as the text.
+ * Matches an underscore that no digit follows. One expression for digits and underscores would need
+ * a stack as long as the text.
  */
 const INVALID_UNDERSCORE = /_(?![0-9a-fA-F])/;
 
@@ -83,7 +83,7 @@ function parseMagnitude(text: string): bigint | undefined {
   return undefined;
 }
 
-/** A number with more significant digits is out of range in every base. */
+/** The maximum number of significant digits. A number with more is out of range in every base. */
 const DIGITS_MAX = 72;
 
 function natural(digits: string, prefix = ""): bigint {

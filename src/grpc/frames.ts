@@ -7,7 +7,7 @@ import { GrpcError } from "./status.ts";
 
 const HEADER_BYTES = 5;
 
-/** Messages with their headers. Any number of calls can send the same bytes. */
+/** Encoded gRPC messages with their length headers. Any number of calls can send the same bytes. */
 export type Frames = Uint8Array & { readonly __brand: "Frames" };
 
 export function toFrames(messages: readonly Uint8Array[]): Frames {

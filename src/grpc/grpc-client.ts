@@ -187,7 +187,7 @@ function keepAlive(clock: Clock, session: ClientHttp2Session): void {
   session.once("close", () => pings[Symbol.dispose]());
 }
 
-/** An error code of HTTP/2. */
+/** The HTTP/2 error code with which a stream is canceled. */
 const CANCEL = 8;
 
 export const deadlineExceeded = (): GrpcError =>

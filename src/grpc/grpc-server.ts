@@ -20,7 +20,7 @@ export interface GrpcServerOptions {
   readonly memory: MemoryBudget;
   readonly start: (call: Call) => CallHandler;
   readonly messageMaxBytes: number;
-  /** Concurrent calls of one connection. Clients wait with further ones. */
+  /** The maximum number of concurrent calls on one connection. Clients wait with further calls. */
   readonly callsMax: number;
   /**
    * Whether a connection is closed unless a caller is accepted soon. Otherwise its port limits the

@@ -21,8 +21,8 @@ const STATIC_TABLE =
     });
 
 /**
- * Appendix B: the length of the code of each symbol, in base 36. The code is canonical, so the
- * lengths define it.
+ * The length of the Huffman code of each symbol, in base 36 (RFC 7541, appendix B). The code is
+ * canonical, so the lengths define it.
  */
 const CODE_LENGTHS = [
   "dnsssssssoussussssssssusssssssss6aacd68baa8b8666555666666678f6cad677777777777777777777",
@@ -72,7 +72,7 @@ export class HeaderDecoder {
     return headers;
   }
 
-  /** §6. Returns undefined for a change of the table's size. */
+  /** Reads one header field (RFC 7541 §6). Returns undefined for a change of the table's size. */
   #read(reader: BlockReader): Header | undefined {
     const first = reader.peek();
     if (first >= 0x80) return this.#at(reader.integer(7));

@@ -25,8 +25,8 @@ const SETTING = { push: 2, maxStreams: 3, initialWindow: 4, maxHeaderBytes: 6 } 
 const ERROR = { none: 0, refusedStream: 7, cancel: 8 } as const;
 const HEADERS_MAX_BYTES = 16_384;
 /**
- * A silent client gets a ping after one to two such intervals, and must respond within the next
- * one.
+ * The interval of the check for silent clients. A silent client gets a ping after one to two
+ * intervals, and must respond within the next one.
  */
 const KEEPALIVE_MS = 30_000;
 const NO_BYTES = Buffer.alloc(0);

@@ -7,7 +7,8 @@ import { GrpcServer, type GrpcServerOptions } from "./grpc-server.ts";
 import { refuseCall, type Call, type CallHandler } from "./server-call.ts";
 
 /**
- * A dataplane sends all DNS queries of its pod on one connection. Clients wait with further calls.
+ * The maximum number of concurrent calls on one connection. A dataplane sends all DNS queries of
+ * its pod on one connection. Clients wait with further calls.
  */
 const CALLS_PER_CONNECTION = 32;
 

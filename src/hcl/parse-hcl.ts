@@ -47,7 +47,10 @@ class Parser {
   #token: Token = { type: "EOF", text: "", position: { line: 1, column: 1 } };
   #pushedBack = false;
   #depth = 0;
-  /** Reported only if the rest of the document is valid, like in Consul. */
+  /**
+   * The error of an invalid number. It is reported only if the rest of the document is valid, like
+   * in Consul.
+   */
   #numberError: string | undefined = undefined;
 
   constructor(text: string, onRepeatedKey: OnRepeatedKey | undefined) {

@@ -30,9 +30,11 @@ export interface PlainMap {
 }
 
 export const NULL: Value = { kind: "null" };
-/** Protects the stack. Real documents have about six levels. */
+/**
+ * The maximum depth of a document, which protects the stack. Real documents have about six levels.
+ */
 export const NESTING_MAX = 100;
-/** A thousand services with checks have about 1 MB. */
+/** The length limit of a document. A thousand services with checks have about 1 MB. */
 export const DOCUMENT_MAX_CHARS = 16 * 1024 * 1024;
 
 /** A position in a document. Lines and columns both count from 1, and columns count characters. */

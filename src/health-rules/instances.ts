@@ -6,7 +6,7 @@ import { NO_FAULTS } from "./member-faults.ts";
 import { compareStatus, isUnreachable, statusOfChecks, type Status } from "./status.ts";
 
 export interface Instance {
-  /** Unique among the instances of a service. */
+  /** A key that is unique among the instances of a service. */
   readonly key: string;
   readonly id: string;
   readonly node: string;
@@ -92,7 +92,7 @@ export function uncheckedText(instances: readonly Instance[]): string {
   return `${subject} no health check of the service itself, so it is unknown whether the program runs.`;
 }
 
-/** Worst first, then by node. */
+/** Orders instances by their status, worst first, and then by node. */
 export const compareInstances = (a: Instance, b: Instance): number =>
   compareStatus(a.status, b.status) || (a.key < b.key ? -1 : 1);
 
@@ -176,7 +176,7 @@ export function commonTraitText(instances: readonly Instance[]): string {
 const membershipOf = ({ record: { Checks } }: Instance) =>
   (Checks ?? []).find(({ CheckID }) => CheckID === "serfHealth");
 
-/** External nodes have no agent. */
+/** Reports whether an agent runs on the instance's node. External nodes have none. */
 export const hasAgent = (instance: Instance): boolean => membershipOf(instance) !== undefined;
 
 /** Whether the agent of the instance's node runs. */

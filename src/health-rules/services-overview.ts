@@ -51,7 +51,7 @@ export interface Overview {
   readonly attention: readonly ServiceHealth[];
   readonly maintenance: readonly ServiceHealth[];
   readonly healthy: readonly ServiceHealth[];
-  /** Services with a problem, also those that are listed as part of a node. */
+  /** The number of services with a problem, including those that are listed as part of a node. */
   readonly affectedCount: number;
   readonly total: number;
 }

@@ -56,7 +56,10 @@ const OUTPUTS: readonly (readonly [RegExp, string])[] = [
   [/^(?:\w+ "\S+": )?dial \w+ (\S+): (?:connect: )?(.*)$/, "$2 ($1)"],
   [/^\w+ "(\S+)": (.*)$/, "$2 ($1)"],
 ];
-/** A list shows less. The limit also bounds the time of the patterns. */
+/**
+ * The number of characters of a check's output that are examined. A list shows less. The limit also
+ * bounds the time of the patterns.
+ */
 const OUTPUT_MAX_CHARS = 500;
 
 /**

@@ -7,7 +7,10 @@ import { hasLongKey, hasTooManyIntegerKeys } from "../msgpack/index.ts";
 import { LimitError } from "./limit-log.ts";
 import { LIMITS } from "./limits.ts";
 
-/** An empty element of a list becomes a record of several hundred bytes. */
+/**
+ * The maximum number of elements in one list of a request. An empty element becomes a record of
+ * several hundred bytes.
+ */
 export const ELEMENTS_PER_LIST = LIMITS.request_values.value / 8;
 
 export const requestTooLarge = (): LimitError =>
@@ -86,8 +89,8 @@ const fieldSet = (...lines: readonly string[]): ReadonlySet<string> =>
   new Set(lines.flatMap((line) => line.split(" ")).map((field) => normalize(field)));
 
 /**
- * Fields whose texts are no names. Keys are checked where they are written, because HTTP has them
- * in its URL.
+ * The fields that contain free text, to which the length limit of names does not apply. Keys are
+ * checked where they are written, because HTTP has them in its URL.
  */
 const FREE_TEXTS = fieldSet(
   "Description Notes Output Reason Meta NodeMeta ServiceMeta",

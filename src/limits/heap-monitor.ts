@@ -16,8 +16,8 @@ import type { MemoryBudget } from "./memory-budget.ts";
 const INTERVAL_MS = 1000;
 const FULL_RATIO = 0.9;
 /**
- * A collection blocks the event loop, for a second with each gigabyte. The next one waits this
- * multiple of its duration.
+ * The pause after a forced garbage collection, as a multiple of its duration. A collection blocks
+ * the event loop, for a second with each gigabyte.
  */
 const PAUSE_FACTOR = 20;
 

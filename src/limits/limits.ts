@@ -7,7 +7,10 @@ import type { ErrorCode } from "../errors/index.ts";
 import { HASHED_MAX_CHARS, INTEGER_KEYS_MAX } from "../msgpack/index.ts";
 
 export interface Limit {
-  /** A text describes a value that follows from the machine or the configuration. */
+  /**
+   * The value of the limit. A text describes a value that follows from the machine or the
+   * configuration.
+   */
   readonly value: number | string;
   readonly unit: string;
   /** Decides the status: too large is 413, too busy is 429 or 503, full is 507. */

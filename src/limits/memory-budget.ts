@@ -35,8 +35,8 @@ type CacheName = keyof typeof CACHE_SHARES;
  */
 const RAFT_MIN_BYTES = 160 * 1024 * 1024;
 /**
- * A held value counts as this share of its pool at most. So a result of any size fits together with
- * its encoding, but never three.
+ * The largest share of its pool that one held value counts as. So a result of any size fits
+ * together with its encoding, but never three.
  */
 const VALUE_SHARE = 0.35;
 /**
@@ -164,6 +164,8 @@ class Ledger {
   values: Map<object, { readonly sizeBytes: number; count: number }> | undefined;
 
   /**
+   * Adds a size to the total, or the size of a shared value, which counts only once.
+   *
    * @param count how often `value` is added or, if negative, removed. Without a value, `sizeBytes`
    *   has the sign.
    */

@@ -4,7 +4,10 @@
 import type { Duplex } from "node:stream";
 import type { Account, MemoryBudget } from "./memory-budget.ts";
 
-/** A socket with its parser, its timers and one usual blocking query. */
+/**
+ * The estimated memory of a connection: a socket with its parser, its timers and one usual blocking
+ * query.
+ */
 export const CONNECTION_BYTES = 8192;
 
 export class StreamMemory {

@@ -66,7 +66,10 @@ export const StorageUsage = struct("StorageUsage", {
 });
 export type StorageUsage = Static<typeof StorageUsage>;
 
-/** A restore holds two states, and requests and garbage need memory too. */
+/**
+ * The share of the memory limit that is the default storage quota. A restore holds two states, and
+ * requests and garbage need memory too.
+ */
 const MEMORY_SHARE = 1 / 4;
 /** The part of the storage quota that is not the reserve. */
 export const DATA_SHARE = 0.9;
@@ -109,7 +112,10 @@ export interface ServerState {
   readonly Version: string;
   readonly Leader: boolean;
   readonly Voter: boolean;
-  /** Configured not to vote. It can still be a voter, until autopilot has demoted it. */
+  /**
+   * Whether the server is configured not to vote. It can still be a voter, until autopilot has
+   * demoted it.
+   */
   readonly ReadReplica: boolean;
   readonly RaftProtocol: string;
   readonly LastContactMs: number;

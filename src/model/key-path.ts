@@ -3,7 +3,10 @@
  * are percent-encoded, so some keys have no path.
  */
 
-/** An empty segment before the end, or a segment "." or "..". */
+/**
+ * Matches a key whose URL the agent would redirect: one with an empty segment before the end, or
+ * with a segment "." or "..".
+ */
 const REDIRECTED = /(?:^|\/)(?:\/|\.{1,2}(?:\/|$))/;
 
 /** Returns whether agents redirect the path of this key or prefix to the path of another one. */

@@ -6,8 +6,8 @@
 import type { AnyValue } from "../msgpack/index.ts";
 
 /**
- * The fields as received. Integers are bigints. Texts may contain binary data, such as hashes and
- * times, without loss.
+ * A record without a schema, with its fields as they were received. Integers are bigints. Texts may
+ * contain binary data, such as hashes and times, without loss.
  */
 export type OpaqueRecord = Readonly<Record<string, AnyValue>>;
 

@@ -100,7 +100,9 @@ export const TxnError = struct("TxnError", {
 });
 export type TxnError = Static<typeof TxnError>;
 
-/** Exactly one field is null. */
+/**
+ * The outcome of a transaction: its results or its errors. Exactly one of the two fields is null.
+ */
 export const TxnResponse = struct("TxnResponse", {
   Results: list(TxnResult, {
     description:

@@ -15,7 +15,7 @@ import type { MsgpackReader } from "./msgpack-reader.ts";
 
 export type Schema =
   | Readonly<{ kind: "bool" | "float32" | "float64" | "text" | "time" | "any" }>
-  /** Values beyond ±2^53 are rejected. */
+  /** An integer as a number. Values beyond ±2^53 are rejected. */
   /** An integer from `min` to `max`. With `saturates`, a larger one is read as `max`. */
   | Readonly<{ kind: "integer"; min: number; max: number; saturates?: boolean }>
   /** Any 64-bit integer, as a bigint. */
@@ -45,7 +45,7 @@ type Read = (from: MsgpackReader) => unknown;
 export interface Struct<F extends Fields = Fields> {
   readonly kind: "struct";
   readonly fields: F;
-  /** Decoded values keep the unknown fields that are not zero, and they are encoded again. */
+  /** Whether decoded values keep their unknown fields that are not zero, and encode them again. */
   readonly keepsUnknown?: boolean;
 }
 export type Fields = Readonly<Record<string, Schema>>;

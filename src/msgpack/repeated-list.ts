@@ -8,7 +8,7 @@ import type { ValueCodec } from "./struct-codec.ts";
 
 type List = readonly unknown[];
 
-/** A shorter list would only displace a longer one. */
+/** The minimum length of a list that is cached. A shorter list would only displace a longer one. */
 const ITEMS_MIN = 8;
 /**
  * The size of the largest list whose bytes are kept. It is limited because no memory account covers

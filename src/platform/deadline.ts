@@ -5,7 +5,7 @@
 import type { Clock } from "./platform.ts";
 import { pause } from "./timers.ts";
 
-/** A wait compares the clocks this often. */
+/** How often a wait compares the monotonic clock with the wall clock. */
 const CHECK_INTERVAL_MS = 30_000;
 
 export class Deadline {

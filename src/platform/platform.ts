@@ -83,7 +83,10 @@ export interface DatagramOptions {
  */
 export type Receive = (bytes: Uint8Array, from: IpAddress) => void;
 
-/** Disposing frees the address and destroys all accepted streams before it resolves. */
+/**
+ * A listener for connections. Disposing it frees the address and destroys all accepted streams
+ * before it resolves.
+ */
 export interface StreamListener extends AsyncDisposable {
   readonly address: IpAddress | SocketPath;
 }
@@ -114,8 +117,8 @@ export interface ExchangeOptions {
 }
 
 /**
- * Streams are never half open: they end when the peer ends its side. An "error" event without a
- * listener is ignored.
+ * The network of the machine: UDP, TCP, Unix sockets and TLS. Streams are never half open: they end
+ * when the peer ends its side. An "error" event without a listener is ignored.
  */
 export interface Network {
   /**
@@ -140,7 +143,7 @@ export interface Network {
    */
   onConnectionLimit(report: (closed: ClosedConnection) => void): Disposable;
   /**
-   * Resolves host names. The caller must destroy the stream.
+   * Opens a connection, and resolves a host name first. The caller must destroy the stream.
    *
    * @throws {RollcallError} `net/dial` with the error text of Go's dialer (`dial tcp 127.0.0.1:1:
    *   connect: connection refused`), or the signal's reason
@@ -213,7 +216,10 @@ export interface ClosedConnection {
  * real platform parses each object once.
  */
 export interface TlsContext {
-  /** PEM texts. Without `ca`, the certificate authorities of the system are trusted. */
+  /**
+   * The trusted authorities. Like the certificate and the key below, they are PEM text. Without
+   * `ca`, the certificate authorities of the system are trusted.
+   */
   readonly ca?: string;
   readonly cert?: string;
   readonly key?: string;
@@ -282,7 +288,9 @@ export interface NetworkInterface {
    */
   readonly link?: Link;
 }
-/** The names of Go. `running` means that the interface has a carrier. */
+/**
+ * A flag of a network interface, with Go's name. `running` means that the interface has a carrier.
+ */
 export type LinkFlag = "up" | "broadcast" | "loopback" | "pointtopoint" | "multicast" | "running";
 /** The properties of an interface. Unknown ones are 0 or "". */
 export interface Link {
@@ -297,7 +305,10 @@ export interface DiskEntry {
   readonly name: string;
   readonly kind: "file" | "directory" | "other";
 }
-/** Reading a missing file returns undefined. Any other failure throws `disk/failed`. */
+/**
+ * The file system. Reading a missing file returns undefined. Any other failure throws
+ * `disk/failed`.
+ */
 export interface Disk {
   read(path: string): Promise<Uint8Array | undefined>;
   /**
@@ -387,7 +398,7 @@ export interface DiskFile extends AsyncDisposable {
 export interface ProcessRequest {
   /** The program and its arguments. The program is searched in PATH. */
   readonly argv: readonly [string, ...string[]];
-  /** Added to the agent's environment. */
+  /** The variables that the process gets in addition to the agent's environment. */
   readonly env?: Readonly<Record<string, string>>;
   readonly stdin?: Uint8Array;
   /** Number of bytes to keep from the end of the combined stdout and stderr. */
@@ -397,7 +408,7 @@ export interface ProcessRequest {
    * process that prints faster is blocked. Must not reject. `run` resolves after the last call.
    */
   readonly onOutput?: (bytes: Uint8Array) => Promise<void>;
-  /** Abort kills the process and its children. */
+  /** A signal that kills the process and its children when it is aborted. */
   readonly signal: AbortSignal;
 }
 /**
@@ -437,7 +448,7 @@ export interface HostUsage {
 
 /** Resources of this process that only Linux reports. */
 export interface ProcessResources {
-  /** File descriptors, also those of sockets. */
+  /** The number of open file descriptors, including those of sockets. */
   readonly openFiles: number;
   /** The limit that `ulimit -n` shows; can be Infinity. */
   readonly openFilesMax: number;

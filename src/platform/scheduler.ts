@@ -66,8 +66,9 @@ export const SLICE_MS = 10;
 /** Time of each kind or client in one round. */
 const ROUND_MS = 1;
 /**
- * A collection is reported up to three iterations after its job, and each slice has at most ten
- * jobs that are longer than a round.
+ * The number of recent long jobs that are kept, to refund garbage collections. A collection is
+ * reported up to three iterations after its job, and each slice has at most ten jobs that are
+ * longer than a round.
  */
 const LONG_JOBS_MAX = 64;
 /**
@@ -75,7 +76,7 @@ const LONG_JOBS_MAX = 64;
  * do their work in promises. With 4, a follower forwards 7 % fewer reads.
  */
 const TOGETHER_MAX = 16;
-/** An iteration that takes less has handled no events. */
+/** The duration below which an iteration of the event loop counts as having handled no events. */
 const IDLE_ITERATION_MS = 0.05;
 const TOKEN_MAX_CHARS = 64;
 
@@ -366,10 +367,9 @@ export class Scheduler {
   }
 
   /**
-   * A garbage collection can interrupt any job. Its client would then skip one round for each
-   * millisecond of the pause, and a round of a thousand clients takes a second. So the pause is
-   * refunded. A job with several collections has made their garbage itself: it gets back only the
-   * longest pause, so that a caller cannot get unlimited time by allocating memory.
+   * Gives back the time of a garbage collection to the clients whose jobs it interrupted. Such a
+   * client would otherwise skip one round for each millisecond of the pause, and a round of a
+   * thousand clients takes a second.
    */
   readonly #refundCollection = (pauseMs: number, startedAtMs: number): void => {
     for (const job of this.#longJobs ?? []) {

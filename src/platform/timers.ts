@@ -35,7 +35,10 @@ function repeatAfter(clock: Clock, delayMs: () => number, act: () => void): Disp
 }
 
 const RUNNING_STEP_COUNT = 20;
-/** A busy event loop delays timers by less than this. */
+/**
+ * The shortest step in which running time is measured. A busy event loop delays timers by less than
+ * this.
+ */
 const RUNNING_STEP_MIN_MS = 100;
 
 /**

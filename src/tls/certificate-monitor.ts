@@ -9,7 +9,7 @@ import { hasSameFiles, type CertificateInfo, type LoadedTls } from "./tls-files.
 
 const INTERVAL_MS = 10_000;
 const DAY_MS = 86_400_000;
-/** A certificate is logged when it has less time left than each of these. */
+/** The remaining days at which a warning about a certificate's expiry is logged. */
 const WARN_DAYS = [30, 7, 1, 0] as const;
 
 interface MonitorOptions {

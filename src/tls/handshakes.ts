@@ -6,7 +6,8 @@ import type { MemoryBudget } from "../limits/index.ts";
 import type { Job, Scheduler } from "../platform/index.ts";
 
 /**
- * OpenSSL's buffers, with the largest messages that `platform/node/handshake-reader.ts` accepts.
+ * The memory that is reserved for one handshake: OpenSSL's buffers, with the largest messages that
+ * `platform/node/handshake-reader.ts` accepts.
  */
 const HANDSHAKE_BYTES = 50_000;
 

@@ -25,8 +25,8 @@ export interface GossipPool {
 }
 
 /**
- * A proof is valid in its own period and the two next to it. If clocks differ by more, the limits
- * apply.
+ * The length of the period to which a proof belongs. A proof is valid in its own period and the two
+ * next to it. If clocks differ by more, the limits apply.
  */
 const PERIOD_MS = 60_000;
 

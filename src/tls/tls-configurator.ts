@@ -83,7 +83,7 @@ interface TlsConfiguratorOptions {
 
 /** The authorities of the service mesh, which also sign the certificates of client agents. */
 export interface MeshAuthorities {
-  /** Part of the URI in all of their certificates. */
+  /** The trust domain, which is part of the URI in all certificates of these authorities. */
   readonly trustDomain: string;
   /** The certificates of the mesh's authorities, as PEM. */
   readonly authorities: string;

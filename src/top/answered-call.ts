@@ -10,7 +10,7 @@ export interface AnsweredCall {
    * from a server that has recorded the call itself, or makes its own.
    */
   readonly via: "api" | "agent" | "server";
-  /** An IP address; "" on a Unix socket. */
+  /** The IP address of the caller, or "" on a Unix socket. */
   readonly source: string;
   /** The secret of the caller's token. */
   readonly token: string;

@@ -27,7 +27,7 @@ export class CallRecorder {
     this.#clock = clock;
   }
 
-  /** Ask this before you create the argument of `count`. */
+  /** Whether any recording is running. Ask this before you create the argument of `count`. */
   get isRecording(): boolean {
     return this.#recordings.length > 0;
   }

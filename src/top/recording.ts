@@ -9,7 +9,10 @@ import type { AnsweredCall } from "./answered-call.ts";
 import { addCall, HeaviestRows, type Counter } from "./heaviest-rows.ts";
 
 const NAME_MAX_CHARS = 200;
-/** A client agent asks a server for the accessor of each token. */
+/**
+ * The maximum number of tokens in a recording. A client agent asks a server for the accessor of
+ * each token.
+ */
 const TOKENS_MAX = 128;
 const LOCAL_SOURCES: ReadonlySet<string> = new Set(["", "127.0.0.1", "::1"]);
 

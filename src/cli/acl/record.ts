@@ -11,7 +11,10 @@ import { flag } from "../flags.ts";
 
 const decode = jsonDecoder(AclRecording, { unknown: "ignore" });
 
-/** A server that restarts loses what it has recorded since the last request. */
+/**
+ * How often the recording is collected. A server that restarts loses what it has recorded since the
+ * last request.
+ */
 const REQUEST_INTERVAL_MS = 30_000;
 /**
  * How long each request extends the recording. It is longer than the interval of requests, so that

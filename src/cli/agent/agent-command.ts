@@ -113,7 +113,7 @@ async function run(given: CommandContext): Promise<number> {
 interface Start {
   readonly loaded: LoadedConfig;
   readonly readConfig: (received?: ReceivedSettings) => Promise<LoadedConfig>;
-  /** Receive the log in addition to standard output. */
+  /** The destinations that receive the log in addition to standard output. */
   readonly sinks: readonly Pick<LogFile, "write">[];
   /** Whether a SIGHUP came during the start: the files can have changed after they were read. */
   readonly isReloadPending: boolean;

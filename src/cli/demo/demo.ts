@@ -57,7 +57,7 @@ interface Session {
   readonly context: CommandContext;
   readonly running: Demo;
   readonly screen: DemoScreen;
-  /** Aborted when the demo must end. */
+  /** A signal that is aborted when the demo must end. */
   readonly signal: AbortSignal;
 }
 

@@ -4,8 +4,8 @@ import { createHash } from "node:crypto";
 import { diffArrays } from "diff";
 
 /**
- * A value with more removed and added lines is shown as replaced completely, because the time of
- * the comparison grows with the square of their number.
+ * The maximum number of removed and added lines in a difference. A value with more is shown as
+ * replaced completely, because the time of the comparison grows with the square of their number.
  */
 const CHANGED_LINES_MAX = 2000;
 const CONTEXT_LINES = 2;

@@ -131,7 +131,10 @@ function cutAfter(key: string, separator: string, start: number): string {
   return at < 0 ? key : key.slice(0, at + separator.length);
 }
 
-/** Ignored for keys without a path, see `isRedirectedKey`. */
+/**
+ * The options of a KV read. They are ignored for keys that a URL cannot address: see
+ * `isRedirectedKey`.
+ */
 export interface ReadOptions {
   /** Makes a blocking query: waits for a change after this index. */
   readonly lastIndex?: bigint;

@@ -91,7 +91,7 @@ export async function prefixMessage<T>(prefix: string, work: Promise<T>): Promis
 }
 
 export interface LockMonitor extends Disposable {
-  /** Aborted when the lock is lost. */
+  /** A signal that is aborted when the lock is lost. */
   readonly lost: AbortSignal;
 }
 

@@ -22,7 +22,7 @@ export const EXCLUSIVE_MS = LEASE_MS + GRACE_MS + 1000;
 const RENEWAL_INTERVAL_MS = 2000;
 
 export interface Lease extends Disposable {
-  /** Aborted `LEASE_MS` after the last confirmed renewal was sent. */
+  /** A signal that is aborted `LEASE_MS` after the last confirmed renewal was sent. */
   readonly expired: AbortSignal;
 }
 

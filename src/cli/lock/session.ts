@@ -23,7 +23,7 @@ export interface KeySession extends AsyncDisposable {
 /** Fields of `PUT /v1/session/create`. */
 export interface SessionFields {
   readonly Name?: string;
-  /** Required in other datacenters. Default: the agent's node. */
+  /** The node of the session, by default the agent's node. It is required in other datacenters. */
   readonly Node?: string;
   /**
    * The checks whose failure ends the session. With an empty list, the session does not depend on

@@ -111,7 +111,8 @@ export const counted = (count: number | undefined, one: string, many = `${one}s`
   count ? [`${count} ${count === 1 ? one : many}`] : [];
 
 /**
- * Read replicas do not count for a quorum, and a Consul leader always reports them as unhealthy.
+ * Returns the servers without read replicas. Those do not count for a quorum, and a Consul leader
+ * always reports them as unhealthy.
  */
 export const votingServers = ({ servers }: Cluster): Cluster["servers"] =>
   servers.filter(({ role }) => role !== "replica");

@@ -32,14 +32,17 @@ export interface ClusterServer {
   /** The server as a member of the gossip pool. Undefined if only the Raft configuration has it. */
   readonly agent: ClusterAgent | undefined;
   readonly role: "leader" | "follower" | "nonvoter" | "replica" | "joining";
-  /** Alive, in contact with the leader, and caught up, as Autopilot defines it. */
+  /**
+   * Whether the server is alive, in contact with the leader, and caught up, as Autopilot defines
+   * it.
+   */
   readonly isHealthy: boolean;
 }
 
 export interface Cluster {
   readonly datacenter: string;
   readonly otherDatacenters: readonly string[];
-  /** Alive and failed ones, by name. */
+  /** The agents that are alive or have failed, sorted by name. */
   readonly agents: readonly ClusterAgent[];
   readonly servers: readonly ClusterServer[];
   /**

@@ -178,7 +178,7 @@ export const namesOfAddresses = (
 
 export const bindAddressOf = (address: string): string => (isIp(address) ? address : "0.0.0.0");
 
-/** JSON strings are valid in HCL. */
+/** Quotes a text for HCL, in which JSON strings are valid. */
 export const quote = (text: string): string => JSON.stringify(text);
 
 /** Returns the configuration of a server's HTTPS port. */

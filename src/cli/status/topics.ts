@@ -312,8 +312,8 @@ function judgeCertificates(reports: readonly ServerReport[]): Findings {
 }
 
 /**
- * A server needs room for two more copies of its data, for a snapshot and a backup, and this
- * reserve for its log.
+ * The free disk space that a server needs for its log. It also needs room for two more copies of
+ * its data, for a snapshot and a backup.
  */
 const DISK_RESERVE_BYTES = 1e9;
 /** The log of the demo stays small, and so may the file system for temporary files. */

@@ -61,9 +61,12 @@ export const TYPES = {
 export type KeyType = keyof typeof TYPES;
 
 type Effect =
-  /** Copied to `into`. A name that ends in Ms or S gives the unit of a duration. */
+  /**
+   * The value is copied to the setting `into`. A name that ends in Ms or S gives the unit of a
+   * duration.
+   */
   | Readonly<{ kind: "copied"; into: RuntimePath }>
-  /** derive-config.ts computes a setting from it. */
+  /** derive-config.ts computes a setting from the key's value. */
   | Readonly<{ kind: "derived" }>
   /** The agent cannot honor it, so it does not start unless the key has its default. */
   | Readonly<{ kind: "refused"; reason: string }>

@@ -170,7 +170,7 @@ class Decoder {
     return record;
   }
 
-  /** Several blocks for one map are merged. */
+  /** Decodes a map. Several blocks for one map are merged. */
   #map(values: FieldSchema, value: JsonValue, path: string): unknown {
     const blocks = Array.isArray(value) ? (value as readonly JsonValue[]) : [value];
     if (!blocks.every(isJsonObject)) return this.#wrongType("a map", value, path);

@@ -276,7 +276,10 @@ function withOtherSpellings(entries: ConfigEntries, services: ReadonlySet<string
 }
 
 interface ChainSummary {
-  /** A service that only splits requests has the protocol of its destinations. */
+  /**
+   * The protocol of the chain. A service that only splits requests has the protocol of its
+   * destinations.
+   */
   readonly protocol: string;
   /** Whether the chain has neither a router nor a splitter. */
   readonly isResolver: boolean;

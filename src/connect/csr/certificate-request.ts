@@ -30,7 +30,10 @@ export interface CertificateRequest extends AlternativeNames {
 }
 
 const RSA_BITS = { min: 2048, max: 4096 } as const;
-/** An RSA key of 4096 bits has 550 bytes. This also limits the size of the exponent. */
+/**
+ * The size limit of a public key, which also limits the size of its exponent. An RSA key of 4096
+ * bits has 550 bytes.
+ */
 const KEY_MAX_BYTES = 600;
 /**
  * The first byte of a point that has both coordinates (RFC 5480 §2.2). Go accepts no other form.
@@ -51,7 +54,7 @@ const CRITICAL = Uint8Array.of(1, 1, 0xff);
 /** Tags of the names in an alternative name extension. */
 const NAME_TAG = { dns: 0x82, uri: 0x86, ip: 0x87 } as const;
 
-/** RFC 5758 §3.2, RFC 4055 §5. SHA-1 is not accepted. */
+/** The accepted signature algorithms (RFC 5758 §3.2, RFC 4055 §5). SHA-1 is not accepted. */
 const SIGNATURES: readonly Readonly<{ hash: string; keyType: "ec" | "rsa"; oid: Uint8Array }>[] = [
   { hash: "sha256", keyType: "ec", oid: Uint8Array.of(0x2a, 0x86, 0x48, 0xce, 0x3d, 4, 3, 2) },
   { hash: "sha384", keyType: "ec", oid: Uint8Array.of(0x2a, 0x86, 0x48, 0xce, 0x3d, 4, 3, 3) },

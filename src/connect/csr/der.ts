@@ -17,7 +17,7 @@ export const TAG = {
   printableString: 0x13,
   sequence: 0x30,
   set: 0x31,
-  /** [0], with other values as its content. */
+  /** The context-specific tag [0], which has other values as its content. */
   attributes: 0xa0,
 } as const;
 

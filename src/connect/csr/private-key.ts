@@ -17,7 +17,9 @@ export const EC_ALGORITHMS: ReadonlySet<string> = new Set(
     (curve) => `06072a8648ce3d0201${curve}`,
   ),
 );
-/** An RSA key of 8192 bits has 6,400. */
+/**
+ * The length limit of a private key in PEM format. An RSA key of 8192 bits has 6,400 characters.
+ */
 const PEM_MAX_CHARS = 16_384;
 /** The size of the longest integer in an accepted key: 8192 bits and a sign. */
 const INTEGER_MAX_BYTES = 1025;

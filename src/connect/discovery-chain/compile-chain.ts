@@ -49,7 +49,10 @@ export interface ChainRequest {
   readonly overrides?: ChainOverrides;
 }
 
-/** A splitter counts as this size, which limits the depth of the recursion to about 1,000. */
+/**
+ * The size that a splitter counts as against the chain's size limit. This limits the depth of the
+ * recursion to about 1,000.
+ */
 const SPLITTER_BYTES = 64 * 1024;
 const TARGET_BYTES = 4096;
 const DEFAULT_CONNECT_TIMEOUT = 5 * SECOND;
@@ -155,7 +158,10 @@ class ChainCompiler {
     this.#size.add(STEP_BYTES + 2 * names.length);
   }
 
-  /** An override with another protocol disables routers and splitters, which changes the chain. */
+  /**
+   * Returns a router or splitter entry unless it is disabled. An override with a protocol that is
+   * not HTTP-like disables routers and splitters, which changes the chain.
+   */
   #unlessDisabled<E>(entry: E | undefined): E | undefined {
     const { protocol = "" } = this.#request.overrides ?? {};
     if (entry === undefined || protocol === "" || isHttpLike(protocol)) return entry;

@@ -7,7 +7,7 @@ import { LimitError, LIMITS, memoryUpTo } from "../../limits/index.ts";
 import type { DiscoveryNode, HeaderModifiers, LoadBalancer } from "../../model/index.ts";
 
 /**
- * A route, split, failover target or redirect counts as this size, besides its names. They can
+ * The size that a route, split, failover target or redirect counts as, besides its names. These can
  * repeat without adding a node.
  */
 export const STEP_BYTES = 512;

@@ -14,8 +14,8 @@ import {
 export const WILDCARD = "*";
 
 /**
- * Exact names take precedence over wildcards: first that of the destination, then that of the
- * source.
+ * Returns the precedence of an intention, where the highest wins. Exact names take precedence over
+ * wildcards: first the name of the destination, then the name of the source.
  */
 export const precedenceOf = (source: string, destination: string): number =>
   (destination === WILDCARD ? 6 : 9) - (source === WILDCARD ? 1 : 0);

@@ -164,7 +164,7 @@ type Settings = Readonly<Record<string, unknown>>;
 const withoutZeros = (settings: Settings): Settings =>
   Object.fromEntries(Object.entries(settings).filter(([, value]) => Boolean(value)));
 
-/** Explicit zeros are limits, so that only null is left out. */
+/** Removes the settings that are null. An explicit zero is a limit, so it stays. */
 const withoutNulls = (settings: Settings): Settings =>
   Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== null));
 
@@ -198,7 +198,10 @@ export function ingressSettings(own: IngressLimits, defaults: IngressLimits | nu
 
 type HealthCheck = IngressLimits["PassiveHealthCheck"];
 
-/** Merges by field. As in Consul, a gateway cannot turn `EnforcingConsecutive5xx` off. */
+/**
+ * Merges a passive health check with its defaults, field by field. As in Consul, a gateway cannot
+ * turn `EnforcingConsecutive5xx` off.
+ */
 function mergeChecks(own: HealthCheck, defaults: HealthCheck): HealthCheck {
   const base = defaults ?? own;
   return (

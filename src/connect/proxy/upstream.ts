@@ -34,7 +34,7 @@ export interface UpstreamOptions {
   readonly identity: () => Identity;
 }
 
-/** An instance that refused a connection is tried last for this time. */
+/** For how long an instance that has refused a connection is tried last. */
 const AVOID_MS = 10_000;
 /** How often the prepared query of an upstream is executed again. */
 const QUERY_INTERVAL_MS = 10_000;

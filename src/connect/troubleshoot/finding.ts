@@ -50,7 +50,7 @@ export function targetName(
   return Datacenter === own ? name : `${name} in ${Datacenter}`;
 }
 
-/** A finding quotes only the start of the output of a check. */
+/** The number of characters of a check's output that a finding quotes. */
 const OUTPUT_MAX_CHARS = 200;
 
 export function checkText({ Name, CheckID, Node, Status, Output, Notes }: HealthCheck): string {

@@ -26,7 +26,10 @@ import { entriesOf } from "../../model/index.ts";
 /** The resources of one type, by name. */
 export type Resources = ReadonlyMap<string, Resource>;
 export interface Resource {
-  /** Differs between contents. An Envoy that reconnects tells which ones it has. */
+  /**
+   * A version that differs whenever the content does. An Envoy that reconnects tells which versions
+   * it has.
+   */
   readonly version: string;
   readonly bytes: Uint8Array;
   /** Name of the resource that Envoy deletes when it receives this one. */
@@ -78,7 +81,10 @@ const WILDCARD: ReadonlySet<ResourceType> = new Set(["cluster", "listener"]);
 
 /** The memory of a name in a set or map, besides its text. */
 const ENTRY_BYTES = 128;
-/** A version, and the tags and lengths of protobuf. */
+/**
+ * The bytes that a resource needs in a response for its version, and for the tags and lengths of
+ * protobuf.
+ */
 const VERSION_BYTES = 32;
 
 /**

@@ -41,7 +41,10 @@ export function encodeInSteps({ "@type": url, ...message }: TypedMessage): Steps
   return encode(url.slice(url.lastIndexOf("/") + 1), message);
 }
 
-/** Protobuf's own types, such as `Struct`, have a JSON form that differs from their fields. */
+/**
+ * Reports whether a type is one of protobuf's own, such as `Struct`. Their JSON form differs from
+ * their fields.
+ */
 const isWellKnown = (typeOrUrl: string): boolean => /(^|\/)google\.protobuf\./.test(typeOrUrl);
 
 function* encode(type: string, message: Message): Steps<Uint8Array> {

@@ -60,7 +60,7 @@ const build = oncePer((given: EnvoyExtension): Extension | string => {
   }
 });
 
-/** A comparison with a version, such as `>= 1.26.0`. */
+/** Matches a comparison with a version, such as `>= 1.26.0`. */
 const CONSTRAINT = /^\s*(=|!=|[<>]=?|~>)?\s*v?\d+(\.\d+)*([-+~A-Za-z][\w.+~-]*)?\s*$/;
 
 /**

@@ -27,7 +27,10 @@ const DEFAULT_BACKOFF_MS = 1000;
 /** The parser needs a depth. A key set (RFC 7517) has five levels at most. */
 const KEY_SET_DEPTH_MAX = 16;
 
-/** Lua scripts read the claims under Consul's name. */
+/**
+ * Returns the metadata key under which Envoy stores the claims of a provider's token. It is
+ * Consul's, because Lua scripts read the claims under that key.
+ */
 const payloadKey = (provider: string): string => `jwt_payload_${provider}`;
 const clusterName = (provider: string): string => `jwks_cluster_${provider}`;
 

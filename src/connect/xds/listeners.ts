@@ -18,8 +18,8 @@ import type { ProxySnapshot, Upstream, UpstreamSnapshot } from "./proxy-snapshot
 export const LISTENER = "envoy.config.listener.v3.Listener";
 const ANY_ADDRESS = "0.0.0.0";
 /**
- * Closes all connections. It replaces an invalid custom listener, whose restrictions the standard
- * one would lack.
+ * A filter chain that closes all connections. It replaces an invalid custom listener, whose
+ * restrictions the standard listener would lack.
  */
 const CLOSING_CHAIN: Message = { filters: [] };
 

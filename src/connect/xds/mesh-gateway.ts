@@ -57,8 +57,8 @@ function forwardingChains(gateway: ProxySnapshot, address: string): readonly Mes
 }
 
 /**
- * A peer chooses the name of its servers. With another form, it could take the connections to other
- * destinations.
+ * Matches the usual TLS name of a peer's servers. A peer chooses that name, and with another form
+ * it could take the connections to other destinations.
  */
 const PLAIN_NAME = /^server\.[\w-]+\.peering\.[\da-z-]+\.consul$/;
 

@@ -28,7 +28,7 @@ export interface ProxySnapshot {
   readonly service: NodeService;
   readonly datacenter: string;
   readonly trustDomain: string;
-  /** Certificates of all trusted authorities: PEM. */
+  /** The certificates of all trusted authorities, in PEM format. */
   readonly roots: readonly string[];
   readonly leaf: Pick<IssuedCertificate, "CertPEM" | "PrivateKeyPEM">;
   /**
@@ -164,8 +164,8 @@ type LinkedServiceEntry = NonNullable<TerminatingGateway["Services"]>[number];
  */
 export interface GatewayDestination {
   /**
-   * Clients name it in the TLS handshake: this name, or one that ends with the name of a
-   * datacenter.
+   * The server name that clients send in the TLS handshake: this name, or one that ends with the
+   * name of a datacenter.
    */
   readonly name: string;
   /** The datacenter of the destination, or "" if it is in a peer. */
@@ -216,7 +216,10 @@ export interface UpstreamSnapshot {
 /** The decision of an intention for one source. */
 export type SourceIntention = Pick<Intention, "SourceName" | "Action"> & {
   readonly SourcePeer?: string;
-  /** Decide instead of `Action` about HTTP requests. The first one that matches applies. */
+  /**
+   * The rules that decide about HTTP requests instead of `Action`. The first one that matches
+   * applies.
+   */
   readonly Permissions?: readonly Permission[] | null;
   /** The JSON Web Token that each request of the source must carry. */
   readonly JWT?: JwtRequirement;
@@ -224,7 +227,7 @@ export type SourceIntention = Pick<Intention, "SourceName" | "Action"> & {
 export interface Permission {
   readonly Action: "allow" | "deny";
   readonly HTTP: HttpPermission | null;
-  /** A request that matches `HTTP` is allowed only with a token. */
+  /** The JSON Web Token (JWT) that a request which matches `HTTP` needs in order to be allowed. */
   readonly JWT?: JwtRequirement;
 }
 export interface HttpPermission {

@@ -13,14 +13,20 @@ import { RE2JS, RE2JSException, RE2Set } from "re2js";
 import { messageOf, refused, type RollcallError } from "../../errors/index.ts";
 import { LimitError, LIMITS } from "../../limits/index.ts";
 
-/** A step takes 50 to 100 ns, and an operator of a filter 20 ns. */
+/**
+ * The budget of steps for matching patterns. A step takes 50 to 100 ns, and an operator of a filter
+ * 20 ns.
+ */
 const STEPS_MAX = LIMITS.filter_work.value / 10;
 const STEPS_PER_RECORD = 4_000;
 /** Maximum size of all patterns that share a budget. */
 const INSTRUCTIONS_MAX = 10_000;
 /** Copying the positions of this many groups counts as one more step. */
 const GROUPS_PER_STEP = 32;
-/** A new transition compares its character with each instruction of its state. */
+/**
+ * The number of comparisons that count as one step. A new transition compares its character with
+ * each instruction of its state.
+ */
 const COMPARISONS_PER_STEP = 8;
 const DFA_MAX_BYTES = 1 << 20;
 
@@ -228,7 +234,8 @@ function faultForEnvoy(pattern: string): string | undefined {
  */
 const ONE_PASS_INSTRUCTIONS_MAX = 64;
 /**
- * Prevents this analysis. It matches the empty text, and a repetition after it is still an error.
+ * A prefix that keeps re2js from analyzing a pattern for its one-pass engine. It matches the empty
+ * text, and a repetition after it is still an error.
  */
 const EMPTY_GROUP = "()*?";
 

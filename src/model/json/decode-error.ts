@@ -14,7 +14,7 @@ export function formatDecodeError(error: DecodeError): string {
   return `json: cannot unmarshal ${found} into Go ${into} of type ${goType}`;
 }
 
-/** Stops decoding. Only decode.ts catches it. */
+/** The exception that stops decoding. Only decode.ts catches it. */
 export class Abort extends Error {
   readonly error: DecodeError;
   constructor(error: DecodeError) {

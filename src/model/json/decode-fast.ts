@@ -107,7 +107,7 @@ function mapDecoder(decode: Decode): Decode {
 interface Field {
   readonly name: string;
   readonly decode: Decode;
-  /** Return the value if the field is missing, and if it is null. */
+  /** The functions that return the field's value if it is missing, and if it is null. */
   readonly ifMissing: () => unknown;
   readonly ifNull: () => unknown;
 }

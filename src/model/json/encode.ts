@@ -31,7 +31,10 @@ type Encode = (into: JsonWriter, value: unknown) => void;
 /** The layout of JSON output. "pretty" has one item per line, indented by four spaces per level. */
 export type JsonStyle = "compact" | "pretty";
 
-/** Shared by all texts that are encoded at once, since its buffer has already grown. */
+/**
+ * The writer that all texts share which are encoded in one piece, since its buffer has already
+ * grown.
+ */
 const writer = new JsonWriter();
 
 /** Returns an encoder, which is compiled at its first use. */

@@ -16,7 +16,7 @@ const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 const COLON = 0x3a;
 const DIGIT_ZERO = 0x30;
-/** A double represents all integers with this number of digits. */
+/** The number of digits up to which a double represents all integers. */
 const DIGITS_MAX = 15;
 /** Matches a UTF-16 surrogate. JSON.parse keeps surrogates that Go replaces. */
 const SURROGATE = /[\ud800-\udfff]/;
@@ -95,8 +95,8 @@ export class JsonReader {
   }
 
   /**
-   * Does not read a text that can have more than `HASHED_MAX_CHARS` characters, so that callers
-   * need not search the result for one.
+   * Reads a string. It gives up on one that can have more than `HASHED_MAX_CHARS` characters, so
+   * that callers need not search the result for such a text.
    */
   text(): string | NotDecoded {
     if (!this.take(QUOTE)) return NOT_DECODED;

@@ -6,7 +6,10 @@ import { base64PairOf, encodeBase64 } from "../../go/index.ts";
 import { encodeString, isPlainAscii } from "./string.ts";
 
 const INITIAL_BYTES = 1024;
-/** A larger buffer is released after the text that needed it. */
+/**
+ * The size up to which the buffer is reused. A larger buffer is released after the text that needed
+ * it.
+ */
 const REUSED_MAX_BYTES = 2 * 1024 * 1024;
 /** The length up to which a loop encodes a text. Node encodes longer texts and values faster. */
 const LOOP_MAX_CHARS = 128;
@@ -89,7 +92,7 @@ export class JsonWriter {
     this.lengthBytes = at + 1;
   }
 
-  /** Except for -0, JavaScript formats numbers like Go. */
+  /** Writes a number. Except for -0, JavaScript formats numbers like Go. */
   number(value: number): void {
     if (value !== (value & 0x7fff_ffff)) return this.raw(String(value));
     if (Object.is(value, -0)) return this.raw("-0");

@@ -115,7 +115,10 @@ export const PassiveHealthCheck = struct("PassiveHealthCheck", {
   ),
 });
 
-/** Values can contain Envoy's variables, such as `%DOWNSTREAM_REMOTE_ADDRESS%`. */
+/**
+ * The changes that a proxy makes to HTTP headers. Values can contain Envoy's variables, such as
+ * `%DOWNSTREAM_REMOTE_ADDRESS%`.
+ */
 const HeaderModifiers = struct("HTTPHeaderModifiers", {
   Add: omitEmpty(map(text(), { description: MESH_MEANINGS.Add })),
   Set: omitEmpty(map(text(), { description: MESH_MEANINGS.Set })),

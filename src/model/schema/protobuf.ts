@@ -49,7 +49,10 @@ export interface MessageType<T> {
   fromJson(json: unknown): T;
 }
 
-/** A symbol, so that copies of a message keep its unknown fields, and comparisons skip them. */
+/**
+ * The key under which a message keeps its unknown fields. It is a symbol, so that copies keep them
+ * and comparisons skip them.
+ */
 const UNKNOWN = Symbol("unknown fields");
 interface Kept {
   readonly [UNKNOWN]?: readonly Uint8Array[];

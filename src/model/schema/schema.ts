@@ -112,7 +112,10 @@ export const float32 = (options: { description?: string } = {}): TUnsafe<number>
  */
 export const uint64 = (options: { description?: string } = {}): TUnsafe<bigint> =>
   schemaOf<bigint>({ type: "integer", minimum: 0, "x-go": "uint64", ...options });
-/** Nanoseconds. JSON input is a Go duration ("10s") or nanoseconds; output is nanoseconds. */
+/**
+ * Defines a duration field, which holds nanoseconds. JSON input is a Go duration ("10s") or
+ * nanoseconds; output is nanoseconds by default.
+ */
 export const duration = (
   options: { description?: string; output?: "string" } = {},
 ): TUnsafe<number> =>
@@ -134,7 +137,7 @@ export const time = (options: { description?: string } = {}): TUnsafe<GoTime> =>
 /** A pointer to a time. */
 export const nullableTime = (options: { description?: string } = {}): TUnsafe<GoTime | null> =>
   schemaOf<GoTime | null>({ ...time(options), type: ["string", "null"], "x-nullable": true });
-/** Base64 in JSON, null if empty. */
+/** Defines a field of bytes. In JSON it is base64, or null if it is empty. */
 export const bytes = (options: { description?: string } = {}): TUnsafe<Uint8Array | null> =>
   schemaOf<Uint8Array | null>({
     type: ["string", "null"],

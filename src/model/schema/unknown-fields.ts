@@ -6,7 +6,10 @@ import { MsgpackReader, readAny, type AnyValue, type Schema } from "../../msgpac
 import { isLocalScopeField } from "../local-scope.ts";
 import type { TSchema } from "./schema.ts";
 
-/** A symbol, so that copies of a record keep the names, and encoders and comparisons skip them. */
+/**
+ * The key under which a record keeps the names of its unknown fields. It is a symbol, so that
+ * copies keep the names, and encoders and comparisons skip them.
+ */
 const UNKNOWN = Symbol("unknown fields");
 const NONE: readonly string[] = [];
 

@@ -48,7 +48,7 @@ function parseLogPath(path: string): LogName {
 export interface FoundLogFile {
   readonly name: string;
   readonly path: string;
-  /** Nanoseconds since 1970; undefined for the current file. */
+  /** When the file was rotated, in nanoseconds since 1970. It is undefined for the current file. */
   readonly rotatedAtNs?: bigint;
 }
 

@@ -6,7 +6,7 @@
 
 const BURST_RECORDS = 1000;
 const RECORDS_PER_SECOND = 10;
-/** A longer record counts as several. */
+/** The length that counts as one log record. A longer record counts as several. */
 const RECORD_CHARS = 1024;
 
 interface Bucket {

@@ -14,7 +14,7 @@ import { LogLimit } from "./log-limit.ts";
 import { jsonTimestamp, textTimestamp } from "./log-timestamp.ts";
 import type { Clock } from "../platform.ts";
 
-/** Messages that operators match on have Consul's text. */
+/** Writes log records at several levels. Messages that operators match on have Consul's text. */
 export interface Logger {
   trace(message: string, fields?: LogFields): void;
   debug(message: string, fields?: LogFields): void;
@@ -207,8 +207,8 @@ function textRecord(
 const CONTROL = /[^\P{Cc}\t]|[\u2028\u2029]/u;
 const CONTROLS = new RegExp(CONTROL, "gu");
 /**
- * A line break before text that cannot begin a record: a closing quote, an empty line, or an item
- * of Go's error lists.
+ * Matches a line break before text that cannot begin a record: a closing quote, an empty line, or
+ * an item of Go's error lists.
  */
 const HARMLESS_BREAK = /\n(?="|\n|\t\* )/y;
 

@@ -13,8 +13,8 @@ import type { Clock } from "../platform.ts";
 export const METRICS_INTERVAL_MS = 10_000;
 const NAMES_MAX = 4096;
 /**
- * A metric with no more label sets keeps idle ones: Prometheus sees no increase in the first value
- * of a series, so alerts would miss it.
+ * The number of label sets up to which a metric keeps the idle ones. Prometheus sees no increase in
+ * the first value of a series, so alerts would miss it.
  */
 const PERMANENT_SETS_MAX = 64;
 const DEFAULT_RETENTION_MS = 60_000;
@@ -356,7 +356,10 @@ class LabelSets {
   /** The one without labels is first. */
   readonly all: RunningAggregate[] = [];
   labelCount = 0;
-  /** A path has the name and value of each label. Building one string key would cost more. */
+  /**
+   * The root of a tree in which a path has the name and value of each label. Building one string
+   * key would cost more.
+   */
   readonly #root: TreeNode = {};
 
   find(labels: Labels): RunningAggregate | undefined {

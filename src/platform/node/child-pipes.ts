@@ -21,7 +21,7 @@ export interface PipedOptions extends Pick<SpawnOptions, "detached" | "env" | "w
   readonly input: "pipe" | "ignore" | "inherit";
   /** Where both stdout and stderr of the child go. */
   readonly output: "pipe" | "inherit";
-  /** Prevents the start. It has no effect on a running program. */
+  /** A signal that prevents the start. It has no effect on a running program. */
   readonly signal?: AbortSignal;
 }
 export interface PipedChild {
@@ -86,7 +86,7 @@ const SHELL_SCRIPT = `exec 9<&0; ${SHELL_FDS.reduce(
  * open.
  */
 const spareFds: number[] = [];
-/** Callers take turns, so that only one shell runs at a time. */
+/** The queue in which callers take turns, so that only one shell runs at a time. */
 const turns = new SerialQueue();
 
 type Pipe = Readonly<{ childFd: number; stream: Socket }>;

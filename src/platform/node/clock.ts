@@ -57,7 +57,8 @@ class Timer implements Disposable {
   }
 
   /**
-   * Long delays need several timeouts, and `setTimeout` can fire a fraction of a millisecond early.
+   * Sets Node's timeout for the remaining time. Long delays need several timeouts, and `setTimeout`
+   * can fire a fraction of a millisecond early.
    */
   #startTimeout(restMs: number): NodeJS.Timeout {
     return setTimeout(() => this.#wake(), Math.ceil(Math.min(restMs, TIMEOUT_MAX_MS)));

@@ -64,8 +64,8 @@ export function flagsForQuota(cores: number, v8Version: string): readonly string
 }
 
 /**
- * Sets these flags. Call it before the event loop runs: V8 aborts the process if its memory reducer
- * has already started a collection.
+ * Sets the V8 flags that suit the CPU quota of this process. Call it before the event loop runs: V8
+ * aborts the process if its memory reducer has already started a collection.
  */
 export function adaptToCpuQuota(): void {
   const flags = flagsForQuota(readCpuQuota(), process.versions.v8);

@@ -61,7 +61,10 @@ export function hasFinalHello(stream: Duplex): boolean {
 
 /** A job, because an accepted chain can still take tenths of a second. */
 class LimitedStream extends Duplex implements Job {
-  /** A handshake that has started does not wait for a flood of new ones. */
+  /**
+   * The kind of job for the scheduler. It has its own, so that a handshake that has started does
+   * not wait for a flood of new ones.
+   */
   readonly kind = "handshake records";
   readonly client: string;
   readonly #stream: Duplex;

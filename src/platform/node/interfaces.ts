@@ -16,7 +16,10 @@ import type { Link, LinkFlag, NetworkInterface } from "../platform.ts";
 
 type Address = Readonly<{ name: string; address: string; prefixBits: number; index?: number }>;
 
-/** A router can have a million routes, and reading /proc/net/fib_trie takes quadratic time. */
+/**
+ * The number of bytes that are read of a routing table. A router can have a million routes, and
+ * reading /proc/net/fib_trie takes quadratic time.
+ */
 const TABLE_MAX_BYTES = 256 * 1024;
 const PAGE_BYTES = 4096;
 const PROGRAM_TIMEOUT_MS = 5000;

@@ -41,8 +41,8 @@ const PORT_TRIES_MAX = 10;
 
 const LAST_PORT = 65_535;
 /**
- * A DNS name with its final dot. `dns.lookup` normalizes a name in quadratic time for combining
- * marks.
+ * The length of the longest DNS name, with its final dot. Longer names are refused, because
+ * `dns.lookup` normalizes a name in quadratic time for combining marks.
  */
 const HOST_MAX_CHARS = 254;
 

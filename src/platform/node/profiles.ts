@@ -24,7 +24,10 @@ function openSession(): Session {
 }
 
 let cpuProfileCount = 0;
-/** Samples allocations. Stays open, so that a later profile shows what is still in use. */
+/**
+ * The inspector session that samples allocations. It stays open, so that a later profile shows what
+ * is still in use.
+ */
 let heapSession: Promise<Session> | undefined;
 
 async function startHeapSession(): Promise<Session> {

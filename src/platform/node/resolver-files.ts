@@ -13,7 +13,10 @@ export interface ResolverSettings {
   /** The addresses of one to three name servers. */
   readonly servers: readonly string[];
   readonly search: readonly string[];
-  /** A name with fewer dots is tried with the search domains first. */
+  /**
+   * The number of dots from which a name is first tried as it is. A name with fewer dots is tried
+   * with the search domains first.
+   */
   readonly ndots: number;
   /** The time limit for one server in one attempt, in seconds. */
   readonly timeoutS: number;

@@ -182,7 +182,10 @@ function securityLevelOf({ acceptsWeakServers, skipVerify, context }: TlsOptions
   return skipVerify ? ":@SECLEVEL=0" : ":@SECLEVEL=1";
 }
 
-/** Parsing certificates, above all the system's authorities, takes longer than a handshake. */
+/**
+ * The cache of OpenSSL's contexts. Parsing certificates, above all the system's authorities, takes
+ * longer than a handshake.
+ */
 const contexts = new WeakMap<TlsContext, Partial<Record<SecurityLevel, Promise<SecureContext>>>>();
 
 function contextOf(options: TlsContext, level: SecurityLevel = ""): Promise<SecureContext> {
@@ -368,8 +371,8 @@ const BUNDLES = [
 ];
 const DIRECTORIES = ["/etc/ssl/certs", "/etc/pki/tls/certs"];
 /**
- * A directory has hundreds of files. One at a time would delay the first handshake of a busy agent,
- * and all need many descriptors.
+ * The number of certificate files that are read at the same time. A directory has hundreds. One at
+ * a time would delay the first handshake of a busy agent, and all at once need many descriptors.
  */
 const BATCH_FILES = 32;
 

@@ -11,7 +11,7 @@
 import type { SimRandom } from "./random.ts";
 
 const EMPTY = new Uint8Array(0);
-/** A sector is written atomically, except at the ends of a write. */
+/** The size of a disk sector. A sector is written atomically, except at the ends of a write. */
 const SECTOR_BYTES = 512;
 
 /** A write or truncation that replaces `before` by `after` at `offset`. */
@@ -22,7 +22,10 @@ interface Change {
   readonly after: Uint8Array;
   readonly sizeBefore: number;
   readonly sizeAfter: number;
-  /** Survives a crash. Kept to repeat it after earlier changes that were not synced. */
+  /**
+   * Whether the change survives a crash. It is kept so that it can be repeated after earlier
+   * changes that were not synced.
+   */
   isSynced: boolean;
   /** A sync of this change has failed. */
   hasFailed: boolean;

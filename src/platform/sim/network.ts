@@ -164,7 +164,7 @@ export class SimNetwork implements Network {
     return this.#resolveAll(host);
   }
 
-  /** Simulated processes have no limit of descriptors. */
+  /** Does nothing, because simulated processes have no limit of descriptors. */
   onConnectionLimit(_report: unknown): Disposable {
     return { [Symbol.dispose]: () => {} };
   }

@@ -8,7 +8,7 @@ export interface SimProcess {
   readonly argv: readonly [string, ...string[]];
   readonly env: Readonly<Record<string, string>>;
   readonly stdin: Uint8Array;
-  /** Aborted when the process is killed. Later output is ignored. */
+  /** A signal that is aborted when the process is killed. Later output is ignored. */
   readonly signal: AbortSignal;
   print(output: string | Uint8Array): void;
   sleep(durationMs: number): Promise<void>;

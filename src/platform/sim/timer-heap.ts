@@ -29,7 +29,7 @@ export class TimerHeap {
     this.#siftUp(timer);
   }
 
-  /** Does nothing if the timer is not in the heap. */
+  /** Removes a timer. Does nothing if the timer is not in the heap. */
   remove(timer: Timer): void {
     const { position } = timer;
     if (position < 0) return;

@@ -14,7 +14,7 @@ export interface Detectors {
   readonly blocker?: Detector;
   /** Ends when the servers are ready. */
   readonly wait?: Detector;
-  /** Does not prevent the move. */
+  /** The detector for a difference that does not prevent the move. */
   readonly difference?: Detector;
 }
 
@@ -28,8 +28,8 @@ export type Detection =
   | { readonly noDetector: string };
 
 /**
- * The texts are Markdown. `consul`, `rollcall` and `reason` are whole sentences, without the final
- * period.
+ * One known difference between Consul and Rollcall. The texts are Markdown. `consul`, `rollcall`
+ * and `reason` are whole sentences, without the final period.
  */
 export type Difference = Detection &
   Readonly<Record<"subject" | "consul" | "rollcall" | "reason", string>>;

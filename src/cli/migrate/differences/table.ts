@@ -35,7 +35,7 @@ const PARTS: readonly Rows<Detection>[] = [
   LIMIT_ROWS,
 ];
 
-/** A row can be in two sections. */
+/** All rows of the table, each once, although a row can be in two sections. */
 export const ROWS = PARTS.flatMap((rows) => Object.entries(rows)).filter(
   ([, row], at, all) => all.findIndex(([, other]) => other === row) === at,
 );

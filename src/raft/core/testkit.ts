@@ -216,11 +216,16 @@ export class TestCluster {
   step(id: ServerId, input: Input): void {
     const target = this.at(id);
     assert(target.isUp, "the server is not running");
-    for (const effect of target.core.step(input, this.clockOf(id))) {
+    const effects = target.core.step(input, this.clockOf(id));
+    this.onStep(target, input, effects);
+    for (const effect of effects) {
       this.#perform(target, effect);
       this.onEffect(target, effect);
     }
   }
+
+  /** Hook for subclasses, called after each step and before its effects are performed. */
+  protected onStep(_server: TestServer, _input: Input, _effects: readonly Effect[]): void {}
 
   /** Hook for subclasses, called after each effect. */
   protected onEffect(_server: TestServer, _effect: Effect): void {}

@@ -1,5 +1,15 @@
 import { describe, expect, test } from "vitest";
 import type { Entry } from "./entry.ts";
+import {
+  append,
+  commands,
+  follower,
+  heartbeat,
+  installSnapshot,
+  leader,
+  snapshotAt,
+  type ScriptedServer,
+} from "./scripted-testkit.ts";
 import { TestCluster } from "./testkit.ts";
 
 const IDS = ["a", "b", "c"] as const;
@@ -275,5 +285,131 @@ describe("snapshots", () => {
     const effects = core.step(received, cluster.now);
     expect(effects.find(({ kind }) => kind === "restore")).toMatchObject({ log: "keep" });
     expect(core.lastIndex).toBe(5);
+  });
+});
+
+describe("a follower that is offered a snapshot", () => {
+  const finish = (
+    a: ScriptedServer,
+    request = installSnapshot(),
+    outcome: "stored" | "failed" = "stored",
+  ) => a.step({ kind: "snapshotReceived", rpc: 1, request, outcome });
+
+  test("rejects one from an earlier term", () => {
+    expect(follower().receive(installSnapshot({ term: 1 }))).toEqual(["replies rejected term=2"]);
+  });
+
+  test("rejects one from its own term if it leads, and follows a newer term", () => {
+    expect(leader().receive(installSnapshot())).toEqual(["replies rejected term=2"]);
+    expect(leader().receive(installSnapshot({ term: 3 }))).toEqual([
+      "downloads snapshot 9@2",
+      "writes term=3",
+      "is follower term=3 leader=b",
+    ]);
+  });
+
+  test("downloads it only if it is beyond the commit index", () => {
+    const a = follower({ snapshotIndex: 2 });
+    expect(a.receive(installSnapshot({ lastIndex: 2 }))).toEqual(["replies accepted term=2"]);
+    expect(a.receive(installSnapshot({ lastIndex: 3 }))).toEqual(["downloads snapshot 3@2"]);
+  });
+
+  test("discards a log that has another entry at its index", () => {
+    const a = follower({ entries: commands(2, [2, 2, 2]), hardState: { term: 3, vote: "" } });
+    const request = installSnapshot({ term: 3, lastIndex: 3, lastTerm: 3 });
+    a.receive(append({ term: 3, previousIndex: 4, entries: commands(5, [2]) }));
+    a.receive(request);
+    expect(finish(a, request)).toEqual(["restores snapshot 3@3 log=reset", "commits 3"]);
+    a.sync();
+    expect(a.core.state).toMatchObject({ durableIndex: 3, log: { firstIndex: 4, lastIndex: 3 } });
+  });
+
+  test("keeps a log that has its last entry", () => {
+    const a = follower();
+    const request = installSnapshot({ lastIndex: 2 });
+    a.receive(request);
+    expect(finish(a, request)).toEqual(["restores snapshot 2@2 log=keep", "commits 2"]);
+    expect(a.core.state.log).toMatchObject({ snapshot: { index: 2 }, firstIndex: 1, lastIndex: 3 });
+  });
+
+  test("does not install it if entries have committed its index in the meantime", () => {
+    const a = follower();
+    const request = installSnapshot({ lastIndex: 3 });
+    a.receive(request);
+    a.receive(append({ commitIndex: 3 }));
+    expect(finish(a, request)).toEqual(["replies accepted term=2"]);
+  });
+
+  test("does not reply if the download fails, and campaigns one election timeout later", () => {
+    const a = follower();
+    a.receive(installSnapshot());
+    expect(finish(a.at(5000), installSnapshot(), "failed")).toEqual(["drops the request"]);
+    expect(a.core.nextDueAt).toBe(6250);
+    expect(a.at(6250).tick()).toContain("is preCandidate term=2");
+  });
+});
+
+describe("a server that has taken a snapshot", () => {
+  const ENTRIES = commands(2, [2, 2, 2, 2, 2]);
+
+  test.each([
+    { trailingLogs: 1, effects: ["deletes the entries through 4"], firstIndex: 5 },
+    { trailingLogs: 5, effects: ["deletes the entries through 1"], firstIndex: 2 },
+    { trailingLogs: 6, effects: [], firstIndex: 1 },
+  ])(
+    "of 4 of its 6 entries, with $trailingLogs trailing ones, starts its log at $firstIndex",
+    (row) => {
+      const a = follower({ entries: ENTRIES, trailingLogs: row.trailingLogs });
+      expect(a.step({ kind: "snapshotTaken", snapshot: snapshotAt(4, 2) })).toEqual(row.effects);
+      expect(a.core.state.log).toMatchObject({
+        snapshot: { index: 4 },
+        firstIndex: row.firstIndex,
+      });
+    },
+  );
+
+  test("ignores it unless it is newer than the current one", () => {
+    const a = follower({ entries: ENTRIES, snapshotIndex: 4, trailingLogs: 0 });
+    expect(a.step({ kind: "snapshotTaken", snapshot: snapshotAt(4, 2) })).toEqual([]);
+  });
+});
+
+describe("a leader that is asked to restore a backup", () => {
+  const stored = (a: ScriptedServer, call: number, outcome: "stored" | "failed" = "stored") =>
+    a.step({ kind: "restoreStored", call, outcome });
+
+  test("stores it, aborts the pending calls, replaces its log, and appends a no-op entry", () => {
+    const a = leader({ voters: ["a", "b"] });
+    expect(a.restore(7)).toEqual(["stores the backup of call 1 as 8@2"]);
+    expect(stored(a, 1)).toEqual([
+      "aborts the pending calls",
+      "restores snapshot 8@2 log=reset",
+      "accepts call 1 as 9@2",
+      "sends b Snapshot term=2",
+      "writes entries=[9@2 noop]",
+      "commits 8",
+    ]);
+  });
+
+  test("does so once the last change of the configuration is committed", () => {
+    const a = leader();
+    a.change({ kind: "remove", id: "c" });
+    expect(a.restore(1)).toEqual(["refuses call 2: configurationPending"]);
+    expect(a.settle().restore(1)).toEqual(["stores the backup of call 3 as 4@2"]);
+  });
+
+  test("accepts proposals again if it cannot store the backup", () => {
+    const a = leader();
+    a.restore(7);
+    expect(stored(a, 1, "failed")).toEqual(["refuses call 1: restoreFailed"]);
+    expect(a.propose("x")).toContain("accepts call 2 as 3@2");
+  });
+
+  test("ignores the backup of another call, and one that is stored after it has stepped down", () => {
+    const a = leader();
+    a.restore(7);
+    expect(stored(a, 2)).toEqual([]);
+    a.receive(heartbeat({ term: 3 }));
+    expect(stored(a, 1)).toEqual([]);
   });
 });

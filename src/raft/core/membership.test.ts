@@ -1,11 +1,17 @@
 // Configuration changes, one server at a time (thesis §4).
 import { describe, expect, test } from "vitest";
+import { encodePeers } from "../wire/index.ts";
 import {
   checkConfiguration,
+  configurationOf,
+  decodeConfiguration,
+  encodeConfiguration,
   nextConfiguration,
+  quorumValue,
   type Change,
   type Configuration,
 } from "./configuration.ts";
+import { commands, follower, leader, newLeader, type ScriptedServer } from "./scripted-testkit.ts";
 import { server, TestCluster } from "./testkit.ts";
 
 const BEFORE: Configuration = { servers: [server("v", "voter"), server("n", "nonvoter")] };
@@ -111,5 +117,145 @@ describe("a configuration change", () => {
     expect(cluster.at("c").core.role).toBe("follower");
     expect(cluster.at("c").core.commitIndex).toBe(cluster.at("a").core.commitIndex);
     expect(cluster.at("a").core.term).toBe(2);
+  });
+});
+
+test.each<Change>([
+  { kind: "addVoter", id: "v", address: "v:8300" },
+  { kind: "addNonvoter", id: "n", address: "n:8300" },
+  { kind: "demote", id: "n" },
+  { kind: "demote", id: "x" },
+  { kind: "remove", id: "x" },
+])("returns the same object for a change without an effect: $kind $id", (change) => {
+  expect(nextConfiguration(BEFORE, change)).toBe(BEFORE);
+});
+
+test("a configuration keeps voters and nonvoters in its encoding", () => {
+  expect(decodeConfiguration(encodeConfiguration(BEFORE))).toEqual(BEFORE);
+});
+
+test.each(["addPeer", "removePeer"] as const)(
+  "a legacy entry %s lists voters by address",
+  (type) => {
+    expect(configurationOf({ index: 1, term: 1, type, data: encodePeers(["v:8300"]) })).toEqual({
+      servers: [{ id: "v:8300", address: "v:8300", suffrage: "voter" }],
+    });
+  },
+);
+
+test.each([
+  { values: [10, 2, 9], majority: 2, reached: 9 },
+  { values: [10, 2], majority: 2, reached: 2 },
+  { values: [10], majority: 2, reached: -Infinity },
+  { values: [], majority: 1, reached: -Infinity },
+])("$majority of $values have reached $reached", ({ values, majority, reached }) => {
+  expect(quorumValue(values, majority)).toBe(reached);
+});
+
+const REMOVE_C: Change = { kind: "remove", id: "c" };
+
+describe("a request for a change", () => {
+  test("is refused by a follower", () => {
+    expect(follower().change(REMOVE_C)).toEqual(["refuses call 1: notLeader"]);
+  });
+
+  test("is refused during a transfer, and not started later", () => {
+    const a = leader();
+    a.transfer("b");
+    expect(a.change(REMOVE_C)).toEqual(["refuses call 2: transferring"]);
+  });
+
+  test("is accepted only with the index of the current configuration, if it names one", () => {
+    expect(leader().change(REMOVE_C, 2)).toEqual(["refuses call 1: configurationChanged"]);
+    expect(leader().change(REMOVE_C, 1)).toContain("accepts call 1 as 3@2");
+  });
+
+  test("that is refused does not delay the next one", () => {
+    const a = newLeader({ voters: ["a"] });
+    a.change({ kind: "remove", id: "a" });
+    a.change({ kind: "addNonvoter", id: "a", address: "a:9999" });
+    expect(a.sync()).toEqual([
+      "refuses call 1: invalidConfiguration",
+      "accepts call 2 as 3@2",
+      "writes entries=[3@2 {a}]",
+      "commits 2",
+    ]);
+  });
+
+  test("waits for the first entry of the term, although the previous change is committed", () => {
+    const a = newLeader({ entries: commands(2, [2]), snapshotIndex: 2 });
+    expect([...a.change(REMOVE_C), ...a.sync()]).toEqual([]);
+    expect(a.acceptAppend("b")).toContain("accepts call 1 as 4@3");
+  });
+});
+
+test("a smaller majority commits the entries that it already has", () => {
+  const a = leader({ voters: ["a", "b"] });
+  a.propose("x");
+  a.sync();
+  expect(a.change({ kind: "demote", id: "b" })).toContain("commits 3");
+});
+
+test("a leader that demotes itself leads until that entry is committed", () => {
+  const a = leader({ voters: ["a", "b"] });
+  a.propose("x");
+  a.change({ kind: "demote", id: "a" });
+  expect(a.acceptAppend("b")).toEqual(["commits 3"]);
+  expect(a.acceptAppend("b")).toEqual([
+    "sends b Append term=2 after=4@2 entries=[] commit=4",
+    "commits 4",
+    "is follower term=2",
+  ]);
+});
+
+describe("the leader replicates to a removed server", () => {
+  function removing(): ScriptedServer {
+    const a = leader();
+    a.change(REMOVE_C);
+    a.sync();
+    return a;
+  }
+
+  test("until that server has acknowledged the commit of its removal", () => {
+    const a = removing().settle();
+    expect(a.progress("c")).toMatchObject({ removedBy: 3, matchIndex: 3 });
+    a.at(50).tick();
+    a.acceptAppend("c");
+    expect(a.progress("c")).toBeUndefined();
+  });
+
+  test("if the commit index is sent, but the removal is not acknowledged", () => {
+    const a = leader();
+    a.propose("x");
+    a.change(REMOVE_C);
+    a.sync();
+    a.acceptAppend("b");
+    a.acceptAppend("b");
+    a.at(50).tick();
+    a.acceptAppend("c");
+    expect(a.progress("c")).toMatchObject({ removedBy: 4, matchIndex: 3, sentCommit: 4 });
+  });
+
+  test("until a request fails after the removal is committed", () => {
+    const a = removing();
+    a.fail("c", "append");
+    expect(a.progress("c")).toBeDefined();
+    a.acceptAppend("b");
+    a.at(10).tick();
+    a.fail("c", "append");
+    expect(a.progress("c")).toBeUndefined();
+  });
+
+  test("and keeps the index of the removal during later changes", () => {
+    const a = removing().settle();
+    a.change({ kind: "addNonvoter", id: "n", address: "n:8300" });
+    expect(a.progress("c")?.removedBy).toBe(3);
+  });
+
+  test("and continues if the server is added again", () => {
+    const a = removing().settle();
+    a.change({ kind: "addVoter", id: "c", address: "c:8300" });
+    a.settle();
+    expect(a.progress("c")).toMatchObject({ removedBy: undefined, matchIndex: 4 });
   });
 });

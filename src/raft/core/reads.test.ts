@@ -1,5 +1,6 @@
 // Linearizable reads (thesis §6.4).
 import { describe, expect, test } from "vitest";
+import { follower, heartbeat, leader, newLeader } from "./scripted-testkit.ts";
 import { TestCluster, TIMINGS } from "./testkit.ts";
 
 describe("reads", () => {
@@ -126,4 +127,154 @@ describe("the read index for another server", () => {
     cluster.run(2);
     expect(cluster.at("b").core.commitIndex).toBe(5);
   });
+});
+
+describe("a round of heartbeats", () => {
+  test("goes only to voters", () => {
+    expect(leader({ nonvoters: ["n"] }).read("round")).toEqual([
+      "sends b Heartbeat term=2 read=2",
+      "sends c Heartbeat term=2 read=2",
+    ]);
+  });
+
+  test("completes each read once, and no read that arrived after it was sent", () => {
+    const a = leader();
+    a.read("round");
+    a.read("round");
+    expect(a.answerHeartbeat("b")).toEqual(["completes call 1 index=2"]);
+    expect(a.answerHeartbeat("c")).toEqual([]);
+    expect(a.answerHeartbeat("c")).toEqual(["completes call 2 index=2"]);
+  });
+
+  test("is not needed by the only voter", () => {
+    expect(leader({ voters: ["a"] }).read("round")).toEqual(["completes call 1 index=2"]);
+  });
+
+  test("that found too many heartbeats open is sent with the next response of a voter", () => {
+    const a = leader({ nonvoters: ["n"] });
+    a.at(150).tick();
+    for (let count = 0; count < 4; count += 1) a.read("round");
+    expect(a.answerHeartbeat("n")).toEqual([]);
+    expect(a.answerHeartbeat("b")).toEqual(["sends b Heartbeat term=2 read=2"]);
+    expect(a.answerHeartbeat("b")).toEqual(["completes call 1 index=2"]);
+  });
+
+  test("is not sent late if entries have carried it", () => {
+    const a = leader();
+    for (let count = 0; count < 5; count += 1) a.read("round");
+    a.propose("x");
+    expect(a.answerHeartbeat("b")).toEqual(["completes call 1 index=2"]);
+  });
+
+  test("is not sent late if other voters have confirmed it", () => {
+    const a = leader();
+    for (let count = 0; count < 5; count += 1) {
+      a.read("round");
+      a.answerHeartbeat("c");
+    }
+    expect(a.answerHeartbeat("b")).toEqual([]);
+  });
+
+  test("has room for 16,384 reads", () => {
+    const a = leader();
+    a.step({ kind: "read", calls: Array.from({ length: 16_383 }, () => 9), safety: "round" });
+    expect(a.read("round")).toHaveLength(2);
+    expect(a.read("round")).toEqual(["refuses call 2: busy"]);
+  });
+});
+
+describe("the lease", () => {
+  test("lasts for the lease timeout from when the accepted request was sent", () => {
+    const a = leader();
+    a.at(150).tick();
+    a.at(400).answerHeartbeat("b");
+    expect(a.at(649).read("lease")).toEqual(["completes call 1 index=2"]);
+    expect(a.at(650).read("lease")).not.toContain("completes call 2 index=2");
+  });
+
+  test("is not used before an entry of the term is committed", () => {
+    const a = newLeader({ voters: ["a"] });
+    expect(a.read("lease")).toEqual([]);
+    expect(a.sync()).toEqual(["completes call 1 index=2", "commits 2"]);
+  });
+});
+
+test("a follower gives no read index to another server", () => {
+  expect(follower().readFor("c")).toEqual(["refuses call 1: notLeader"]);
+});
+
+describe("a leader steps down (thesis §6.2)", () => {
+  /** Checks that the leader steps down exactly at `time`. */
+  function expectStepDownAt(a: ReturnType<typeof leader>, time: number): void {
+    a.at(time - 1).tick();
+    expect(a.core).toMatchObject({ role: "leader", nextDueAt: time });
+    expect(a.at(time).tick()).toEqual(["is follower term=2"]);
+  }
+
+  test("the lease timeout after the oldest open heartbeat", () => {
+    const a = leader();
+    a.at(150).tick();
+    a.at(300).tick();
+    expectStepDownAt(a, 650);
+  });
+
+  test("the lease timeout after a response, if further heartbeats are open", () => {
+    const a = leader();
+    a.at(150).tick();
+    a.at(160).read("round");
+    a.at(190).answerHeartbeat("b");
+    a.at(689).tick();
+    expect(a.core.nextDueAt).toBe(690);
+  });
+
+  test("the heartbeat timeout after its election, if no follower has answered", () => {
+    const a = newLeader();
+    a.tick();
+    expectStepDownAt(a, 1000);
+  });
+
+  test("the lease timeout after a heartbeat, if the followers answered at the time of the election", () => {
+    const a = newLeader().settle();
+    a.tick();
+    expectStepDownAt(a, 500);
+  });
+
+  test.each([
+    { responseMs: 50, time: 300 + 500 },
+    { responseMs: 51, time: 201 + 1000 },
+  ])("at $time if the last response took $responseMs ms", ({ responseMs, time }) => {
+    const a = leader();
+    a.at(150).tick();
+    a.at(150 + responseMs).answerHeartbeat("b");
+    a.at(300).tick();
+    expectStepDownAt(a, time);
+  });
+
+  test.each([
+    { sentAt: 10_299, time: 10_100 + 1000 },
+    { sentAt: 10_300, time: 10_300 + 500 },
+  ])(
+    "at $time for a heartbeat at $sentAt, since a follower counts as slow for 10 s",
+    ({ sentAt, time }) => {
+      const a = leader();
+      a.at(150).tick();
+      a.at(300).settle();
+      a.at(10_100).read("round");
+      a.settle().at(sentAt).tick();
+      expectStepDownAt(a, time);
+    },
+  );
+});
+
+test("a former leader knows until when a majority accepted it, if it had committed an entry", () => {
+  const established = leader();
+  established.at(150).tick();
+  established.at(170).answerHeartbeat("b");
+  established.at(400).receive(heartbeat({ term: 3 }));
+  expect(established.core.state.ledUntil).toBe(150);
+
+  const elected = newLeader();
+  elected.acceptAppend("b");
+  elected.receive(heartbeat({ term: 3 }));
+  expect(elected.core.state.ledUntil).toBe(-Infinity);
 });

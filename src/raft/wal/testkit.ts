@@ -173,7 +173,8 @@ export class StoppingDisk implements Disk {
   readonly calls: string[] = [];
   readonly #disk: Disk;
   readonly #files: DiskFile[] = [];
-  #lastCall: Promise<unknown> | undefined;
+  /** The calls that were started. Several can be in progress when the disk stops. */
+  readonly #started: Promise<unknown>[] = [];
   #stop: () => void = () => {};
   /** Resolves once a call was started that is not acknowledged. */
   readonly stopped = new Promise<"stopped">((resolve) => {
@@ -221,9 +222,9 @@ export class StoppingDisk implements Disk {
     };
   }
 
-  /** Resolves once the last call that was started has ended. */
+  /** Resolves once all calls that were started have ended. */
   async settled(): Promise<void> {
-    await this.#lastCall;
+    await Promise.all(this.#started);
   }
 
   /** Closes the files that the stopped process left open. */
@@ -235,9 +236,12 @@ export class StoppingDisk implements Disk {
   async #change<T>(call: string, act: () => Promise<T>): Promise<T> {
     this.calls.push(call);
     this.callsLeft -= 1;
-    if (this.callsLeft >= 0) return act();
     // The last call is in progress when the disk stops; later ones never start.
-    if (this.callsLeft === -1) this.#lastCall = act().catch(() => undefined);
+    if (this.callsLeft >= -1) {
+      const result = act();
+      this.#started.push(result.catch(() => undefined));
+      if (this.callsLeft >= 0) return result;
+    }
     this.#stop();
     return new Promise<never>(() => {});
   }

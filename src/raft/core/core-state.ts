@@ -626,14 +626,13 @@ export class CoreState {
 
   /**
    * Deletes the entries from `index` on. Writes in progress no longer make these indexes durable.
+   * A step must call this before it appends entries.
    */
   truncateFrom(index: Index): void {
     this.log.truncateFrom(index);
     this.durableIndex = Math.min(this.durableIndex, index - 1);
     for (const write of this.unsynced) write.lastIndex = Math.min(write.lastIndex, index - 1);
-    const unsaved = this.#unsavedChanges();
-    unsaved.truncateFrom = index;
-    unsaved.entries = unsaved.entries.filter((entry) => entry.index < index);
+    this.#unsavedChanges().truncateFrom = index;
   }
 
   /** Discards the log, including pending writes, which the snapshot replaces. */

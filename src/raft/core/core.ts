@@ -229,7 +229,7 @@ export class RaftCore {
     const core = this.#state;
     do {
       if (core.leadership === undefined) return;
-      advanceCommit(core);
+      advanceCommit(core, core.leadership);
       completeReads(core);
       // The new configuration can have a smaller majority, which may have all entries already.
     } while (startChange(core));

@@ -1,6 +1,6 @@
 /** Configuration changes, one server at a time (thesis §4). */
 import { checkConfiguration, encodeConfiguration, nextConfiguration } from "./configuration.ts";
-import type { CoreState, PendingChange } from "./core-state.ts";
+import type { CoreState, Leadership, PendingChange } from "./core-state.ts";
 import { replicateToAll, syncProgress } from "./replication.ts";
 
 export function onChange(core: CoreState, pending: PendingChange): void {
@@ -30,13 +30,16 @@ export function startChange(core: CoreState): boolean {
   const firstOfTerm = Math.max(leadership.firstIndex, leadership.restoreIndex);
   if (!mayChangeConfiguration(log.configurationIndex, core.commitIndex, firstOfTerm)) return false;
   leadership.changes.shift();
-  start(core, next);
+  start(core, leadership, next);
   return true;
 }
 
-function start(core: CoreState, { call, change, latestIndex }: PendingChange): void {
-  const { log, leadership } = core;
-  if (leadership === undefined) return;
+function start(
+  core: CoreState,
+  leadership: Leadership,
+  { call, change, latestIndex }: PendingChange,
+): void {
+  const { log } = core;
   if (latestIndex !== 0 && latestIndex !== log.configurationIndex) {
     core.emit({ kind: "refused", call, reason: "configurationChanged" });
     return;

@@ -224,9 +224,8 @@ function deleteIfRemoved(core: CoreState, id: ServerId, peer: Progress): void {
  * Commits the entries that a majority has stored (paper §5.3, §5.4.2). The leader's copy counts
  * once it is durable.
  */
-export function advanceCommit(core: CoreState): void {
-  const { leadership, options, log } = core;
-  if (leadership === undefined) return;
+export function advanceCommit(core: CoreState, leadership: Leadership): void {
+  const { options, log } = core;
   const { progress } = leadership;
   const index = core.quorumValue((id) =>
     id === options.id ? core.durableIndex : (progress.get(id)?.matchIndex ?? 0),

@@ -92,3 +92,37 @@ test.each([
     expect(apply).toHaveBeenCalledTimes(refusal === undefined ? 2 : 1);
   },
 );
+
+/** Returns an applier whose state is at index 5, and whose log is empty. */
+function idleApplier() {
+  const { clock, scheduler } = simPlatform({ seed: 1 });
+  const options = { scheduler, wal: memoryWal(), stateMachine: {}, skipped: new Set() };
+  return { clock, applier: new Applier(options as never, { index: 5, term: 1 }) };
+}
+
+test("does not wait for an index that it has applied", async () => {
+  await expect(idleApplier().applier.waitForIndex(5)).resolves.toBeUndefined();
+});
+
+test("rejects all later calls with the first reason for which it was stopped", async () => {
+  const { applier } = idleApplier();
+  applier.stop(new Error("first"));
+  applier.stop(new Error("second"));
+  await expect(applier.waitForIndex(5)).rejects.toThrow("first");
+  await expect(applier.waitForResult({ index: 6, term: 1 })).rejects.toThrow("first");
+});
+
+test.each([
+  { index: 5, installs: 0 },
+  { index: 6, installs: 1 },
+])(
+  "installs a snapshot at $index $installs times if its state is at 5",
+  async ({ index, installs }) => {
+    const { clock, applier } = idleApplier();
+    const install = vi.fn();
+    applier.restore({ ...NO_SNAPSHOT, index, term: 1, id: "snapshot", sizeBytes: 0 }, install);
+    await clock.until(applier.idle);
+    expect(install).toHaveBeenCalledTimes(installs);
+    expect(applier.applied).toEqual({ index, term: 1 });
+  },
+);

@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { simPlatform } from "../platform/sim/index.ts";
 import type { RaftOptions, ReadIndexRequest } from "./api.ts";
 import { CURRENT } from "./condition.ts";
+import type { RaftStatus } from "./core/effects.ts";
 import { FollowerReads } from "./follower-reads.ts";
 
 const ROUND_TRIP_MS = 1;
@@ -22,10 +23,10 @@ function follower() {
         signal.addEventListener("abort", () => reject(signal.reason));
       }),
   };
-  const status = { role: "follower", term: 2, leader: "a" } as const;
+  const status: RaftStatus = { role: "follower", term: 2, leader: "a" };
   const server = { status, condition: CURRENT, leader: () => ({ id: "a", address: "a:8300" }) };
   const reads = new FollowerReads(options as RaftOptions<unknown>, server, applier);
-  return { clock, requests, applier, reads };
+  return { clock, requests, applier, server, reads };
 }
 
 test("one request serves the reads that arrived before it, with the strictest safety", async () => {
@@ -78,3 +79,29 @@ test.each([
   await clock.until(reads.wait("round"));
   expect(clock.now() - startedAt).toBeCloseTo(expectedMs);
 });
+
+test("a server that is not a follower asks for no read index", async () => {
+  const { clock, requests, server, reads } = follower();
+  server.status = { role: "candidate", term: 3, leader: undefined };
+  expect(await clock.until(reads.wait("round"))).toBe(false);
+  expect(requests).toEqual([]);
+});
+
+test.each([
+  { term: 2, requestCount: 1 },
+  { term: 3, requestCount: 2 },
+])(
+  "after a read index of term 2 was not applied in time, two reads in term $term need $requestCount requests",
+  async ({ term, requestCount }) => {
+    const { clock, requests, applier, server, reads } = follower();
+    applier.applied = { index: 6, term: 2 };
+    applier.waitForIndex = () => new Promise(() => {});
+    const late = reads.wait("round");
+    await clock.run(2 * ROUND_TRIP_MS);
+    server.status = { ...server.status, term };
+    expect(await clock.until(late)).toBe(false);
+
+    expect(await clock.until(reads.wait("round"))).toBe(false);
+    expect(requests).toHaveLength(requestCount);
+  },
+);

@@ -5,6 +5,7 @@ import { simPlatform } from "../platform/sim/index.ts";
 import type { Handler } from "./api.ts";
 import { bootstrap, memorySnapshotStore, startRaft } from "./index.ts";
 import type { VoteRequest } from "./core/messages.ts";
+import { heartbeat } from "./core/scripted-testkit.ts";
 import { memoryWal, type Wal } from "./wal/index.ts";
 import { openWithSmallSegments } from "./wal/testkit.ts";
 
@@ -132,4 +133,35 @@ test("uses pre-votes by default, so that a server without a majority keeps its t
   await clock.run(10_000);
   expect(wal.hardState.term).toBe(term);
   await raft[Symbol.asyncDispose]();
+});
+
+test("a follower reports its leader, and the time since their last contact", async () => {
+  const { clock, raft, handle } = await started(["a", "b"]);
+  expect([raft.leader(), raft.lastContactMs]).toEqual([undefined, undefined]);
+
+  await clock.until(Promise.resolve(handle?.(heartbeat(), undefined)));
+  await clock.run(300);
+  expect(raft.leader()).toEqual({ id: "b", address: "b:8300" });
+  expect(raft.lastContactMs).toBeCloseTo(300);
+  expect(raft.lastResponseMs("b")).toBe(Infinity);
+  await raft[Symbol.asyncDispose]();
+});
+
+test("a leader is always in contact, and applies commands with extensions", async () => {
+  const { clock, raft } = await started(["a"]);
+  await clock.run(100);
+  const chunk = { data: Uint8Array.of(1), extensions: Uint8Array.of(2) };
+  expect(await clock.until(raft.applyAll([chunk]))).toEqual(["done"]);
+  expect([raft.lastContactMs, raft.stateAgeMs]).toEqual([0, 0]);
+  await raft[Symbol.asyncDispose]();
+});
+
+test("a stopped server refuses requests and calls", async () => {
+  const { raft, handle } = await started(["a", "b"]);
+  await raft[Symbol.asyncDispose]();
+  const shutdown = { reason: "shutdown" };
+  await expect(handle?.(heartbeat(), undefined)).rejects.toMatchObject(shutdown);
+  await expect(raft.snapshot()).rejects.toMatchObject(shutdown);
+  await expect(raft.markDamaged("a test")).rejects.toMatchObject(shutdown);
+  expect(await raft.followerRead("round")).toBe(false);
 });

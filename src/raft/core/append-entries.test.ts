@@ -179,3 +179,9 @@ test("a follower has recovered its lost entries only when they are durable", () 
   a.sync();
   expect(a.core.hasRecoveredLostEntries).toBe(true);
 });
+
+test("a request does not shorten a loss whose end is known", () => {
+  const a = follower({ lost: { index: 5, term: 2 } });
+  a.receive(append({ commitIndex: 3 }));
+  expect(a.core.state.lost).toEqual({ index: 5, term: 2 });
+});

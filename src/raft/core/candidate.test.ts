@@ -185,6 +185,12 @@ describe("a candidate", () => {
     expect(a.answerVote("b", true, 3)).toContain("is leader term=3 leader=a");
   });
 
+  test("ignores a vote that arrives when it asks for pre-votes again", () => {
+    const a = candidate();
+    expect(a.at(1250).tick()).toContain("is preCandidate term=2");
+    expect(a.answerVote("b", true)).toEqual([]);
+  });
+
   test("ignores a vote after another server has won", () => {
     const a = candidate();
     a.receive(heartbeat());

@@ -115,6 +115,8 @@ describe("entries that are only on the disk", () => {
       "sends b Append term=2 after=4@2 entries=[5@2 x] commit=5 read=8",
       "loads 6..8 for b",
     ]);
+    // A follower's read sends the commit index, but not ahead of the entries that are being read.
+    expect(a.readFor("c")).toEqual(["completes call 7 index=8"]);
   });
 
   test.each<[what: string, firstIndex: number, terms: number[]]>([
@@ -136,6 +138,14 @@ describe("entries that are only on the disk", () => {
     const a = loading();
     a.step({ kind: "snapshotTaken", snapshot: snapshotAt(row.snapshotIndex, 2) });
     expect(loaded(a, row.firstIndex, row.terms)).toEqual(row.effects);
+  });
+
+  test("that a snapshot replaces do not count as a failure", () => {
+    const a = loading();
+    a.step({ kind: "snapshotTaken", snapshot: snapshotAt(3, 2) });
+    const before = a.progress("b")?.failures;
+    loaded(a, 3, []);
+    expect(a.progress("b")?.failures).toBe(before);
   });
 
   test("are ignored if the server no longer waits for them", () => {
@@ -263,6 +273,22 @@ describe("the commit index is repeated for a follower that may have restarted", 
   test("with the first heartbeat that follows one heartbeat timeout after the last request", () => {
     expect(leaderAt(999).tick()).not.toContain(REPEATED);
     expect(leaderAt(1000).tick()).toContain(REPEATED);
+  });
+
+  test("unless entries have carried it since", () => {
+    const a = leaderAt(700);
+    a.propose("x");
+    a.acceptAppend("b");
+    expect(a.at(1000).tick()).toEqual(["sends b Heartbeat term=2 read=2"]);
+  });
+
+  test("unless the follower waits for a retry", () => {
+    const a = leader(TWO);
+    a.propose("x");
+    a.at(700).tick();
+    a.answerHeartbeat("b");
+    a.at(995).fail("b", "append");
+    expect(a.at(1000).tick()).toEqual(["sends b Heartbeat term=2 read=2"]);
   });
 
   test("unless a request is open", () => {

@@ -1,4 +1,4 @@
-// The exact limits of check-message.ts: for each check, the last valid and the first invalid message.
+// The exact limits of check-message.ts: the last valid and the first invalid message.
 import { describe, expect, test } from "vitest";
 import { encodePeers } from "../wire/index.ts";
 import { isTermExhausted, repairedTerm } from "./check-message.ts";
@@ -41,6 +41,12 @@ describe("a term", () => {
   test("near the end of the exact integers is refused, however near it is", () => {
     const a = follower({ hardState: { term: POSITION_LIMIT - 1, vote: "" } });
     expect(faultOf(a, heartbeat({ term: POSITION_LIMIT }))).toContain("is implausible");
+  });
+
+  test("of TimeoutNow is not checked, because the receiver does not adopt it", () => {
+    const a = follower();
+    a.receive({ kind: "timeoutNow", term: POSITION_LIMIT, leader: "b" });
+    expect(a.core).toMatchObject({ role: "candidate", term: 3 });
   });
 
   test("is repaired only if it is exhausted, in the same order", () => {
@@ -129,6 +135,10 @@ describe("a snapshot", () => {
   test("is not checked if its entries are committed, because it is not installed", () => {
     const request = installSnapshot({ lastIndex: 2, configuration: configuration([]) });
     expect(faultOf(follower({ snapshotIndex: 2 }), request)).toBeUndefined();
+  });
+
+  test("at index 0 contradicts nothing on a server without a snapshot", () => {
+    expect(faultOf(follower(), installSnapshot({ lastIndex: 0 }))).toBeUndefined();
   });
 
   test("that is invalid does not affect the heartbeats of its sender", () => {

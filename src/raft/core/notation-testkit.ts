@@ -4,8 +4,8 @@
  * `5@2` is the position with index 5 and term 2. An entry is its position and its content, as in
  * `5@2 x`. A configuration lists its voters, and its nonvoters in parentheses: `{a b (n)}`.
  *
- * - In a request, `after` is the position before the entries, `last` is the end of a candidate's log,
- *   and `read` is the leader's read index, if it differs from `commit`.
+ * - In a request, `after` is the position before the entries, `last` is the end of the candidate's
+ *   log, and `read` is the leader's read index, if it differs from `commit`.
  * - In a reply, `last` is the follower's last index before the request, and `conflict` is the first
  *   position of the term that does not match.
  */

@@ -63,6 +63,16 @@ describe("an acknowledgement", () => {
     });
   });
 
+  test("of entries does not count as the response to a heartbeat, nor the reverse", () => {
+    const a = leader();
+    a.at(150).tick();
+    a.propose("x");
+    a.acceptAppend("b");
+    a.answerHeartbeat("c");
+    expect(a.progress("b")).toMatchObject({ inflight: 0, heartbeats: 1 });
+    expect(a.progress("c")).toMatchObject({ inflight: 1, heartbeats: 0 });
+  });
+
   test("resets the counts of failures and mismatches", () => {
     const a = newLeader();
     a.rejectAppend("b", { lastIndex: 0 });
@@ -124,6 +134,11 @@ describe("after a rejection, the leader", () => {
 
   test("doubles its steps if the follower reports no conflict, as hashicorp/raft does", () => {
     expect(reject(newLeader(LOG), 4, { lastIndex: 10 })).toEqual(["9", "7", "3", "0"]);
+  });
+
+  test("does not double its steps for a log that is only shorter", () => {
+    const a = newLeader(LOG);
+    expect([9, 8, 7].flatMap((lastIndex) => reject(a, 1, { lastIndex }))).toEqual(["9", "8", "7"]);
   });
 
   test("goes back further than one entry if the follower's log ends at the rejected one", () => {
@@ -238,6 +253,20 @@ describe("after a request without a response, the leader", () => {
     expect(a.progress("b")).toMatchObject({ inflight: 1, failures: 1 });
   });
 
+  test("sets the timer for a retry also while nothing is committed", () => {
+    const a = newLeader();
+    a.tick();
+    a.fail("b", "append");
+    expect(a.core.nextDueAt).toBe(10);
+  });
+
+  test("changes nothing if it has stepped down in the meantime", () => {
+    const a = leader();
+    a.propose("x");
+    a.impair("damaged");
+    expect(a.fail("b", "append")).toEqual([]);
+  });
+
   test("repeats a probe at the same index", () => {
     const a = newLeader({ entries: commands(2, [2, 2]) });
     a.fail("b", "append");
@@ -292,9 +321,9 @@ describe("while a follower receives a snapshot, the leader", () => {
   test("does not start again for the late outcome of earlier entries", () => {
     const a = sendingSnapshot();
     const sent = a.core.state.sentRequest("append");
-    a.step({ kind: "failed", to: "b", sent });
-    a.respond("b", sent, a.appendResponse({ success: false }));
-    a.respond("b", sent, a.appendResponse());
+    expect(a.step({ kind: "failed", to: "b", sent })).toEqual([]);
+    expect(a.respond("b", sent, a.appendResponse({ success: false }))).toEqual([]);
+    expect(a.respond("b", sent, a.appendResponse())).toEqual([]);
     expect(a.progress("b")).toMatchObject({ mode: "snapshot", inflight: 0 });
   });
 

@@ -65,6 +65,7 @@ describe("the terms of a log", () => {
     expect([termsOf(log), inMemory(log), log.lastOfTerm(3)]).toEqual(["1 1 -", [1, 2], undefined]);
     log.append(commands(3, [2]));
     expect(termsOf(log)).toBe("1 1 2 -");
+    expect(log.recent(3, 9, Infinity)).toEqual(commands(3, [2]));
   });
 
   test.each([
@@ -79,6 +80,13 @@ describe("the terms of a log", () => {
     expect([termsOf(log), log.firstIndex]).toEqual([row.terms, row.start]);
     expect([1, 2, 3].map((term) => log.lastOfTerm(term))).toEqual(row.last);
     expect(inMemory(log)).toEqual([1, 2, 3, 4].slice(row.through));
+  });
+
+  test("start at the first remaining entry, which a later snapshot does not bring back", () => {
+    const log = logWith([1, 1, 1, 1]);
+    log.compact(snapshotAt(3, 1), 2);
+    log.compact(snapshotAt(4, 1), 0);
+    expect([log.firstIndex, log.runStart(4), log.termAt(0)]).toEqual([3, 3, 0]);
   });
 
   test("are gone after a reset, except for that of the snapshot", () => {

@@ -209,6 +209,7 @@ describe("a leader steps down (thesis §6.2)", () => {
     a.at(time - 1).tick();
     expect(a.core).toMatchObject({ role: "leader", nextDueAt: time });
     expect(a.at(time).tick()).toEqual(["is follower term=2"]);
+    expect(a.core).toMatchObject({ lastContactAt: time, nextDueAt: time + 1250 });
   }
 
   test("the lease timeout after the oldest open heartbeat", () => {

@@ -160,7 +160,7 @@ export class ScriptedServer {
     return this.step({ kind: "failed", to, sent: this.take(to, kind) });
   }
 
-  /** Removes the oldest unanswered request of a kind, so that the test can answer it out of order. */
+  /** Removes the oldest unanswered request of a kind, so that the test can answer it later. */
   take(to: ServerId, kind: SentRequest["kind"]): SentRequest {
     const request = this.#unanswered.find((other) => other.to === to && other.sent.kind === kind);
     assert(request !== undefined, `${to} has no unanswered request of the kind ${kind}`);

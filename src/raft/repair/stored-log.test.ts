@@ -2,13 +2,14 @@
  * The log, the snapshots, the damage mark and the list of voters overlap. If they disagree, a start
  * must use the right one.
  */
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { noLogger } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import type { StoredSnapshot } from "../api.ts";
 import type { Configuration } from "../core/configuration.ts";
+import { configurationEntry } from "../core/scripted-testkit.ts";
 import { NO_DAMAGE, readDamageMark, saveDamageMark } from "./damage-mark.ts";
-import { NO_DATA, toWalEntry, type Position } from "../core/entry.ts";
+import { NO_DATA, toWalEntry, UNKNOWN_INDEX, type Position } from "../core/entry.ts";
 import { saveKnownVoters } from "./known-voters.ts";
 import { memorySnapshotStore, openSnapshotStore } from "../snapshots/snapshot-store.ts";
 import { inspectStoredLog, readEntries, readStoredLog } from "./stored-log.ts";
@@ -131,4 +132,65 @@ test("an inspection reads a log that needs several reads", async () => {
   await (await snapshots.create(snapshotAt(5, 2))).commit();
   const inspection = await inspectStoredLog({ ...storage, snapshots });
   expect(inspection).toMatchObject({ last: { index: 9, term: 2 }, faults: [] });
+});
+
+test("an unreadable damage mark counts as the loss of everything up to the current term", async () => {
+  const storage = await storageWithLog();
+  await storage.disk.replace("/raft/damage.json", Buffer.from("{"));
+  expect(await readDamageMark(storage, 3)).toMatchObject({
+    lost: { index: UNKNOWN_INDEX, term: 3 },
+    isStateWrong: true,
+  });
+});
+
+describe("an inspection", () => {
+  type Storage = Awaited<ReturnType<typeof storageWithLog>>;
+
+  async function inspect(storage: Storage, snapshot?: StoredSnapshot) {
+    const snapshots = memorySnapshotStore();
+    if (snapshot !== undefined) await (await snapshots.create(snapshot)).commit();
+    return inspectStoredLog({ ...storage, snapshots });
+  }
+
+  test("finds the terms and the latest configuration of a log that continues the snapshot", async () => {
+    const storage = await storageWithLog();
+    await storage.wal.append([toWalEntry(configurationEntry(10, 3, configurationOf("ab")))]);
+    const found = await inspect(storage, snapshotAt(5, 2));
+    expect(found).toMatchObject({
+      configuration: configurationOf("ab"),
+      configurationIndex: 10,
+      faults: [],
+    });
+    expect([5, 9, 10, 11].map((index) => found.termAt(index))).toEqual([2, 2, 3, undefined]);
+  });
+
+  test("ignores a log that the snapshot replaces", async () => {
+    const found = await inspect(await storageWithLog(), snapshotAt(7, 3));
+    expect(found).toMatchObject({ firstIndex: 8, last: { index: 7, term: 3 }, faults: [] });
+    expect(found.termAt(6)).toBeUndefined();
+  });
+
+  test("reports a log without its beginning as fatal", async () => {
+    const { faults } = await inspect(await storageWithLog());
+    expect(faults.map(({ severity }) => severity)).toEqual(["fatal"]);
+  });
+
+  const marked = (fields: Partial<typeof NO_DAMAGE>) => (storage: Storage) =>
+    saveDamageMark(storage, { ...NO_DAMAGE, ...fields });
+
+  test.each<[text: string, damage: (storage: Storage) => Promise<void>]>([
+    [
+      "entries 10 to 10 are unreadable",
+      ({ wal }) => wal.append([{ index: 10, term: 2, bytes: Uint8Array.of(0x7f) }]),
+    ],
+    ["entries up to 12 (term 2) were lost", marked({ lost: { index: 12, term: 2 } })],
+    ["an unknown number of entries after 9", marked({ lost: { index: UNKNOWN_INDEX, term: 3 } })],
+    ["its state differs", marked({ isStateWrong: true, reason: "its state differs" })],
+    ["leaves no terms", ({ wal }) => wal.saveHardState({ term: 2 ** 53 - 1, vote: "" })],
+  ])("reports the loss: %s", async (text, damage) => {
+    const storage = await storageWithLog();
+    await damage(storage);
+    const { faults } = await inspect(storage, snapshotAt(5, 2));
+    expect(faults).toEqual([{ text: expect.stringContaining(text), severity: "lossy" }]);
+  });
 });

@@ -278,3 +278,40 @@ test("keeps the content of a meta.json that could not be read, because the error
   expect((await openOnDisk()).all).toEqual([]);
   expect(await disk.read(`/raft/damaged/${id}.meta.json`)).toEqual(meta);
 });
+
+test.each(["meta.json", "state.bin"])(
+  "a snapshot whose %s is deleted fails its check",
+  async (file) => {
+    const store = await openOnDisk();
+    const snapshot = await takeSnapshot(store, metaOf(2, 9), state("one"));
+    await platform.disk.remove(`/raft/snapshots/${snapshot.id}/${file}`);
+    expect(await store.verify(snapshot)).toBe(false);
+    expect(store.newest).toBeUndefined();
+    expect(await store.verify(snapshot)).toBe(false);
+  },
+);
+
+test("a snapshot whose state is shorter than its metadata says fails its check", async () => {
+  const store = await openOnDisk();
+  const snapshot = await takeSnapshot(store, metaOf(2, 9), state("one"));
+  await platform.disk.replace(`/raft/snapshots/${snapshot.id}/state.bin`, state("o"));
+  expect(await store.verify(snapshot)).toBe(false);
+});
+
+test("a snapshot with a negative size is damaged", async () => {
+  const { id } = await takeSnapshot(await openOnDisk(), metaOf(2, 9), state("one"));
+  const path = `/raft/snapshots/${id}/meta.json`;
+  const { sum: _sum, ...meta } = JSON.parse(await textOf(path)) as Record<string, unknown>;
+  await platform.disk.replace(path, state(JSON.stringify({ ...meta, Size: -1 })));
+  expect((await openOnDisk()).newest).toBeUndefined();
+});
+
+test("a store in memory removes only the snapshot that it is asked to", async () => {
+  const store = memorySnapshotStore();
+  const older = await takeSnapshot(store, metaOf(2, 8));
+  const newer = await takeSnapshot(store, metaOf(2, 9));
+  await store.remove(older);
+  expect(store.newest).toEqual(newer);
+  await store.remove(newer);
+  expect(store.newest).toBeUndefined();
+});

@@ -17,15 +17,23 @@ const DIAL_MS = 10;
 const TIMEOUT_MS = 1000;
 
 /** Returns a connection whose peer accepts each dial after `DIAL_MS`, and responds on demand. */
-function setUp() {
+function setUp({ ignoresAbort = false } = {}) {
   const { clock } = simPlatform({ seed: 1 });
   const streams: Duplex[] = [];
   const connection = new PipelinedConnection({
     clock,
-    dial() {
+    dial(signal) {
       const stream = new Duplex({ read() {}, write: (_bytes, _encoding, done) => done() });
       streams.push(stream);
-      return new Promise((resolve) => clock.after(DIAL_MS, () => resolve(stream)));
+      return new Promise((resolve, reject) => {
+        const timer = clock.after(DIAL_MS, () => resolve(stream));
+        if (ignoresAbort) return;
+        signal.addEventListener("abort", () => {
+          timer[Symbol.dispose]();
+          stream.destroy();
+          reject(signal.reason);
+        });
+      });
     },
   });
   /** "answered" or the error of each request that has ended, in order. */
@@ -134,9 +142,25 @@ test("rejects a request whose body cannot be read", async () => {
 });
 
 test("rejects its requests when it is disposed, and closes a stream that opens later", async () => {
-  const { clock, connection, outcomes, send, areOpen } = setUp();
+  const { clock, connection, outcomes, send, areOpen } = setUp({ ignoresAbort: true });
   send();
   connection[Symbol.dispose]();
   await clock.run(2 * DIAL_MS);
   expect([outcomes, areOpen()]).toEqual([["the transport is closed"], [false]]);
+});
+
+test("stops reading a body when the peer closes the connection", async () => {
+  const { clock, connection, streams, outcomes, record } = setUp();
+  let count = 0;
+  async function* body(): AsyncGenerator<Uint8Array> {
+    for (; count < 100; count += 1) {
+      await new Promise<void>((resolve) => clock.after(10, resolve));
+      yield new Uint8Array(100_000);
+    }
+  }
+  record(connection.sendWith(REQUEST, body(), TIMEOUT_MS));
+  await clock.run(DIAL_MS + 25);
+  streams[0]?.destroy();
+  await clock.run(100);
+  expect([outcomes, count]).toEqual([["the connection was closed"], 2]);
 });

@@ -1,8 +1,10 @@
 /** Senders that do not identify themselves, as TimeoutNow before raft 1.3; replaced connections. */
-import type { Duplex } from "node:stream";
-import { expect, test } from "vitest";
+import { Duplex } from "node:stream";
+import { describe, expect, test } from "vitest";
 import { noLogger } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
+import type { Request } from "../core/messages.ts";
+import { append, heartbeat, preVote, vote } from "../core/scripted-testkit.ts";
 import { StreamTransport, type TransportOptions } from "./transport.ts";
 import { encodeRaftRequest, type RaftRequest } from "../wire/index.ts";
 
@@ -162,4 +164,56 @@ test("marks each request whose sender has another address, also after a genuine 
   await clock.run(100);
   expect(areForeign).toEqual([true, false, false, true, true]);
   stream.destroy();
+});
+
+describe("with a peer that never responds", () => {
+  const PEER = { id: "b", address: "10.0.0.2:8300" };
+  const silentStream = () => new Duplex({ read() {}, write: (_bytes, _encoding, done) => done() });
+
+  function setUp() {
+    const { clock, scheduler } = simPlatform({ seed: 1 });
+    const dialed: string[] = [];
+    const transport = new StreamTransport({
+      clock,
+      scheduler,
+      logger: noLogger,
+      self: { id: "a", address: "10.0.0.1:8300" },
+      async dial({ address }) {
+        dialed.push(address);
+        return silentStream();
+      },
+      idAt: () => undefined,
+      shortTimeoutMs: 1000,
+    });
+    return { clock, dialed, transport };
+  }
+
+  test.each<[what: string, timeoutMs: number, request: Request]>([
+    ["a heartbeat", 1000, heartbeat()],
+    ["a pre-vote", 1000, preVote()],
+    ["a vote", 5000, vote()],
+    ["entries", 10_000, append()],
+  ])("the request for %s fails after %d ms", async (_, timeoutMs, request) => {
+    const { clock, transport } = setUp();
+    const startedAt = clock.now();
+    await expect(clock.until(transport.send(PEER, request))).rejects.toThrow("response timed out");
+    expect(clock.now() - startedAt).toBeCloseTo(timeoutMs);
+  });
+
+  test("heartbeats, entries and votes each have one connection", async () => {
+    const { clock, dialed, transport } = setUp();
+    const requests = [heartbeat(), heartbeat(), append(), append(), vote(), preVote()];
+    await clock.until(Promise.allSettled(requests.map((request) => transport.send(PEER, request))));
+    expect(dialed).toHaveLength(3);
+  });
+
+  test("a closed transport sends nothing, and accepts no connection", async () => {
+    const { transport } = setUp();
+    transport[Symbol.dispose]();
+    await expect(transport.send(PEER, vote())).rejects.toThrow("the transport is closed");
+
+    const stream = silentStream();
+    transport.accept(stream);
+    expect(stream.destroyed).toBe(true);
+  });
 });

@@ -1,6 +1,20 @@
 import { expect, test } from "vitest";
-import type { Response } from "../core/messages.ts";
-import { fromWireResponse, toWireResponse } from "./wire-messages.ts";
+import { NO_DATA } from "../core/entry.ts";
+import type { Request, Response } from "../core/messages.ts";
+import {
+  append,
+  commands,
+  heartbeat,
+  installSnapshot,
+  preVote,
+  vote,
+} from "../core/scripted-testkit.ts";
+import {
+  fromWireRequest,
+  fromWireResponse,
+  toWireRequest,
+  toWireResponse,
+} from "./wire-messages.ts";
 
 const APPEND = { kind: "appendEntries", term: 3, success: false, lastIndex: 9 } as const;
 
@@ -15,4 +29,38 @@ test.each<Response>([
   { kind: "timeoutNow" },
 ])("the response %j arrives with all its fields", (response) => {
   expect(fromWireResponse(toWireResponse(response))).toStrictEqual(response);
+});
+
+const wireOf = (request: Request) => toWireRequest(request, { id: "b", address: "b:8300" });
+
+test.each<[what: string, request: Request]>([
+  ["a heartbeat", heartbeat({ readIndex: 7 })],
+  ["a command", append({ entries: commands(4, [2]), commitIndex: 3 })],
+  [
+    "a no-op entry with extensions",
+    append({
+      entries: [{ index: 4, term: 2, type: "noop", data: NO_DATA, extensions: Uint8Array.of(1) }],
+    }),
+  ],
+  ["a pre-vote", preVote({ candidate: "b" })],
+  ["a vote", vote({ candidate: "b" })],
+  ["a vote for a transfer", vote({ candidate: "b", reason: "transfer" })],
+  ["a snapshot", installSnapshot({ sizeBytes: 5 })],
+  ["TimeoutNow", { kind: "timeoutNow", term: 2, leader: "b" }],
+])("a request with %s arrives with all its fields", (_, request) => {
+  expect(fromWireRequest(wireOf(request), () => undefined)).toStrictEqual(request);
+});
+
+test("an entry of an unknown type is malformed", () => {
+  const request = wireOf(append());
+  const Entries = [{ Index: 4, Term: 2, Type: 9, Data: null, Extensions: null }];
+  const unknown =
+    request.kind === "appendEntries" ? { ...request, body: { ...request.body, Entries } } : request;
+  expect(() => fromWireRequest(unknown, () => undefined)).toThrow("unknown log entry type 9");
+});
+
+test("a response with an error, or without a body, is malformed", () => {
+  const response = toWireResponse(APPEND);
+  expect(() => fromWireResponse({ ...response, error: "disk full" })).toThrow("disk full");
+  expect(() => fromWireResponse({ ...response, body: null })).toThrow("response without a body");
 });

@@ -5,7 +5,7 @@
 import type { Clock } from "./platform.ts";
 import { pause } from "./timers.ts";
 
-/** How often a wait compares the monotonic clock with the wall clock. */
+/** The longest single pause of a wait, after which it compares the clocks again. */
 const CHECK_INTERVAL_MS = 30_000;
 
 export class Deadline {

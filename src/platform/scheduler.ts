@@ -369,7 +369,9 @@ export class Scheduler {
   /**
    * Gives back the time of a garbage collection to the clients whose jobs it interrupted. Such a
    * client would otherwise skip one round for each millisecond of the pause, and a round of a
-   * thousand clients takes a second.
+   * thousand clients takes a second. A job with several collections has made their garbage itself:
+   * it gets back only the longest pause, so that a caller cannot get unlimited time by allocating
+   * memory.
    */
   readonly #refundCollection = (pauseMs: number, startedAtMs: number): void => {
     for (const job of this.#longJobs ?? []) {

@@ -42,7 +42,7 @@ export class AccessRecorder {
       recording = { used: new UsedPermissions(), tokens: new WeakMap(), endsAt: now };
       this.#recordings.set(accessor, recording);
     }
-    // Another caller may need it for longer.
+    // Another caller may need the recording for longer, so its end never moves forward.
     recording.endsAt = Math.max(recording.endsAt, now + durationMs);
     return recording.used;
   }
@@ -101,7 +101,7 @@ class RecordingAuthorizer implements Authorizer {
 
   allowsAll(resource: AclResource, access: AclAccess, requested?: string): boolean {
     if (requested !== undefined) {
-      // Also without a result: it can have one later.
+      // The requested name is recorded even without a result, because it can have one later.
       if (requested !== "") this.allows(resource, requested, access);
       return false;
     }
@@ -114,7 +114,7 @@ class RecordingAuthorizer implements Authorizer {
   }
 
   allowsImported(resource: "node" | "service"): boolean {
-    // The token of a service needs no further rule.
+    // A token that may write a service needs no further rule to read imported records.
     if (!this.#authorizer.allowsAny("service", "write")) this.allowsAll(resource, "read");
     return this.#authorizer.allowsImported(resource);
   }

@@ -166,7 +166,10 @@ function bodiesOf(name: string, body: Value, path: string): readonly MapValue[] 
   });
 }
 
-/** Ignores a level that is not in lower case, such as `operator = "READ"`, like Consul. */
+/**
+ * Parses the rule for a resource that has no names, such as `operator`. Ignores a level that is not
+ * in lower case, such as `operator = "READ"`, like Consul.
+ */
 function parseClusterRule(raw: { resource: ClusterResource; level: string }): Rule[] {
   const { resource } = raw;
   if (raw.level === "") return [];

@@ -112,7 +112,7 @@ const NAMES: Readonly<Record<string, Row<string>>> = {
  * of the row.
  */
 const SETTINGS: Readonly<Record<string, Row<unknown>>> = {
-  // Scripts, patches of any field, and requests with chosen headers.
+  // Extensions can run scripts, patch any field, and send requests with chosen headers.
   EnvoyExtensions: {
     needs: "mesh",
     service: ({ Proxy }) => extensionsOf(Proxy),

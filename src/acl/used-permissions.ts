@@ -142,7 +142,10 @@ class NamedPermissions {
     for (const rule of rules) this.add(rule);
   }
 
-  /** Returns false if only one rule is left. */
+  /**
+   * Merges the recorded rules into fewer rules with shorter prefixes. Returns false if only one
+   * rule is left.
+   */
   foldFurther(): boolean {
     if (this.#keyDepth === 0) return false;
     this.isFolded = true;

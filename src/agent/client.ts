@@ -200,7 +200,10 @@ function createDelegate(
   return new FeedDelegate({ ...feeds, random: random.fork("feeds") });
 }
 
-/** Returns undefined if access control is disabled. */
+/**
+ * Creates the component that resolves tokens on a client agent. Returns undefined if access control
+ * is disabled.
+ */
 function createPermissions(
   { platform: { clock, scheduler }, memory, config, currentConfig, rpcRate }: ClientOptions,
   logger: Logger,

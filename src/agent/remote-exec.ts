@@ -178,7 +178,9 @@ export class RemoteExec implements AsyncDisposable {
     return isWritten === true;
   }
 
-  /** Returns undefined after an error, and logs it. */
+  /**
+   * Runs `work` and returns its result. After an error, it logs the error and returns undefined.
+   */
   async #try<T>(message: string, work: () => T | Promise<T>): Promise<T | undefined> {
     try {
       return await work();
@@ -222,7 +224,7 @@ class OutputWriter {
     return this.#state === "failed";
   }
 
-  /** Resolves when less than a chunk is left to write. */
+  /** Adds output of the program. Resolves when less than a chunk is left to write. */
   push(bytes: Uint8Array): Promise<void> {
     return this.#enqueue(async () => {
       // Only the first output of a chunk and a full chunk restart the timer. Otherwise a program

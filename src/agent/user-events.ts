@@ -116,7 +116,10 @@ export class UserEvents {
     }
   }
 
-  /** Resolves when `events` is no longer `seen`, after `waitMs`, or when `signal` aborts. */
+  /**
+   * Waits for a new user event. Resolves when `events` is no longer `seen`, after `waitMs`, or when
+   * `signal` aborts.
+   */
   async waitForChange(
     seen: readonly UserEvent[],
     waitMs: number,

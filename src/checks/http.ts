@@ -181,7 +181,7 @@ async function restrictRedirect(
   next: OutgoingRequest,
 ): Promise<OutgoingRequest | string> {
   const [from, to] = [endpointOf(first.url), endpointOf(next.url)];
-  // Sending the request reports the problem.
+  // An invalid URL is left to the code that sends the request, which reports the problem.
   if (typeof from === "string" || typeof to === "string") return next;
   const refuse = (problem: string): string =>
     clientError(next.method, showUrl(next.url), `a redirect ${problem} is not followed`);

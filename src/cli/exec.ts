@@ -283,7 +283,7 @@ async function followJob(
   return isSuccess ? 0 : COMMAND_FAILED;
 }
 
-/** Returns undefined after `limitMs`, or when `signal` aborts. */
+/** Runs a read with a time limit. Returns undefined after `limitMs`, or when `signal` aborts. */
 async function readUntil<T>(
   clock: Clock,
   limitMs: number,

@@ -126,7 +126,7 @@ const proxy = struct({
   mesh_gateway: meshGateway,
   expose: struct({
     checks: "bool",
-    // Has no effect in Consul either.
+    // This key has no effect in Consul either.
     port: "int",
     paths: listOf(
       struct({

@@ -71,7 +71,7 @@ function jwtSettings(settings: Settings): Readonly<Record<string, unknown>> {
     ...convert(JWT_SETTINGS.texts, (key) => settings.text(key)),
     ...convert(JWT_SETTINGS.lists, (key) => settings.texts(key)),
     ...convert(JWT_SETTINGS.maps, (key) => settings.textMap(key)),
-    // Invalid durations have been reported.
+    // Errors are ignored here, because invalid durations have been reported already.
     ...convert(JWT_SETTINGS.durations, (key) => parseDurationSetting(settings.text(key), key, [])),
   ]);
 }

@@ -40,7 +40,7 @@ export function deriveUi(settings: Settings, findings: Diagnostics): RuntimeConf
 function deriveProxy(settings: Settings, provider: string, findings: Diagnostics): MetricsProxy {
   const baseUrl = settings.text(`${PROXY}.base_url`);
   if (baseUrl !== "" && !(/^https?:\/\//i.test(baseUrl) && URL.canParse(baseUrl))) {
-    // The URL can contain a password.
+    // The error does not repeat the URL, which can contain a password.
     findings.errors.push(`${PROXY}.base_url must be a valid http or https URL`);
   }
   const paths = settings.texts(`${PROXY}.path_allowlist`);

@@ -21,7 +21,7 @@ function withValueOf<T>(target: T, source: T, [name, ...rest]: readonly string[]
 
 /** Returns the keys that have changed since the start, and that a reload does not apply. */
 export function keysNeedingRestart(started: LoadedConfig, next: LoadedConfig): readonly string[] {
-  // For example, a new key has its default value.
+  // The settings can differ without an effect, for example if a new key has its default value.
   if (isDeepStrictEqual(withReloadableKeys(started.config, next.config), next.config)) return [];
   return KEYS.filter((row) => hasEffect(row) && row.reloads === undefined)
     .map(({ key }) => key)

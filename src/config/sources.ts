@@ -85,7 +85,7 @@ async function filesAt(path: string, disk: Disk): Promise<string[]> {
   try {
     entries = await disk.list(path);
   } catch {
-    // A file, or a path without permission: `readText` reports the error.
+    // The path is a file, or lacks a permission. In the latter case, `readText` reports the error.
     return [path];
   }
   if (entries === undefined) throw openFailed(path, `open ${path}: no such file or directory`);

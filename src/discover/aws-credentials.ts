@@ -178,7 +178,7 @@ export async function findAwsRegion(cloud: Cloud, args: Arguments): Promise<stri
   if (taskUrl) {
     const url = `${taskUrl}/task`;
     const task = parseJson(await requestMetadata(cloud, { url }), url);
-    // arn:aws:ecs:eu-west-1:000000000000:task/cluster/id
+    // The ARN has the form arn:aws:ecs:eu-west-1:000000000000:task/cluster/id.
     const [, , , region = ""] = requiredAt(task, "TaskARN").split(":");
     return region;
   }

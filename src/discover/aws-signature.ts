@@ -37,7 +37,7 @@ export async function signAwsRequest(
   request: UnsignedRequest,
   { region, service, credentials }: SigningScope,
 ): Promise<HeaderLists> {
-  // 20150830T123600Z
+  // The time has the form 20150830T123600Z.
   const datetime = secondsTimestamp(clock.wallMs()).replace(/[-:]/g, "");
   const settings = { region, service, datetime, allHeaders: true };
   const signer = new AwsV4Signer({ ...request, ...credentials, ...settings });

@@ -150,7 +150,7 @@ export function valueAt(document: unknown, ...path: readonly string[]): unknown 
   return value;
 }
 
-/** Returns "" if there is no text. */
+/** Returns the text at a path of a JSON document, or "" if there is none. */
 export function textAt(document: unknown, ...path: readonly string[]): string {
   const value = valueAt(document, ...path);
   return typeof value === "string" ? value : "";

@@ -35,7 +35,7 @@ export async function findKubernetesApi(cloud: Cloud, args: Arguments): Promise<
     throw new Error("there is no kubeconfig file, and the agent does not run in a pod");
   }
   const port = Number(host.env("KUBERNETES_SERVICE_PORT") || "443");
-  // Read each time: Kubernetes replaces the token.
+  // The token is read each time, because Kubernetes replaces it.
   const token = (await readText(cloud, `${SERVICE_ACCOUNT}/token`)).trim();
   return {
     server: `https://${hostPort({ host: address, port })}`,

@@ -87,7 +87,10 @@ export type VirtualIpQuery = Methods["Catalog.VirtualIPForService"]["args"];
 export const virtualIpQuery = (dns: DnsConfig, ServiceName: string, peer = ""): VirtualIpQuery =>
   Object.freeze({ ...queryOptions(dns, ""), ...toPeer(peer), ServiceName });
 
-/** Returns "" for a service that has none, or that the token may not read. */
+/**
+ * Reads the virtual IP address of a service. Returns "" for a service that has none, or that the
+ * token may not read.
+ */
 export async function readVirtualIp(delegate: Delegate, query: VirtualIpQuery): Promise<string> {
   try {
     return await delegate.call("Catalog.VirtualIPForService", query);

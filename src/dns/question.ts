@@ -120,7 +120,10 @@ const parseQueryLookup = inScope((name, scope) => {
   return { kind: "query", query, ...scope };
 });
 
-/** Ignores labels to the left of the service. */
+/**
+ * Creates the parser for one kind of lookup in the service mesh. Ignores labels to the left of the
+ * service.
+ */
 const parseMeshLookup = (kind: MeshKeyword): LookupParser =>
   inScope((name, scope) => ({ kind, service: name.at(-1) ?? "", ...scope }));
 
@@ -191,7 +194,10 @@ function parseZoneLookup(labels: readonly string[], type: number): Lookup {
   return scope === undefined ? NXDOMAIN : emptyNonTerminal(scope);
 }
 
-/** Ignores the datacenter, because the address is in the name. */
+/**
+ * Parses a lookup whose name contains an IP address in hexadecimal. Ignores the datacenter, because
+ * the address is in the name.
+ */
 function parseAddressLookup(name: readonly string[], suffix: readonly string[]): Lookup {
   const [hex] = name;
   const scope = parseScope(suffix);

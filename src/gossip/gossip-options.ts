@@ -22,7 +22,7 @@ export interface GossipDelegate {
   localState(join: boolean): Uint8Array;
   mergeRemoteState(bytes: Uint8Array, join: boolean): void;
   onJoin(member: GossipMember): void;
-  /** The member failed or left, see `member.state`. */
+  /** Called when a member has failed or left. `member.state` tells which. */
   onLeave(member: GossipMember): void;
   onUpdate(member: GossipMember): void;
   /** Called for each message that gives the name of a member to another address. */

@@ -36,7 +36,7 @@ export type Headers = ReadonlyMap<string, string>;
 export interface StreamHandler {
   /** Receives the headers and the trailers of a response. */
   headers?(headers: Headers): void;
-  /** The bytes are a part of a larger buffer. */
+  /** Receives data of the stream. The bytes are a part of a larger buffer. */
   data(bytes: Uint8Array): void;
   /** Called after the last data of the other side. */
   ended(): void;
@@ -388,7 +388,7 @@ export class Http2Stream implements Outgoing {
     }
     if (this.#trailers === undefined) return;
     output.frame(FRAME.headers, FLAG.endHeaders | FLAG.endStream, this.id, this.#trailers);
-    // §8.1: the rest of the request is not needed.
+    // The rest of the request is not needed, so the stream is reset (RFC 9113 §8.1).
     if (!this.#hasClientEnded) output.frame(FRAME.reset, 0, this.id, uint32s(ERROR.none));
     this.close();
   }

@@ -13,7 +13,7 @@ import { GrpcError, type Status } from "./status.ts";
 export interface Route {
   readonly path: string;
   /**
-   * The call ends when the promise settles.
+   * Handles a call. The call ends when the promise settles.
    *
    * @param signal aborts when the call has ended for another reason
    */

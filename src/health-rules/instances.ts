@@ -68,7 +68,10 @@ export function withSidecars(
   });
 }
 
-/** Returns "" if no sidecar is critical. */
+/**
+ * Describes how many sidecar proxies of a service are critical. Returns "" if no sidecar is
+ * critical.
+ */
 export function sidecarText(service: string, proxies: readonly Instance[]): string {
   const total = proxies.length;
   const count = proxies.filter(({ status }) => status === "critical").length;
@@ -78,7 +81,10 @@ export function sidecarText(service: string, proxies: readonly Instance[]): stri
   return `${subject} critical, so ${service} cannot be reached through the service mesh.`;
 }
 
-/** Returns "" unless instances count as healthy without a check of the service itself. */
+/**
+ * Returns a note about instances that count as healthy without a check of the service itself, or ""
+ * if there are none.
+ */
 export function uncheckedText(instances: readonly Instance[]): string {
   const count = instances.filter(
     ({ status, record: { Checks, Service } }) =>

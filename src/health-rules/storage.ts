@@ -6,7 +6,7 @@ import type { BackupStatus, StorageUsage } from "@rollcall/client";
  * contain `LastError`.
  */
 export function backupVerdict({ Healthy, Newest, Age, LastError }: BackupStatus) {
-  // The largest unit of Go's `1h2m3.4s`.
+  // Extracts the largest unit of a Go duration such as `1h2m3.4s`.
   const [, count = "0", unit = "s"] = /^(\d+)[.\d]*(h|m(?!s)|s)/.exec(Age) ?? [];
   const age = `${count} ${unit === "m" ? "min" : unit}`;
   const newest = Newest === "" ? "There is no backup yet." : `The newest backup is ${age} old.`;

@@ -53,7 +53,10 @@ const MEANINGS_BY_PATH: Readonly<Record<string, string>> = {
   "/v1/peering/": "The name under which this cluster knows the other cluster.",
 };
 
-/** Returns "" for a parameter without a meaning, which a test in codegen/ reports. */
+/**
+ * Returns the description of a route's path parameter. Returns "" for a parameter without a
+ * meaning, which a test in codegen/ reports.
+ */
 export function pathParameterMeaning({ prefix, parameter = "" }: Route): string {
   const [, own] =
     Object.entries(MEANINGS_BY_PATH).find(([start]) => prefix.startsWith(start)) ?? [];

@@ -51,7 +51,7 @@ export function stringifyFreeForm(value: unknown): string {
   try {
     return JSON.stringify(value);
   } catch {
-    // A replacer is several times slower.
+    // Only values with bigints get a replacer, which is several times slower.
     return JSON.stringify(value, (_, item: unknown) =>
       typeof item === "bigint" ? Number(item) : item,
     );

@@ -36,7 +36,7 @@ export function specialize<A, B, R>(
   return (first, second) => current(first, second);
 }
 
-/** Returns undefined where generating code is forbidden. */
+/** Evaluates generated code. Returns undefined where generating code is forbidden. */
 function compile({ source, bindings }: GeneratedCode): unknown {
   try {
     // oxlint-disable-next-line no-implied-eval -- see the comment of this file

@@ -250,7 +250,7 @@ export function trackUnprovenServers(
     !inherited.members.some((member) => member.id === id);
 }
 
-/** Returns false for an unknown server. */
+/** Reports whether a server runs Consul. Returns false for an unknown server. */
 export const runsConsul = (server: KnownServer | undefined): boolean =>
   server !== undefined && !isRollcall(server.tags);
 

@@ -27,9 +27,12 @@ export interface UsingCall {
 }
 
 export interface UsageSink {
-  /** A waiting call counts from now on, until its `end`. Other calls need no start. */
+  /**
+   * Records the start of a call that waits, which counts from now on until its `end`. Other calls
+   * need no start.
+   */
   start(call: UsingCall): void;
-  /** A denied call counts only for its token. */
+  /** Records the end of a call. A denied call counts only for its token. */
   end(call: UsingCall, isDenied?: boolean): void;
 }
 
@@ -102,7 +105,8 @@ function subjectsOfArgs(method: string, args: Args): readonly string[] {
 }
 
 /**
- * Returns undefined for the calls between servers that have no token.
+ * Describes what an RPC call uses, for the record of usage. Returns undefined for the calls between
+ * servers that have no token.
  *
  * @param given those of an unsupported method can be any value
  */

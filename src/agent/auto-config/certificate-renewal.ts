@@ -80,7 +80,8 @@ export class CertificateRenewal implements Disposable {
   }
 
   /**
-   * Resolves when a server has issued the first certificate.
+   * Starts the renewal, with the stored certificate if there is one. Resolves when a server has
+   * issued the first certificate.
    *
    * @param stored a certificate from the last start, which is used instead. If it has expired, it
    *   is renewed at once

@@ -30,7 +30,8 @@ export class StoredResponse {
   }
 
   /**
-   * Returns undefined if there is no usable file: the agent then requests its configuration again.
+   * Reads the stored response of the servers. Returns undefined if there is no usable file: the
+   * agent then requests its configuration again.
    */
   async read(): Promise<AutoConfigResponse | undefined> {
     const path = this.#path;

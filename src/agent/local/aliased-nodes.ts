@@ -39,8 +39,8 @@ export class AliasedNodes {
   }
 
   /**
-   * Resolves when the checks of the node have changed after `lastIndex`, and at the latest after a
-   * minute.
+   * Reads the checks of an aliased node with a blocking query. Resolves when the checks of the node
+   * have changed after `lastIndex`, and at the latest after a minute.
    *
    * Keeps no reply in memory while it waits for another one: each of thousands of aliases could
    * have its own, with megabytes.

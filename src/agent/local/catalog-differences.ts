@@ -211,7 +211,10 @@ export function sameService(remote: NodeService, service: NodeService): boolean 
   return isSameService(stored, withStoredExtensions(NodeService, expected, remote));
 }
 
-/** Ignores the output if its write is deferred. */
+/**
+ * Reports whether a check in the catalog equals the local check. Ignores the output if its write is
+ * deferred.
+ */
 function sameCheck(remote: HealthCheck, { check, isOutputDeferred }: CheckEntry): boolean {
   const Output = isOutputDeferred ? remote.Output : check.Output;
   const expected = { ...ZERO_CHECK, ...check, ServiceTags: check.ServiceTags ?? [], Output };

@@ -155,7 +155,10 @@ export class ExposedChecks {
  */
 const cachedTargetOf = oncePer(targetOf);
 
-/** Returns undefined for other types, and for checks with TLS: a proxy cannot see their paths. */
+/**
+ * Returns the address and the path that an HTTP or gRPC check calls. Returns undefined for other
+ * types, and for checks with TLS: a proxy cannot see their paths.
+ */
 function targetOf({ HTTP, GRPC, GRPCUseTLS }: CheckDefinition): Target | undefined {
   if (GRPC !== "") {
     const parsed = parseDialAddress(GRPC.split("/", 1)[0] ?? "");

@@ -49,7 +49,10 @@ export class ProxyConfigurations implements ProxySource, Disposable {
     this.#sources = new SharedSources(options);
   }
 
-  /** An Envoy of an unknown proxy waits until it is registered. */
+  /**
+   * Subscribes an Envoy to the configuration of a proxy. If the proxy is unknown, the Envoy waits
+   * until it is registered.
+   */
   subscribe(
     proxy: { readonly id: string; readonly token: string },
     subscriber: ProxySubscriber,

@@ -51,7 +51,10 @@ const resultSource = (options: SourceOptions, query: PreparedQueryExecution): So
     ),
 });
 
-/** Returns undefined until the query has a result. */
+/**
+ * Reads the instances of an upstream that is a prepared query. Returns undefined until the query
+ * has a result.
+ */
 export function readPreparedQuery(
   context: SnapshotContext,
   upstream: UpstreamSnapshot["upstream"],

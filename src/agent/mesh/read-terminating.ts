@@ -31,7 +31,8 @@ const ALL = "*";
 const REFERENCE_BYTES = 16;
 
 /**
- * Returns undefined until the names of the services are known.
+ * Reads the services that a terminating gateway represents. Returns undefined until the names of
+ * the services are known.
  *
  * @param identify returns the gateway with the certificate and the intentions of a service
  */

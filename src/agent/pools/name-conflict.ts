@@ -60,8 +60,9 @@ export class NameConflict {
   }
 
   /**
-   * Returns false, and logs why, if the pool would apply a leave of this agent to the owner, whose
-   * node the leader would then deregister.
+   * Reports whether this agent may announce its leave. Returns false, and logs why, if the pool
+   * would apply the leave to the other agent that owns this name, whose node the leader would then
+   * deregister.
    */
   allowsLeave(): boolean {
     if (this.#owner?.Node !== this.#name) return true;

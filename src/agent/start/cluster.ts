@@ -74,7 +74,10 @@ export async function startCluster(
   return { pools, role, rpcRate, recorder, serverModule };
 }
 
-/** Returns undefined unless other datacenters are reached through mesh gateways. */
+/**
+ * Starts the tunnel for the gossip of the WAN pool. Returns undefined unless other datacenters are
+ * reached through mesh gateways.
+ */
 async function startGatewayTunnel(base: Base): Promise<GatewayTunnel | undefined> {
   const { scope, platform, logger, memory, tls } = base;
   const config = base.config();

@@ -108,7 +108,10 @@ async function requireValidBootstrapEntries({ bootstrapEntries }: RuntimeConfig)
 /** Stands for the node ID, which the first start creates. It has the same length. */
 const UNKNOWN_ID = "00000000-0000-0000-0000-000000000000";
 
-/** Ignores a file that cannot be read: `validate` may run as another user than the agent. */
+/**
+ * Returns the result of reading a file, or undefined if the file cannot be read: `validate` may run
+ * as another user than the agent.
+ */
 async function ifReadable<T>(reading: Promise<T>): Promise<T | undefined> {
   try {
     return await reading;

@@ -90,7 +90,7 @@ export class HttpConnection implements Disposable {
     else this.#upload(head, body).catch((error: unknown) => this.#stream.destroy(error as Error));
     for (;;) {
       const response = parseHead(await this.#readUntil("\r\n\r\n", HEAD_MAX_BYTES));
-      // Others are interim responses.
+      // Responses with a status below 200 are interim responses, and are skipped.
       if (response.status >= 200) return { ...response, body: this.#readBody(response) };
     }
   }
@@ -148,7 +148,7 @@ export class HttpConnection implements Disposable {
       yield* this.#readBytes(Number.parseInt(size, 16));
       await this.#readUntil("\r\n", LINE_MAX_BYTES);
     }
-    // Trailers.
+    // Skips the trailers, which end with an empty line.
     while ((await this.#readUntil("\r\n", LINE_MAX_BYTES)) !== "");
   }
 

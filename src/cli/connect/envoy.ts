@@ -450,7 +450,7 @@ async function runEnvoy(
     interrupted.signal.addEventListener("abort", () => child.kill("SIGTERM"), { once: true });
 
     const ended = new AbortController();
-    // It contains the token, and can contain a private key.
+    // The file is removed early, because it contains the token, and can contain a private key.
     void waitUntilListening(platform, admin, ended.signal).then(() => platform.disk.remove(path));
     const end = await child.ended;
     ended.abort();

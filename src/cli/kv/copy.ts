@@ -87,7 +87,7 @@ async function moveKey(
 ): Promise<boolean> {
   let entry: DirEntry | undefined = first;
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
-    // Another client has deleted it.
+    // Another client has deleted the key, so nothing is left to move.
     if (entry === undefined) return true;
     const { Key, Value, Flags, Session, ModifyIndex }: DirEntry = entry;
     if (Session !== "") throw new Failure(`Error! ${Key} is locked by the session ${Session}`);

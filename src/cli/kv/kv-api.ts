@@ -208,7 +208,7 @@ function readRequest(
   };
 }
 
-/** Returns undefined for status 404. */
+/** Decodes the body of a response. Returns undefined for status 404. */
 function decodeFound<T>({ status, body }: ApiResponse, decode: (json: string) => T): T | undefined {
   if (status === 404) return undefined;
   if (status === 200) return decode(body);

@@ -172,7 +172,10 @@ export class Semaphore implements DistributedLock {
     return { entry, lockLimit: Limit, holders };
   }
 
-  /** Returns false if the lock's key has changed since the index `cas`. */
+  /**
+   * Writes the holders of the semaphore with check-and-set. Returns false if the lock's key has
+   * changed since the index `cas`.
+   */
   #writeHolders(holders: readonly string[], lockLimit: number, cas: number): Promise<boolean> {
     const Holders = Object.fromEntries(holders.map((session) => [session, true]));
     const value = Buffer.from(encodeLock({ Limit: lockLimit, Holders }));

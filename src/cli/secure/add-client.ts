@@ -71,7 +71,7 @@ ${tokensConfig(tokens)}
   },
 };
 
-/** Returns "" for a missing file. */
+/** Reads `agent.hcl` in a directory. Returns "" if the file is missing. */
 const readAgentConfig = async (disk: Disk, directory: string): Promise<string> =>
   Buffer.from((await disk.read(`${directory}/agent.hcl`)) ?? "").toString("utf8");
 

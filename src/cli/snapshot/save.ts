@@ -67,7 +67,7 @@ async function namePartsOf(api: ApiClient, parts: readonly string[]): Promise<re
   if (parts.includes("version")) {
     const sending = api.send({ method: "GET", path: "/v1/operator/autopilot/health" });
     const request = sending.then(({ status, body }) => {
-      // 429: a server is unhealthy.
+      // Status 429 only means that a server is unhealthy: the body is complete.
       if (status !== 200 && status !== 429) throw unexpectedStatus(status, body);
       return decodeHealth(body);
     });

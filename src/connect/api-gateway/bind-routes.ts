@@ -269,7 +269,10 @@ const boundEntryOf = ({ gateway, listeners, services }: Binding): BoundApiGatewa
   ModifyIndex: 0,
 });
 
-/** Ignores the order of references, which in Consul depends on the order of the writes. */
+/**
+ * Returns the content of a bound gateway as a text for comparisons. It ignores the order of
+ * references, which in Consul depends on the order of the writes.
+ */
 function contentOf({ Name: name, Listeners, Services }: BoundApiGateway): string {
   const sorted = (references: readonly ResourceReference[] | null): readonly string[] =>
     (references ?? []).map(({ Kind, Name }) => `${Kind}/${Name}`).toSorted();

@@ -218,7 +218,7 @@ function encodeExtensions(
     ...uris.map((uniformResourceIdentifier) => new GeneralName({ uniformResourceIdentifier })),
   ];
   if (names.length > 0) {
-    // RFC 5280 §4.2.1.6
+    // The names must be a critical extension if the subject is empty (RFC 5280 §4.2.1.6).
     const encode = content.subject.length === 0 ? critical : extension;
     extensions.push(encode(id_ce_subjectAltName, new SubjectAlternativeName(names)));
   }

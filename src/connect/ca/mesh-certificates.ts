@@ -180,7 +180,7 @@ function issuedNow(
   { certificate }: Signer,
   lifetimeMs: number,
 ): Pick<CertificateContent, "serialNumber" | "notBeforeMs" | "notAfterMs"> {
-  // Certificates have whole seconds.
+  // The time is rounded down, because certificates have whole seconds.
   const notBeforeMs = Math.floor((nowMs - CLOCK_TOLERANCE_MS) / 1000) * 1000;
   const notAfterMs = Math.min(notBeforeMs + lifetimeMs, readAuthority(certificate).notAfterMs);
   if (notAfterMs < nowMs) throw refused(`the CA's certificate expired on ${certificate.validTo}`);

@@ -148,7 +148,7 @@ export function validateInlineCertificate(entry: CertificateEntry): string | und
   try {
     key = createPrivateKey(entry.PrivateKey);
   } catch {
-    // The text of OpenSSL does not help.
+    // OpenSSL's own error text would not help the user.
     return "failed to parse private key PEM";
   }
   if ((key.asymmetricKeyDetails?.modulusLength ?? RSA_MIN_BITS) < RSA_MIN_BITS) {

@@ -179,7 +179,7 @@ function isObjectText(text: string): boolean {
   try {
     return isJsonObject(parseJson(text, FORMAT_DEPTH_MAX));
   } catch {
-    // The caller reports it.
+    // The caller reports invalid JSON.
     return false;
   }
 }

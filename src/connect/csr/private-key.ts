@@ -42,8 +42,8 @@ const FORMATS: Readonly<Record<string, Format>> = {
 };
 
 /**
- * Returns undefined unless the PEM text has an RSA key of at most 8192 bits, or an EC key with a
- * named curve.
+ * Parses a private key. Returns undefined unless the PEM text has an RSA key of at most 8192 bits,
+ * or an EC key with a named curve.
  */
 export function readPrivateKey(pem: string): KeyObject | undefined {
   if (pem.length > PEM_MAX_CHARS) return undefined;

@@ -218,7 +218,7 @@ class ChainCompiler {
     const key = `splitter:${node.Name}`;
     if (this.#nodes.has(key)) return key;
     this.#size.add(SPLITTER_BYTES);
-    // Known before its splits, which can lead back to it.
+    // The node is stored before its splits are compiled, because they can lead back to it.
     this.#nodes.set(key, { ...node, Splits: null });
     this.#nodes.set(key, {
       ...node,

@@ -35,7 +35,10 @@ function groupsOf(intentions: readonly Intention[]): readonly Group[] {
 export const derivedEntriesOf = (intentions: readonly Intention[]): readonly ServiceIntentions[] =>
   groupsOf(intentions).map(derivedEntry);
 
-/** Returns undefined if the destination has no intentions. */
+/**
+ * Builds the `service-intentions` entry of a destination from legacy intentions. Returns undefined
+ * if the destination has no intentions.
+ */
 export const derivedEntryOf = (
   intentions: readonly Intention[],
   destination: string,

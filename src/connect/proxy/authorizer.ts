@@ -79,7 +79,7 @@ export class Authorizer implements Disposable {
     if (this.#callers.size >= CALLERS_MAX) this.#deleteIdleCallers();
     const caller: Caller = { decision: this.#authorize(uri), connections: new Set() };
     this.#callers.set(uri, caller);
-    // The next connection sends a new request.
+    // A failure is not cached, so that the next connection sends a new request.
     caller.decision.catch(() => this.#callers.delete(uri));
     return caller;
   }

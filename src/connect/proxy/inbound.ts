@@ -54,7 +54,7 @@ export function listenInbound(options: InboundOptions): Promise<StreamListener> 
     };
     accept().catch((error: unknown) => {
       stream.destroy();
-      // The agent's check of this port connects and closes.
+      // "EOF" is not logged: the agent's check of this port connects and closes at once.
       const text = messageOf(error);
       const admitted = text === "EOF" ? undefined : failures.admit(`${peer.host} ${text}`);
       if (admitted === undefined) return;

@@ -71,7 +71,7 @@ class Listeners implements AsyncDisposable {
     this.#options = options;
   }
 
-  /** Resolves when the certificate of the service is known. */
+  /** Starts the proxy. Resolves when the certificate of the service is known. */
   async start(identities: AsyncGenerator<Identity>, authorizer: Authorizer): Promise<void> {
     this.#authorizer = authorizer;
     const first = await identities.next();

@@ -143,7 +143,10 @@ export class MeshReads {
     return (await this.call("ConfigEntry.Get", { Kind, Name })).value.Entry ?? undefined;
   }
 
-  /** Returns undefined if the mesh is disabled, or its certificate authority has not started. */
+  /**
+   * Returns the active root certificate of the mesh. Returns undefined if the mesh is disabled, or
+   * its certificate authority has not started.
+   */
   async activeRoot(): Promise<CaRoot | undefined> {
     try {
       return (await this.call("ConnectCA.Roots", {})).value.Roots?.find(({ Active }) => Active);

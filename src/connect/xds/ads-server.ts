@@ -113,7 +113,7 @@ class AdsCall implements CallHandler, ProxySubscriber {
   }
 
   receive(bytes: Uint8Array): void {
-    // The bytes can be a small part of a large buffer.
+    // The bytes are copied, because they can be a small part of a large buffer.
     this.#waiting.push(Buffer.from(new Uint8Array(bytes).buffer));
     this.#waitingBytes += REQUEST_BYTES + bytes.length;
     if (this.#subscription === undefined) this.#endOnError(() => this.#subscribe(bytes));

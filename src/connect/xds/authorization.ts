@@ -140,7 +140,7 @@ function decidingIntentions(access: Access, peers: readonly string[]): readonly 
     if (!peers.includes(foldCase(intention.SourcePeer ?? ""))) continue;
     const source = foldCase(intention.SourceName);
     if (!bySource.has(source)) bySource.set(source, intention);
-    // It applies to everything that is left.
+    // A wildcard intention applies to all remaining sources, so later ones cannot decide.
     if (source === WILDCARD) return [...bySource.values()];
   }
   const Action = access.isAllowedByDefault && !hasTooManyRules(access) ? "allow" : "deny";

@@ -312,7 +312,10 @@ export class DeltaStream {
     return this.#responseOf(type, subscription, changed, removed);
   }
 
-  /** The subscription then waits for the acknowledgment of this response. */
+  /**
+   * Builds a response with the changed and removed resources of a type. The subscription then waits
+   * for the acknowledgment of this response.
+   */
   #responseOf(
     type: ResourceType,
     subscription: Subscription,

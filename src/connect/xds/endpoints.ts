@@ -19,7 +19,7 @@ export const upstreamEndpoints = (
 ): readonly TypedMessage[] =>
   targetClusters(upstream).flatMap(({ name, target }) => {
     const instances = upstream.instances.get(target.ID);
-    // Envoy then keeps the endpoints that it has.
+    // Without a resource for the target, Envoy keeps the endpoints that it has.
     if (instances === undefined) return [];
     return typed("envoy.config.endpoint.v3.ClusterLoadAssignment", {
       cluster_name: name,

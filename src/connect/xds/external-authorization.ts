@@ -143,7 +143,7 @@ export function externalAuthorization(given: EnvoyExtension): Extension {
     ...(http === null ? grpcService(cluster) : httpService(http, cluster, timeout)),
   });
 
-  // Finds the remaining invalid arguments.
+  // Encoding the filter once finds the remaining invalid arguments.
   encodeMessage(HTTP_FILTER, forRequests(UNREACHABLE));
 
   return {

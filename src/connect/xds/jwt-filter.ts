@@ -91,7 +91,7 @@ function hasKeys(base64: string): boolean {
     const json = parseJson(Buffer.from(base64, "base64").toString(), KEY_SET_DEPTH_MAX);
     return isJsonObject(json) && Array.isArray(json["keys"]) && json["keys"].length > 0;
   } catch {
-    // The caller reports it.
+    // The caller reports invalid keys.
     return false;
   }
 }

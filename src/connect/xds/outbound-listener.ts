@@ -146,7 +146,10 @@ class FilterChains {
     [];
   readonly #used = new Set<string>();
 
-  /** Ignores texts that are not IP addresses. */
+  /**
+   * Adds a filter chain for connections to these addresses. Ignores texts that are not IP
+   * addresses.
+   */
   add(addresses: readonly string[], filters: readonly Message[]): void {
     const ips = addresses.flatMap((address) => {
       const ip = parseIp(address);

@@ -110,7 +110,7 @@ function parsePatch({ ResourceFilter, Op, Path, Value }: Static<typeof PatchArgu
     path.push(fieldOf(outer === undefined ? typeOf(type) : messageIn(outer), name));
   }
   const value = Op === "add" ? jsonOfValue(path.at(-1) as Field, Value) : undefined;
-  // Finds numbers that are out of range.
+  // Encoding the value once finds numbers that are out of range.
   encodeMessage(type, withValue({}, path, value) as Message);
   return { resourceType, direction, services, path, value };
 }

@@ -46,7 +46,7 @@ export function textIn(config: Config, key: string): string {
   return typeof value === "string" ? value : "";
 }
 
-/** Returns "" if the settings name no protocol. */
+/** Returns the protocol that the settings name, in lower case, or "" if they name none. */
 export const protocolIn = (config: Config): string => textIn(config, "protocol").toLowerCase();
 
 export function flagIn(config: Config, key: string): boolean {
@@ -56,7 +56,7 @@ export function flagIn(config: Config, key: string): boolean {
 
 export function blockIn(config: Config, key: string): Config {
   const value = valueIn(config, key);
-  // HCL blocks are lists.
+  // HCL writes a block as a list with one item.
   const block: unknown = Array.isArray(value) ? value[0] : value;
   return typeof block === "object" && block !== null ? (block as Config) : undefined;
 }

@@ -65,7 +65,10 @@ export class NameConflicts {
     this.#isVoting = false;
   }
 
-  /** Returns "lost" if no member responds: then no other member knows this node by its name. */
+  /**
+   * Asks the other members which address they know for this node's name. Returns "lost" if no
+   * member responds: then no other member knows this node by its name.
+   */
   async #vote({ name, addr, port }: Claim): Promise<"won" | "lost"> {
     const { queries, logger } = this.#options;
     let responses = 0;

@@ -397,7 +397,10 @@ export class Connections implements AsyncDisposable {
   }
 }
 
-/** Returns 0 for streams that do not count their bytes: their request heads have no time limit. */
+/**
+ * Returns how many bytes have been read from a stream and handled. Returns 0 for streams that do
+ * not count their bytes: their request heads have no time limit.
+ */
 function bytesConsumed(stream: Duplex): number {
   const { bytesRead } = stream as { readonly bytesRead?: number };
   return bytesRead === undefined ? 0 : bytesRead - stream.readableLength;

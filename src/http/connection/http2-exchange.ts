@@ -101,7 +101,9 @@ export class Http2Exchange implements Exchange {
   markAsBlocking(): void {
     this.#options.onBlocking();
   }
-  /** The next request has a stream of its own, whatever is left of this one. */
+  /**
+   * Does nothing, because the next request has a stream of its own, whatever is left of this one.
+   */
   closeAfterResponse(): void {}
   send(status: number, headers: readonly string[], body: Encoded | undefined): void {
     const stream = this.#stream;

@@ -83,7 +83,7 @@ async function update(request: HttpRequest): Promise<HttpResponse> {
   return EMPTY_RESPONSE;
 }
 
-/** Rejects requests if `disable_coordinates` is set. */
+/** Wraps an operation so that it rejects requests if `disable_coordinates` is set. */
 function unlessDisabled(operation: Operation): Operation {
   return {
     ...operation,

@@ -38,7 +38,7 @@ export class WatchEvent {
     this.#fields = fields;
   }
 
-  /** Contains all items, and replaces the subscriber's earlier data. */
+  /** Creates the event that contains all items, and replaces the subscriber's earlier data. */
   static state(index: number, items: Items): WatchEvent {
     return new WatchEvent("state", index, `,"Set":[${[...items.values()].join()}]`);
   }
@@ -166,7 +166,10 @@ export interface WatchResult {
 export interface SharedWatchOptions {
   readonly clock: Clock;
   readonly random: Random;
-  /** Resolves when the index is greater than `minIndex`; at once for 0. */
+  /**
+   * Runs the blocking query of the watch. Resolves when the index is greater than `minIndex`; at
+   * once for 0.
+   */
   readonly read: (minIndex: number, signal: AbortSignal) => Promise<WatchResult>;
   readonly memory: MemoryBudget;
   /** The IP address of the first subscriber, whose account has the result. */

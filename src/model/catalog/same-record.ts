@@ -88,7 +88,7 @@ function sameValue(a: unknown, b: unknown): boolean {
 
 export function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
   if (a.length !== b.length) return false;
-  // The call costs as much as a loop over 64 bytes.
+  // Calling `Buffer.compare` costs as much as a loop over 64 bytes.
   if (a.length > 64) return Buffer.compare(a, b) === 0;
   for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
   return true;

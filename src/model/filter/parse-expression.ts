@@ -155,7 +155,9 @@ class Grammar {
     return match;
   }
 
-  /** Returns "open" if only the closing parenthesis is missing. */
+  /**
+   * Parses an expression in parentheses. Returns "open" if only the closing parenthesis is missing.
+   */
   #group(): Expression | "open" | undefined {
     if (!this.#cursor.literal("(")) return undefined;
     this.#optionalSpace();

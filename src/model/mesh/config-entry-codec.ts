@@ -169,7 +169,7 @@ export function entryOfRecord(record: OpaqueRecord): ConfigEntry {
   if (!isConfigEntryKind(kind)) {
     throw new RollcallError("wire/malformed", `invalid config entry kind: ${kind}`);
   }
-  // The limits of its message have applied to the record.
+  // The record was checked against the limits of its message already, so none apply here.
   const entry = typedCodec(kind).read(new MsgpackReader(ANY.encode(record), 0, Infinity));
   sources.set(entry, record);
   return entry;

@@ -232,7 +232,7 @@ export const ProxyDefaults = struct(
     ),
     ...ENTRY_TAIL,
   },
-  // The state store copies it from `Config`.
+  // The state store copies the protocol from `Config`.
   { Protocol: extension(text()) },
 );
 export type ProxyDefaults = Static<typeof ProxyDefaults>;

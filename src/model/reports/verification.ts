@@ -42,7 +42,7 @@ const ADVICE = {
 /** The action that follows when the state of a server differs. */
 export type Verdict = keyof typeof ADVICE;
 
-/** Returns "" for a verdict of another version. */
+/** Returns the advice for a verdict, or "" for a verdict that this version does not know. */
 export const adviceFor = (verdict: string): string =>
   Object.hasOwn(ADVICE, verdict) ? ADVICE[verdict as Verdict] : "";
 

@@ -283,7 +283,7 @@ export const alias = <T extends TSchema>(field: T, ...names: readonly string[]):
 /** The kind of a field's value. */
 export type FieldKind = GoKind | "text" | "bool" | "float";
 
-/** Returns "any" for an empty schema. */
+/** Returns the kind of value that a schema describes: "any" for an empty schema. */
 export function fieldKind(schema: FieldSchema): FieldKind {
   const type: unknown = Array.isArray(schema.type) ? schema.type[0] : schema.type;
   return schema["x-go"] ?? SCALAR_KINDS.get(type) ?? "any";

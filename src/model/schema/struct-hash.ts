@@ -119,7 +119,7 @@ function hashOf(schema: FieldSchema, value: unknown): Hash {
           : scratch.writeDoubleLE(value as number),
       );
     case "time":
-      // The struct has no exported field.
+      // Go's `time.Time` has no exported field, so only its name is hashed.
       return hashText("Time");
     case "any":
       return hashOf(schemaOfValue(value), value);

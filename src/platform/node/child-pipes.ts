@@ -26,7 +26,10 @@ export interface PipedOptions extends Pick<SpawnOptions, "detached" | "env" | "w
 }
 export interface PipedChild {
   readonly child: ChildProcess;
-  /** Ignores errors, because a program may exit without reading its input. */
+  /**
+   * The standard input of the program. Its errors are ignored, because a program may exit without
+   * reading its input.
+   */
   readonly input: Writable | undefined;
   /** The streams with the child's output: one pipe for stdout and stderr, or a socket for each. */
   readonly outputs: readonly Readable[];
@@ -91,7 +94,10 @@ const turns = new SerialQueue();
 
 type Pipe = Readonly<{ childFd: number; stream: Socket }>;
 
-/** Returns undefined if no pipe can be created now. */
+/**
+ * Creates an operating-system pipe for the input or output of a child. Returns undefined if no pipe
+ * can be created now.
+ */
 async function openPipe(direction: "input" | "output"): Promise<Pipe | undefined> {
   if (process.platform !== "linux") return undefined;
   const opening = turns.run(async () => {

@@ -61,7 +61,10 @@ function reply(core: CoreState, rpc: RpcId, outcome: Outcome): void {
   core.emitWhenDurable({ kind: "reply", rpc, response });
 }
 
-/** Returns undefined if the log contains the previous entry or a snapshot covers it. */
+/**
+ * Checks whether the entries of a request fit onto this server's log. Returns undefined if the log
+ * contains the previous entry or a snapshot covers it.
+ */
 function findConflict(
   core: CoreState,
   { previousIndex, previousTerm }: AppendEntriesRequest,

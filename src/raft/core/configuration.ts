@@ -130,7 +130,7 @@ export function decodeConfiguration(data: Uint8Array, maxElements?: number): Con
 }
 
 /**
- * Returns undefined for other entry types.
+ * Decodes the configuration that a log entry contains. Returns undefined for other entry types.
  *
  * @throws {RollcallError} `wire/malformed`
  */

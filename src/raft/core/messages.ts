@@ -68,7 +68,10 @@ export type Request =
   | InstallSnapshotRequest
   | TimeoutNowRequest;
 
-/** Returns undefined if the request does not name its sender. */
+/**
+ * Returns the ID of the server that has sent a request. Returns undefined if the request does not
+ * name its sender.
+ */
 export function senderOf(request: Request): ServerId | undefined {
   const sender = "candidate" in request ? request.candidate : request.leader;
   return sender === "" ? undefined : sender;

@@ -132,7 +132,10 @@ export class RaftLog {
     return found ?? (this.#configurations[0] as IndexedConfiguration);
   }
 
-  /** Returns undefined if the index is outside of the log. */
+  /**
+   * Returns the term of the entry at an index. Returns undefined if the index is outside of the
+   * log.
+   */
   termAt(index: Index): Term | undefined {
     if (index === 0) return 0;
     if (index === this.#snapshot.index) return this.#snapshot.term;
@@ -145,7 +148,10 @@ export class RaftLog {
     return this.#runs.findLast((run) => run.index <= index)?.index ?? index;
   }
 
-  /** Returns undefined if the log has no entry of the term. */
+  /**
+   * Returns the index of the last entry of a term. Returns undefined if the log has no entry of the
+   * term.
+   */
   lastOfTerm(term: Term): Index | undefined {
     const place = this.#runs.findIndex((run) => run.term === term);
     if (place < 0) return undefined;

@@ -26,7 +26,7 @@ Raft protocol 2 and earlier:
 
 export interface PeersJsonOptions {
   readonly disk: Disk;
-  /** Contains `peers.json` and `peers.info`; created if missing. */
+  /** The directory that contains `peers.json` and `peers.info`. It is created if it is missing. */
   readonly directory: string;
   /**
    * The version of the Raft protocol. From version 3 on, servers are identified by their IDs, and

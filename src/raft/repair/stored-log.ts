@@ -231,7 +231,10 @@ export interface StoredLogInspection {
   readonly lost: Position;
   /** Problems of the data. With "fatal", the server cannot start from it. */
   readonly faults: readonly { readonly text: string; readonly severity: "lossy" | "fatal" }[];
-  /** Returns undefined for an index in the snapshot or outside of the log. */
+  /**
+   * Returns the term of the entry at an index. Returns undefined for an index in the snapshot or
+   * outside of the log.
+   */
   termAt(index: Index): Term | undefined;
   /**
    * Reads the entries from `from` to `through`. Both indexes must lie between `firstIndex` and

@@ -88,7 +88,10 @@ export interface AgentCacheOptions {
 }
 
 export interface SavedResults {
-  /** Returns undefined if there is none, or if it or its token has expired. */
+  /**
+   * Returns the saved reply to a query, with its age. Returns undefined if there is none, or if the
+   * reply or its token has expired.
+   */
   find(query: CachedQuery): { readonly reply: unknown; readonly ageMs: number } | undefined;
   discard(query: CachedQuery): void;
   /** Discards the results that a token has read with another `ResolvedToken.fingerprint`. */

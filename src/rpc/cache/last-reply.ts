@@ -101,8 +101,8 @@ export class LastReply<R> implements Disposable {
   }
 
   /**
-   * Resolves when the index is greater than `minIndex` or has decreased, after `waitMs`, or when
-   * `signal` aborts.
+   * Waits as a blocking query does. Resolves when the index is greater than `minIndex` or has
+   * decreased, after `waitMs`, or when `signal` aborts.
    */
   async waitForChange<A extends Answer<object>>(
     this: LastReply<A>,

@@ -15,7 +15,7 @@ export interface StreamEvents {
    * @param bytes valid during this call only: copy them to keep them, and `release` them after use
    */
   data(bytes: Uint8Array): void;
-  /** The peer has ended its side. */
+  /** Called when the peer has ended its side of the stream. */
   ended(): void;
   /** Reports that everything has been sent, after a `write` that returned false. */
   drained(): void;

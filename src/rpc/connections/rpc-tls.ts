@@ -34,7 +34,10 @@ export interface RpcTls {
   ): Promise<SecuredConnection | undefined>;
   /** Performs the TLS handshake with a client agent that has no certificate yet. */
   acceptNewClient(stream: Duplex, peer: IpAddress): Promise<Duplex | undefined>;
-  /** The certificates that can sign those of the servers: PEM. */
+  /**
+   * Returns the certificates of the authorities that can sign the servers' certificates, in PEM
+   * format.
+   */
   authorities(): readonly string[];
   /**
    * Connects to the RPC port of a server, with TLS if the configuration requires it. Sends nothing

@@ -261,7 +261,10 @@ export class ServerStream implements StreamEvents, PushStream {
     scheduler.add(this.#startJob);
   }
 
-  /** Returns false for a request that is large, incomplete or invalid. */
+  /**
+   * Reports whether the next request in the buffer is a blocking query. Returns false for a request
+   * that is large, incomplete or invalid.
+   */
   #isWatchNext(): boolean {
     try {
       const wait = this.#reader.peek(PEEKED_BYTES, (_, body) => waitCodec.read(body));
@@ -274,7 +277,10 @@ export class ServerStream implements StreamEvents, PushStream {
     }
   }
 
-  /** Returns undefined for an unknown method, and for a header that is incomplete or invalid. */
+  /**
+   * Returns the header of the next request in the buffer, without consuming it. Returns undefined
+   * for an unknown method, and for a header that is incomplete or invalid.
+   */
   #nextHeader(): RpcRequestHeader | undefined {
     try {
       const header = this.#reader.peekHeader(USUAL_HEADER_BYTES);

@@ -368,7 +368,7 @@ async function* restOf(
 }
 
 /**
- * Resolves when more data can be written.
+ * Writes bytes to the stream. Resolves when more data can be written.
  *
  * @throws {RollcallError} `net/dial` if the connection is closed
  */

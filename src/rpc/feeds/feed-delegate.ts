@@ -198,7 +198,10 @@ export class FeedDelegate implements Delegate, Disposable {
     return next.call(method, { ...args, MaxQueryTimeMs }, options);
   }
 
-  /** Returns undefined if the current server has no feed for this query. */
+  /**
+   * Returns the subscription to a service's feed, and starts one if needed. Returns undefined if
+   * the current server has no feed for this query.
+   */
   #subscriptionOf(
     Connect: boolean,
     { ServiceName, Token }: HealthServiceQuery,
@@ -282,7 +285,10 @@ export class FeedDelegate implements Delegate, Disposable {
   }
 }
 
-/** Returns undefined if the filter is invalid or takes too long. */
+/**
+ * Builds the answer to a health query from the state of a feed. Returns undefined if the filter is
+ * invalid or takes too long.
+ */
 function answerOf(
   { list: { items, selections }, index }: FeedState,
   args: HealthServiceQuery,

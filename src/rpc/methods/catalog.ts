@@ -256,7 +256,7 @@ export const CATALOG = {
       { toWire: (value) => value, fromWire: ({ Services }) => ({ Services }) },
     ),
   }),
-  /** Returns "" for a service without one. */
+  /** Returns the virtual IP address of a service, or "" if it has none. */
   "Catalog.VirtualIPForService": method<PeerQuery & { readonly ServiceName: string }, string>({
     ...READ,
     readsImports: true,

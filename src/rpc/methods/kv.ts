@@ -104,7 +104,10 @@ const apply = method<KvsRequest, boolean>({
 });
 
 export const KV = {
-  /** Returns false if the condition of the operation was not met. */
+  /**
+   * Writes, deletes, locks or unlocks a key. Returns false if the condition of the operation was
+   * not met.
+   */
   "KVS.Apply": apply,
   /**
    * Acquires a lock. Waits for it for up to `WaitMs`, in the order of the requests. Leaders that

@@ -405,7 +405,10 @@ export const OPERATOR = {
     args: PLAIN_QUERY_ARGS,
     reply: unconvertedReply(msgpackCodec(AutopilotConfig)),
   }),
-  /** Returns false if `CAS` is set and the configuration has changed. */
+  /**
+   * Stores the configuration of autopilot. Returns false if `CAS` is set and the configuration has
+   * changed.
+   */
   "Operator.AutopilotSetConfiguration": method<AutopilotRequest, boolean>({
     ...ABOUT_CLUSTER,
     routing: "leader",

@@ -67,7 +67,7 @@ export interface YamuxSink {
    * @throws to stop reading
    */
   header(header: YamuxHeader): void;
-  /** A part of the payload of the last data frame: a view of the input. */
+  /** Receives a part of the payload of the last data frame. The bytes are a view of the input. */
   payload(bytes: Uint8Array): void;
 }
 

@@ -26,13 +26,18 @@ export interface PendingRecords {
    *   return a list
    */
   namesOfService(node: string, id: string): readonly string[];
-  /** Contains "" if the check can become a node check. */
+  /**
+   * Returns the IDs of the services to which a check can belong. The list contains "" if the check
+   * can become a node check.
+   */
   serviceIdsOfCheck(node: string, id: string): readonly string[];
   namesOfNode(id: string): readonly string[];
   namesOfQuery(id: string): readonly string[];
   /** Whether the node can get other data than this. */
   mayChangeNode(node: Node): boolean;
-  /** A node that is renamed counts as removed. */
+  /**
+   * Reports whether a pending write can remove the node. A node that is renamed counts as removed.
+   */
   mayRemoveNode(name: string): boolean;
 }
 

@@ -95,8 +95,9 @@ function filterInstances(
 export type FeedAccess = "plain" | "with filter note";
 
 /**
- * Returns undefined unless the caller may read a service on all nodes, so that `filterInstances`
- * and `filterProxies` would remove nothing.
+ * Decides whether a caller may use the shared feed of a service. Returns undefined unless the
+ * caller may read a service on all nodes, so that `filterInstances` and `filterProxies` would
+ * remove nothing.
  *
  * @param names those of the instances
  */

@@ -32,7 +32,7 @@ function canReadAll({ authorizer }: ResolvedToken): boolean {
   return !permissions.includes(false);
 }
 
-/** Returns false if the caller may see no change of this kind. */
+/** Reports whether the caller may see at least some changes of this kind. */
 export function canSeeAnyChange({ authorizer }: ResolvedToken, kind: ChangeKind): boolean {
   if (kind === "key" || kind === "session") return authorizer.allowsAny(kind, "read");
   const needsNode = kind === "node" || kind === "service" || kind === "check";

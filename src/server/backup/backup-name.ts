@@ -36,7 +36,7 @@ export function backupName({
   return { text, datacenter, wallMs: seconds, index, server };
 }
 
-/** Returns undefined for the name of another file. */
+/** Parses the file name of a backup. Returns undefined for the name of another file. */
 export function parseBackupName(text: string): BackupName | undefined {
   const match = NAME.exec(text);
   if (match === null) return undefined;

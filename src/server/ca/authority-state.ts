@@ -250,7 +250,10 @@ export function signerOf(key: CaProviderState | undefined): Signer {
   return signing.signer;
 }
 
-/** Ignores the order of keys and the type of a number, which change when a value is stored. */
+/**
+ * Reports whether two values of a setting are equal. Ignores the order of keys and the type of a
+ * number, which change when a value is stored.
+ */
 function isSameSetting(a: unknown, b: unknown): boolean {
   if (typeof a !== "object" || typeof b !== "object") return String(a) === String(b);
   const [first, second] = [{ ...a }, { ...b }] as const;
@@ -269,8 +272,8 @@ function isEqual(a: readonly CaRoot[], b: readonly CaRoot[]): boolean {
 export const settingsOf = oncePer(({ Config }: CaConfiguration) => parseCaSettings(Config));
 
 /**
- * Returns undefined for a state that cannot sign: Consul stores a new key before it has its
- * certificate.
+ * Returns the certificate and the key with which a stored provider state signs. Returns undefined
+ * for a state that cannot sign: Consul stores a new key before it has its certificate.
  */
 const signingOf = oncePer(({ IntermediateCert, RootCert, PrivateKey }: CaProviderState) => {
   const certificate = IntermediateCert || RootCert;

@@ -152,7 +152,7 @@ function distinct<T extends object>(
 const sorted = <T>(records: readonly T[], nameOf: (record: T) => string): readonly T[] | null =>
   listOrNull(records.toSorted((one, other) => (nameOf(one) < nameOf(other) ? -1 : 1)));
 
-/** Returns null for an empty list, because Consul's servers store nil in that case. */
+/** Returns the list, or null if it is empty, because Consul's servers store nil in that case. */
 export const listOrNull = <T>(items: readonly T[]): readonly T[] | null =>
   items.length === 0 ? null : items;
 

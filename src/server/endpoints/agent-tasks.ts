@@ -36,7 +36,8 @@ export class AgentTasks {
   }
 
   /**
-   * Resolves when the agent of the node has reported success.
+   * Asks the agent of a node to make a change. Resolves when the agent of the node has reported
+   * success.
    *
    * @throws {RollcallError} its error, or that of the timeout
    */

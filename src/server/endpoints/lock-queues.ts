@@ -38,7 +38,10 @@ export class LockQueues {
     this.#options = options;
   }
 
-  /** Resolves when the session has acquired the lock, or without it after `waitMs`. */
+  /**
+   * Queues a request for the lock of a key. Resolves when the session has acquired the lock, or
+   * without it after `waitMs`.
+   */
   wait(request: LockRequest): Promise<LockReply> {
     return (this.#queues.get(request.key) ?? this.#addQueue(request.key)).wait(request);
   }

@@ -42,7 +42,7 @@ export interface ReplicationRoundsOptions extends SourceWatch {
   readonly onFailure: (error: unknown) => void;
 }
 
-/** Resolves when the signal aborts. */
+/** Runs one round of a replication after the other, until the signal aborts. */
 export async function repeatRounds(
   { clock, random, round, onFailure, onSourceAlive }: ReplicationRoundsOptions,
   signal: AbortSignal,

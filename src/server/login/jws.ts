@@ -54,7 +54,7 @@ function decodeBase64Url(text: string): Buffer {
   return Buffer.from(text, "base64url");
 }
 
-/** Returns undefined for an invalid text. */
+/** Parses JSON, and returns undefined if the text is invalid. */
 export function tryParseJson(text: string): unknown {
   try {
     return JSON.parse(text) as unknown;

@@ -24,7 +24,10 @@ export const RSA_MIN_BITS = 2048;
 /** The least time between two loads of the keys. A token with an unknown key causes such a load. */
 const RELOAD_INTERVAL_MS = 10_000;
 
-/** Returns undefined unless the text is a public key or a certificate, with a usable size. */
+/**
+ * Parses a public key in PEM format. Returns undefined unless the text is a public key or a
+ * certificate, with a usable size.
+ */
 export function parsePublicKey(pem: string): KeyObject | undefined {
   try {
     const key = createPublicKey(pem);

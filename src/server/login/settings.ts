@@ -6,7 +6,7 @@ import { goQuote } from "../../go/index.ts";
 
 export type Settings = Readonly<Record<string, unknown>>;
 
-/** Returns "" for a missing value. */
+/** Converts the value of a setting to text. Returns "" for a missing value. */
 export function textOf(value: unknown): string {
   if (typeof value === "boolean") return value ? "1" : "0";
   return typeof value === "string" || typeof value === "number" || typeof value === "bigint"

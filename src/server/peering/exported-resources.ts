@@ -19,7 +19,7 @@ import { INSTANCE_LIST, RESOURCE_TYPE, ROOTS, TEXT_LIST, toInstanceMessage } fro
 export interface Resource {
   readonly type: string;
   readonly id: string;
-  /** Contains all arguments of `evaluate`. */
+  /** The key under which the result is cached. It contains all arguments of `evaluate`. */
   readonly cacheKey: string;
   readonly evaluate: (view: ReadView) => Content;
 }

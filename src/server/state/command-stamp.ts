@@ -116,7 +116,10 @@ export function decodeStamp(command: Uint8Array, start: number): CommandStamp | 
 export const markAddress = (address: string, isCallerUnknown = false): string =>
   isCallerUnknown ? address + UNKNOWN_CALLER : address;
 
-/** Returns undefined if the text does not have the mark of `markAddress`. */
+/**
+ * Returns the address in a text that `markAddress` has marked, or undefined if the text has no
+ * mark.
+ */
 export const addressOfMarked = (text: string): string | undefined =>
   text.endsWith(UNKNOWN_CALLER) ? text.slice(0, -1) : undefined;
 

@@ -27,7 +27,10 @@ export function recordDecoder<T extends TSchema>(schema: T): (record: OpaqueReco
 export const decodeIntention = recordDecoder(Intention);
 export const decodeFederationState = recordDecoder(FederationState);
 
-/** Returns undefined for a kind of config entry that this version does not know. */
+/**
+ * Decodes a stored config entry. Returns undefined for a kind of config entry that this version
+ * does not know.
+ */
 export const decodeStoredEntry = oncePer((record: OpaqueRecord): ConfigEntry | undefined =>
   isConfigEntryKind(getText(record, "Kind")) ? entryOfRecord(record) : undefined,
 );

@@ -36,7 +36,10 @@ export class CachedResult<T extends object> implements Watch {
     this.#value = value;
     this.dependencies = dependencies;
   }
-  /** Throws after `release` and `expire`: a waiter gets the result from the cache again. */
+  /**
+   * The value of the result. Reading it throws after `release` and `expire`: a waiter gets the
+   * result from the cache again.
+   */
   get value(): T {
     if (this.#value === undefined) throw new Error("the value of the result was released");
     return this.#value;

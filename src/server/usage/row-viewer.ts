@@ -32,7 +32,10 @@ export class RowViewer {
     return this.#authorizer?.allows(resource, name, "read") ?? true;
   }
 
-  /** Returns undefined if the caller may read all keys. */
+  /**
+   * Tells which keys under a prefix the caller may read. Returns undefined if the caller may read
+   * all keys.
+   */
   readableKeysUnder(prefix: string): ReturnType<Authorizer["readableKeysUnder"]> | undefined {
     return this.#authorizer?.readableKeysUnder(prefix);
   }
@@ -82,7 +85,8 @@ export class RowViewer {
   }
 
   /**
-   * Returns undefined for a service that the caller may not read, and for one that looks up itself.
+   * Returns the edge of the dependency graph that a row stands for. Returns undefined for a service
+   * that the caller may not read, and for one that looks up itself.
    */
   edge(row: Row): Pick<UsageEdge, "FromKind" | "From" | "To"> | undefined {
     const [, To] = kindAndName(row.subject);

@@ -367,7 +367,7 @@ export class ServerUsage implements AsyncDisposable {
     });
   }
 
-  /** Returns false if it must be repeated. */
+  /** Informs another server of this server's runs. Returns false if that must be repeated. */
   async #inform(server: KnownServer): Promise<boolean> {
     const { tokens, serverToken } = this.#options;
     if (!isConsul(server)) {

@@ -21,7 +21,7 @@ export interface UnseenUseSources {
   /** Returns a view of the state, which is valid only until the next step of a report. */
   readonly view: () => ReadView;
   readonly hasOtherDatacenters: boolean;
-  /** Returns undefined for an expired token. */
+  /** Returns the permissions of a token, or undefined if it has expired. */
   readonly authorizerOf: (token: AclToken) => Authorizer | undefined;
 }
 

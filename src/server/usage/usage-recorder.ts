@@ -155,7 +155,10 @@ export class UsageRecorder implements UsageSink {
     if (caller?.authorizer !== undefined) this.#add(call, caller.accessor, agent, "");
   }
 
-  /** Returns false if the subject does not exist, or the caller may not read it. */
+  /**
+   * Records that a call has used a subject, such as a service or a key. Returns false if the
+   * subject does not exist, or the caller may not read it.
+   */
   #addSubject(call: UsingCall, caller: Caller, agent: string, subject: string): boolean {
     const [kind, name] = kindAndName(subject);
     if (kind === "query") return this.#addQuery(call, caller, agent, name);

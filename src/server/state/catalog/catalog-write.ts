@@ -375,7 +375,10 @@ function bumpServicesOfCheck(tx: WriteTx, { Node, ServiceID }: HealthCheck): voi
   tx.bump(indexRow.service(Service), indexRow.serviceKind(Kind));
 }
 
-/** Ignores coordinates of nodes that were deregistered since they sent them. */
+/**
+ * Stores a batch of network coordinates. Ignores coordinates of nodes that were deregistered since
+ * they sent them.
+ */
 export function applyCoordinates(tx: WriteTx, batch: CoordinateBatch): void {
   const { coordinates, nodes } = tx.tables;
   for (const { Node, Segment, Coord } of batch ?? []) {

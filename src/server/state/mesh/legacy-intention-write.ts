@@ -78,7 +78,10 @@ function precedence(intention: OpaqueRecord): number {
   return 3 + 3 * destination - (2 - source);
 }
 
-/** Returns 0 for a wildcard namespace, 1 for a wildcard name, 2 for an exact name. */
+/**
+ * Counts the exact parts in one side of an intention. Returns 0 for a wildcard namespace, 1 for a
+ * wildcard name, 2 for an exact name.
+ */
 function exactParts(intention: OpaqueRecord, namespace: string, name: string): number {
   if (getText(intention, namespace) === "*") return 0;
   return getText(intention, name) === "*" ? 1 : 2;

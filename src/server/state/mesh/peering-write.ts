@@ -62,7 +62,10 @@ function newPeering(tx: WriteTx, given: Peering): Peering {
   return { ...given, State: given.State || pending, CreateIndex: tx.index };
 }
 
-/** Returns undefined if the write has no effect. */
+/**
+ * Returns the record that results from writing a peering that exists already. Returns undefined if
+ * the write has no effect.
+ */
 function updatedPeering(known: Peering, given: Peering): Peering | undefined {
   if (dialsPeer(known) !== dialsPeer(given)) throw refused("Cannot switch peering dialing mode");
   if (known.ID !== given.ID) {

@@ -42,7 +42,7 @@ export class AccessRecorder {
       recording = { used: new UsedPermissions(), tokens: new WeakMap(), endsAt: now };
       this.#recordings.set(accessor, recording);
     }
-    // Another caller may need the recording for longer, so its end never moves forward.
+    // Another caller may need the recording for longer, so it is never shortened.
     recording.endsAt = Math.max(recording.endsAt, now + durationMs);
     return recording.used;
   }

@@ -77,7 +77,10 @@ class Heap {
     }
   }
 
-  /** Returns "" for strings, functions and V8's own nodes. */
+  /**
+   * Returns the class name of an object in the heap snapshot. Returns "" for strings, functions and
+   * V8's own nodes.
+   */
   classOf(node: number): string {
     const { snapshot, strings } = this.#data;
     const isObject = snapshot.meta.node_types[0][this.#read(node, "type")] === "object";

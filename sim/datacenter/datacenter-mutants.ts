@@ -172,7 +172,7 @@ function renewsAfterDeposition({ agent }: MutationContext): ReturnType<Datacente
   };
 }
 
-/** Ignores a snapshot's index table. */
+/** A faulty store that ignores the index table of a snapshot. */
 class StoreWithoutSnapshotIndexes extends ObservedStore {
   override restore(state: RestoredState): void {
     const tables = { ...state.tables, indexes: emptyTables().indexes };
@@ -181,7 +181,7 @@ class StoreWithoutSnapshotIndexes extends ObservedStore {
   }
 }
 
-/** Does not wake blocking queries when a tree is deleted. */
+/** A faulty store that does not wake blocking queries when a tree is deleted. */
 class StoreWithoutTreeWakeups extends ObservedStore {
   readonly #wrapped = new WeakSet<object>();
   #isDeletingTree = false;

@@ -275,7 +275,7 @@ class UsageRun {
     );
   }
 
-  /** Returns undefined unless the status is 200. */
+  /** Sends an HTTP request to an agent. Returns undefined unless the status is 200. */
   async #send({ host }: SimAgent, request: string, token: string, json?: unknown) {
     const [method = "", path = ""] = request.split(" ");
     const headers = { Connection: "keep-alive", "X-Consul-Token": token };

@@ -93,7 +93,10 @@ export class CertificateHolders {
     }
   }
 
-  /** Returns undefined if the server may accept the certificate. */
+  /**
+   * Returns why a server must refuse a holder's certificate. Returns undefined if the server may
+   * accept the certificate.
+   */
   #reasonToRefuse(holder: Holder, server: SimAgent): string | undefined {
     if (holder.pair === undefined) return "it has no certificate";
     if (this.#isRemovedSince(holder, READ_MS)) return "the server does not trust its authority";
@@ -134,7 +137,10 @@ export class CertificateHolders {
   }
 }
 
-/** Returns undefined if the connection or the handshake fails. */
+/**
+ * Connects to the RPC port of a server as a holder of a certificate. Returns undefined if the
+ * connection or the handshake fails.
+ */
 async function connect(
   network: SimPlatform["network"],
   host: string,

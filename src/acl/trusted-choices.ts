@@ -181,8 +181,8 @@ function valuesOf<Value>(row: Row<Value>, choices: Choices): readonly Value[] {
 }
 
 /**
- * Ignores what changes on the way to the state store: the order of keys, the type of numbers, and
- * lists of one item.
+ * Returns a text by which two values can be compared. It ignores what changes on the way to the
+ * state store: the order of keys, the type of numbers, and lists of one item.
  */
 const keyOf = (value: unknown): string =>
   JSON.stringify(value, (_, given: unknown) => {

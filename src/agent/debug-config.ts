@@ -234,7 +234,10 @@ function addresses(config: RuntimeConfig): object {
   };
 }
 
-/** Returns no URL for a disabled port. Socket paths are returned unchanged. */
+/**
+ * Returns the URLs of a listener on each host. Returns no URL for a disabled port. Socket paths are
+ * returned unchanged.
+ */
 function urls(network: string, hosts: readonly string[], port: number): readonly string[] {
   return hosts.flatMap((host) => {
     if (host.startsWith("unix://")) return [host];

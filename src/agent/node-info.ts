@@ -16,7 +16,10 @@ type NodeIdSource = Pick<
 const hasRaft = ({ server, devMode, dataDir }: NodeIdSource): boolean =>
   server && !devMode && dataDir !== "";
 
-/** Returns "" if the file is missing. A crash can leave an empty file, or one of zero bytes. */
+/**
+ * Reads the stored node ID. Returns "" if the file is missing. A crash can leave an empty file, or
+ * one of zero bytes.
+ */
 const readIdFile = async (disk: Disk, dataDir: string): Promise<string> =>
   new TextDecoder()
     .decode(await disk.read(nodeIdPath(dataDir)))

@@ -137,8 +137,9 @@ function queryOptions(dns: DnsConfig, datacenter: string): QueryOptions {
 }
 
 /**
- * Uses the token for the reads that stay in this datacenter. Other datacenters do not know a token
- * from a login, and would answer as for the anonymous one. A prepared query can fail over to them.
+ * Wraps a delegate so that it uses this token for the reads that stay in this datacenter. Other
+ * datacenters do not know a token from a login, and would answer as for the anonymous one. A
+ * prepared query can fail over to them.
  */
 export function withLocalToken(
   delegate: Delegate,

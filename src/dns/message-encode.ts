@@ -137,7 +137,10 @@ export class MessageEncoder {
   }
 }
 
-/** Returns no additional records if a single answer already exceeds the limit with them. */
+/**
+ * Returns the brief additional records of an answer. Returns no additional records if a single
+ * answer already exceeds the limit with them.
+ */
 function briefThatFits(answer: AnswerBlock, encoding: Encoding, at: number, count: number): Blocks {
   const over = count === 1 && at + answer.brief.plainSizeBytes > encoding.sizeMaxBytes;
   return over ? NO_BLOCKS : answer.brief;

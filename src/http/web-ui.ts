@@ -60,7 +60,10 @@ const CONTENT_TYPES: Readonly<Record<string, string>> = {
 /** The files of the built UI by path, compressed with gzip (scripts/build/build-ui.mjs). */
 type BuiltFiles = ReadonlyMap<string, Uint8Array>;
 
-/** Returns no routes if the UI is disabled. A reload does not change them. */
+/**
+ * Creates the routes that serve the web UI. Returns no routes if the UI is disabled. A reload does
+ * not change them.
+ */
 export function webUiRoutes(context: HttpContext): readonly Route[] {
   const { ui } = context.config();
   if (!ui.isEnabled && ui.directory === "") return [];

@@ -376,8 +376,8 @@ export interface OpenOptions {
   /** Tells that the caller syncs after each write, so that the platform can combine both. */
   readonly syncsEachWrite?: boolean;
   /**
-   * Needs no permission to write, and fails for a missing file. A pipe works too: its size is 0,
-   * and each read continues the previous one.
+   * Whether the file is opened only for reading. That needs no permission to write, and fails for a
+   * missing file. A pipe works too: its size is 0, and each read continues the previous one.
    */
   readonly isReadOnly?: boolean;
 }
@@ -502,8 +502,9 @@ export interface Host {
   /** Measures the file system at `/`. Rejects with the error of the operating system. */
   rootFileSystem(): Promise<FileSystemUsage>;
   /**
-   * Returns undefined without Linux's `/proc`. It is not part of `usage`, because older kernels
-   * need a list of all open files.
+   * Returns the resources that this process uses, such as open files. Returns undefined without
+   * Linux's `/proc`. It is not part of `usage`, because older kernels need a list of all open
+   * files.
    */
   processResources(): ProcessResources | undefined;
   env(name: string): string | undefined;

@@ -69,7 +69,7 @@ export function writeImportRecord(
   return disk.replace(join(raftDir, BOLT_NAME), bytes);
 }
 
-/** Returns no names for a missing directory. */
+/** Returns the names of the entries in a directory, or none if it is missing. */
 export async function listNames(disk: Disk, directory: string): Promise<string[]> {
   return ((await disk.list(directory)) ?? []).map(({ name }) => name);
 }

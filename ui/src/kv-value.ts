@@ -3,7 +3,8 @@
 export type KvFormat = "JSON" | "invalid JSON" | "text" | "binary" | "empty";
 
 /**
- * Returns undefined for bytes that an editor would change: no valid UTF-8, or control characters.
+ * Decodes a value as text for the editor. Returns undefined for bytes that an editor would change:
+ * no valid UTF-8, or control characters.
  */
 export function textOf(bytes: Uint8Array): string | undefined {
   try {

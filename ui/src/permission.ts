@@ -9,7 +9,10 @@ export interface Access {
   readonly Access: string;
 }
 
-/** Returns true if the servers cannot tell: the access itself then shows it. */
+/**
+ * Asks the servers whether the token has a permission. Returns true if the servers cannot tell: the
+ * access itself then shows it.
+ */
 export async function isAllowed(access: Access, signal?: AbortSignal): Promise<boolean> {
   if (!agentSettings.hasAcls) return true;
   const request = { body: [access], ...(signal === undefined ? {} : { signal }) };

@@ -26,7 +26,10 @@ export interface Progress {
   readonly remaining: readonly string[];
 }
 
-/** Returns nothing if no agent runs Consul. */
+/**
+ * Returns how far the servers and the clients have moved from Consul. Returns nothing if no agent
+ * runs Consul.
+ */
 export function migrationProgress(members: readonly Agent[]): readonly Progress[] {
   const present = members.filter(({ Status }) => PRESENT.has(Status));
   if (present.every(isRollcall)) return [];

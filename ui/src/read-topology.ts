@@ -105,8 +105,8 @@ export async function readAnswers(
 }
 
 /**
- * Returns undefined for an error of the API: a missing permission, or a feature that these servers
- * lack or have disabled.
+ * Returns the result of a read, or undefined for an error of the API: a missing permission, or a
+ * feature that these servers lack or have disabled.
  */
 const ifAvailable = <T>(reading: Promise<T>): Promise<T | undefined> =>
   reading.catch((error: unknown) => {

@@ -47,8 +47,8 @@ function needsOf({ question, name = "" }: UsageQuestion): string {
 }
 
 /**
- * Returns undefined while the report loads, and without a question. It never returns the answer to
- * an earlier question.
+ * Reads the usage report for a question, as a hook. Returns undefined while the report loads, and
+ * without a question. It never returns the answer to an earlier question.
  */
 export function useUsage(
   asked: UsageQuestion | undefined,

@@ -37,7 +37,7 @@ function tokensOf(rules: string): readonly Token[] {
   return tokens;
 }
 
-/** Returns nothing after an error of syntax. */
+/** Extracts the settings from the text of ACL rules. Returns nothing after an error of syntax. */
 function settingsOf(rules: string): readonly Setting[] {
   const settings: Setting[] = [];
   const blocks: Token[][] = [];

@@ -4,7 +4,10 @@ import { client } from "./connection.ts";
 import { instanceOf, type Instance } from "../../src/health-rules/index.ts";
 import { polled, useLive } from "./live-query.ts";
 
-/** Returns undefined until the first response, and none if they cannot be read. */
+/**
+ * Reads the sidecar proxies of a service at intervals, as a hook. Returns undefined until the first
+ * response, and none if they cannot be read.
+ */
 export function useSidecars(service: string, dc: string): readonly Instance[] | undefined {
   const { value, error } = useLive(
     `${dc} ${service}`,

@@ -16,8 +16,8 @@ import { readRequiredQuery } from "./proxy-sources.ts";
 import { readUpstream, upstreamNamed, type Read, type SnapshotContext } from "./read-upstream.ts";
 
 /**
- * Returns undefined until all entries are known. A service that is not known keeps its last
- * settings, or is left out.
+ * Reads the listeners, routes and services of an API gateway. Returns undefined until all entries
+ * are known. A service that is not known keeps its last settings, or is left out.
  *
  * @param identify reads the gateway's own certificate and settings
  */

@@ -34,9 +34,10 @@ const hasAddressFor = (service: string, { Service }: CheckServiceNode): boolean 
   Service.Kind !== "terminating-gateway" || virtualIpFor(service, Service) !== undefined;
 
 /**
- * Returns undefined until the intentions and the settings are known. A service whose instances or
- * chain are not known yet is left out, or keeps its last settings: it must not delay changes of
- * intentions and certificates.
+ * Reads the services that a transparent proxy can reach without registered upstreams. Returns
+ * undefined until the intentions and the settings are known. A service whose instances or chain are
+ * not known yet is left out, or keeps its last settings: it must not delay changes of intentions
+ * and certificates.
  *
  * @param registered the upstreams of the registration
  */

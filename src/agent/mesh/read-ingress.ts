@@ -18,8 +18,8 @@ export interface Ingress {
 const ALL = "*";
 
 /**
- * Returns undefined until the names of the services are known. A service that is not known keeps
- * its last settings, or is left out.
+ * Reads the listeners and services of an ingress gateway. Returns undefined until the names of the
+ * services are known. A service that is not known keeps its last settings, or is left out.
  */
 export function readIngress(
   context: SnapshotContext,

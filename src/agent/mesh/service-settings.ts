@@ -61,7 +61,10 @@ function settingsOf(config: ServiceConfig, isSidecar: boolean): ServiceSettings 
   };
 }
 
-/** Returns undefined until the settings are known. They are never discarded. */
+/**
+ * Reads the settings that config entries define for a service. Returns undefined until the settings
+ * are known. They are never discarded.
+ */
 export function readServiceSettings(
   context: SnapshotContext,
   { isSidecar, ...service }: SettingsQuery,

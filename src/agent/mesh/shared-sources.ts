@@ -194,7 +194,8 @@ export class Dependencies implements Disposable {
   }
 
   /**
-   * Returns undefined until the value is known. Beyond `maxBytes`, only required values are known.
+   * Reads the shared value with this name. Returns undefined until the value is known. Beyond
+   * `maxBytes`, only required values are known.
    */
   read<T>(name: string, source: Source<T>): T | undefined {
     const isRequired = source.token === undefined;

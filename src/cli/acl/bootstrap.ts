@@ -46,7 +46,8 @@ Usage: rollcall acl bootstrap [options] [FILE]
 };
 
 /**
- * Throws the error again. Its first line stays that of Consul, from which scripts read the index.
+ * Throws the error of a repeated bootstrap again, with the steps for a reset. Its first line stays
+ * that of Consul, from which scripts read the index.
  */
 function addResetSteps(error: unknown): never {
   const [, index] = /reset index: (\d+)/.exec(messageOf(error)) ?? [];

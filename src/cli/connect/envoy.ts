@@ -371,14 +371,17 @@ function readMetricsTls({ flags }: CommandContext): MetricsTls | undefined {
   );
 }
 
-/** Returns "" if the token may not read it. Envoy needs it only for the tags of metrics. */
+/**
+ * Reads the name of the agent's datacenter. Returns "" if the token may not read it. Envoy needs it
+ * only for the tags of metrics.
+ */
 async function readDatacenter(api: ApiClient): Promise<string> {
   return decodeSelf((await readSelfIfAllowed(api)) ?? "{}").Config.Datacenter;
 }
 
 /**
- * Returns "" if Envoy serves no `/ready`. An ingress gateway always does: its health check needs a
- * listener.
+ * Returns the address at which Envoy serves `/ready`. Returns "" if Envoy serves no `/ready`. An
+ * ingress gateway always does: its health check needs a listener.
  */
 async function readyAddress(context: CommandContext): Promise<string> {
   const { flags } = context;

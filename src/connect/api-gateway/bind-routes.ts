@@ -236,8 +236,8 @@ const keyOf = ({ Type, Resource: to, Status, Reason, Message }: Condition): stri
   [Type, to?.Kind, to?.Name, to?.SectionName, Status, Reason, Message].join("\0");
 
 /**
- * Returns no write if the entry has these conditions in any order. A condition that stays keeps its
- * time.
+ * Returns the write that stores new conditions in the status of an entry. Returns no write if the
+ * entry has these conditions in any order. A condition that stays keeps its time.
  */
 function statusWrites(
   entry: ApiGateway | Route,

@@ -170,7 +170,10 @@ const uriMatcher = (trustDomain: string, target: DiscoveryTarget): Message => {
   return { exact: spiffeUri({ kind: "service", trustDomain, datacenter, service }) };
 };
 
-/** Uses the first target that has healthy instances. */
+/**
+ * Builds the cluster that fails over between targets. Envoy uses the first target that has healthy
+ * instances.
+ */
 const failoverCluster = (
   name: string,
   resolver: Resolver,

@@ -40,7 +40,10 @@ interface OutboundResources {
   readonly listeners: readonly TypedMessage[];
 }
 
-/** Returns no resources for other proxies. */
+/**
+ * Builds the outbound listener of a transparent proxy, with its clusters and endpoints. Returns no
+ * resources for other proxies.
+ */
 export function outboundResources(proxy: ProxySnapshot): OutboundResources {
   const { service, dialed, mesh } = proxy;
   if (dialed === undefined) return { clusters: [], endpoints: [], listeners: [] };

@@ -28,7 +28,10 @@ const inLowerCase = oncePer(
     ),
 );
 
-/** Ignores the case of keys, as Consul does. Integers that arrive by RPC are bigints. */
+/**
+ * Returns the value of a setting. It ignores the case of keys, as Consul does. Integers that arrive
+ * by RPC are bigints, and become numbers.
+ */
 function valueIn(config: Config, key: string): unknown {
   const value = config && (config[key] ?? inLowerCase(config).get(key));
   return typeof value === "bigint" ? Number(value) : value;

@@ -11,7 +11,7 @@ import { wireMemberOf, type SerfMember } from "./member.ts";
 
 const PREFIX = "_serf_";
 export const INTERNAL_QUERIES = {
-  /** Needs no response besides the ack. */
+  /** The query that tests whether members are reachable. It needs no response besides the ack. */
   ping: "_serf_ping",
   conflict: "_serf_conflict",
   installKey: "_serf_install-key",

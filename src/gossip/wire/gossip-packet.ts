@@ -173,7 +173,7 @@ function readMessage(message: Uint8Array, into: PacketContents, depth: number): 
   }
 }
 
-/** Uses the complete parts of a truncated message. */
+/** Splits a compound message into its parts. The complete parts of a truncated message are used. */
 function readCompound(message: Uint8Array, into: PacketContents, depth: number): void {
   const count = message[1];
   if (count === undefined) throw malformed("missing part count");

@@ -114,7 +114,10 @@ const readRequests = jsonBodyReader(REQUESTS, {
   errorPrefix: "Failed to decode request body: ",
 });
 const REQUESTS_MAX = 64;
-/** Needs no permission, and the response repeats the request. */
+/**
+ * The size limit for the body of an authorization request. It is low because the endpoint needs no
+ * permission, and the response repeats the request.
+ */
 const REQUESTS_LIMIT = {
   maxBytes: LIMITS.query_size.value / 4,
   tooLarge: () => new LimitError("query_size"),

@@ -76,7 +76,10 @@ async function create(request: HttpRequest): Promise<HttpResponse> {
   return respond(createdBody({ ID }));
 }
 
-/** Uses the agent's node if the request has none. The servers reject an empty node name. */
+/**
+ * Fills in the defaults of a new session. It uses the agent's node if the request has none. The
+ * servers reject an empty node name.
+ */
 function withDefaults(session: Session, nodeName: string): Session {
   const { LockDelay } = session;
   return {

@@ -6,7 +6,10 @@ import { fieldKind, type FieldSchema, type Static, type TSchema } from "../schem
 
 const INDEX_FIELDS = new Set(["CreateIndex", "ModifyIndex"]);
 
-/** Ignores the Raft indexes. Values must not have cycles. */
+/**
+ * Reports whether two records have the same content. Ignores the Raft indexes. Values must not have
+ * cycles.
+ */
 export function sameRecord(a: object, b: object): boolean {
   return sameFields(a, b, INDEX_FIELDS);
 }

@@ -24,8 +24,8 @@ export const nodeClock: Clock = {
 };
 
 /**
- * Uses `setImmediate`, since a timeout takes at least a millisecond. A class, because V8 is slow to
- * create objects with computed keys.
+ * A timer without a delay. It uses `setImmediate`, since a timeout takes at least a millisecond. It
+ * is a class, because V8 is slow to create objects with computed keys.
  */
 class Immediate implements Disposable {
   readonly #handle: NodeJS.Immediate;

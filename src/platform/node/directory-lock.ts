@@ -235,7 +235,10 @@ async function findOther(
   return undefined;
 }
 
-/** Returns undefined if the file is missing, and nothing about the process if it is incomplete. */
+/**
+ * Reads which process has written a lock file. Returns undefined if the file is missing, and
+ * nothing about the process if it is incomplete.
+ */
 async function readProcess(path: string): Promise<Partial<Process> | undefined> {
   try {
     return JSON.parse(await fs.readFile(path, "utf8")) as Partial<Process>;

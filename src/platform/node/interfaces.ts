@@ -192,7 +192,10 @@ function readLink(name: string, index: number): Link | undefined {
 const readLinkFile = (name: string, file: string): string =>
   readTable(`/sys/class/net/${name}/${file}`).trim();
 
-/** Uses the same sources as go-sockaddr, except that Linux needs no program. */
+/**
+ * Returns the name of the interface that has the default route. It uses the same sources as
+ * go-sockaddr, except that Linux needs no program.
+ */
 export function findDefaultInterface(): string | undefined {
   if (process.platform === "linux") {
     return readRoutes().find(({ mask, hasGateway }) => mask === 0 && hasGateway)?.name;

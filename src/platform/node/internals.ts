@@ -31,7 +31,10 @@ interface SocketHandle {
   readStop(): void;
 }
 
-/** Returns undefined if the socket is closed, or wants no data. */
+/**
+ * Returns Node's internal handle of a socket that is reading. Returns undefined if the socket is
+ * closed, or wants no data.
+ */
 export function readingHandleOf(socket: Duplex): SocketHandle | undefined {
   const handle = Reflect.get(socket, "_handle") as SocketHandle | null | undefined;
   return handle?.reading === true && !socket.destroyed ? handle : undefined;

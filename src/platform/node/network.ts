@@ -86,8 +86,8 @@ async function bindDatagram(
 }
 
 /**
- * Uses two sockets: Node cannot enable IPv4 on a UDP socket for IPv6 if the system disables that
- * (`net.ipv6.bindv6only`).
+ * Binds a UDP port on all IPv4 and IPv6 addresses. It uses two sockets: Node cannot enable IPv4 on
+ * a UDP socket for IPv6 if the system disables that (`net.ipv6.bindv6only`).
  */
 async function bindBothFamilies(
   local: IpAddress,

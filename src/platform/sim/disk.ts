@@ -78,7 +78,7 @@ export class SimDisk implements Disk {
     return entries.sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  /** Ignores `mode`: this disk has no permissions. */
+  /** Replaces the content of a file atomically. Ignores `mode`: this disk has no permissions. */
   async replace(path: string, bytes: Uint8Array): Promise<void> {
     const replacement = { path: resolve("/", path), bytes: new Uint8Array(bytes) };
     this.#assertCanCreate(path);

@@ -334,7 +334,10 @@ export function memorySnapshotStore(): SnapshotStore {
   return new MemorySnapshotStore();
 }
 
-/** Keeps only the newest snapshot. Reads of an older one can still finish. */
+/**
+ * A snapshot store in memory. It keeps only the newest snapshot, but reads of an older one can
+ * still finish.
+ */
 class MemorySnapshotStore implements SnapshotStore {
   #snapshot: MemorySnapshot | undefined;
   #created = 0;

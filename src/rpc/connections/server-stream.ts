@@ -402,8 +402,8 @@ export class ServerStream implements StreamEvents, PushStream {
   }
 
   /**
-   * Returns undefined unless the call comes from a server. The address alone is weak proof, because
-   * any member can announce a server in gossip.
+   * Returns the origin that a forwarded request names. Returns undefined unless the call comes from
+   * a server. The address alone is weak proof, because any member can announce a server in gossip.
    */
   #originOf({ Origin }: RpcRequestHeader): string | undefined {
     const { handlers, from, canBeServer } = this.#options;

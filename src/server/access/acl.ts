@@ -50,7 +50,7 @@ export const aclAccess: AccessRules<"ACL"> = {
   "ACL.Login": "public",
   "ACL.OIDCAuthURL": "public",
   "ACL.OIDCCallback": "public",
-  /** Needs the token of a login, which it deletes. */
+  /** A logout needs only the token of a login, which it deletes. */
   "ACL.Logout": "by-handler",
   "ACL.Authorize": "by-handler",
   /**

@@ -20,7 +20,8 @@ const KINDS = [
 ];
 
 /**
- * Needs `service:read` for the proxy.
+ * Returns what a dataplane needs to start the Envoy of a proxy. The caller needs `service:read` for
+ * the proxy.
  *
  * @throws {GrpcError} with Consul's texts
  */

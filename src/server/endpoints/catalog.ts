@@ -223,8 +223,8 @@ export const catalogHandlers: Handlers<"Catalog"> = {
     };
   }),
   /**
-   * Ignores tags, like Consul. The index covers all services, since any of them can be a proxy for
-   * this one.
+   * Lists the instances that accept mesh connections for a service. Ignores tags, like Consul. The
+   * index covers all services, since any of them can be a proxy for this one.
    */
   "Catalog.ConnectNodes": catalogQueryHandler((args, caller) => ({
     ...instancesQuery("Catalog.ConnectNodes", { ...args, ServiceTags: [] }, caller, (view) =>

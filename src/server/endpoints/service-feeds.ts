@@ -55,8 +55,8 @@ type FeedEnd = "refused" | "reset" | "unavailable";
 
 interface FeedReceiver {
   /**
-   * Returns false if the previous event is still unsent. It then calls `retry` later. Default:
-   * true.
+   * Reports whether the subscriber can take another event. It returns false if the previous event
+   * is still unsent, and then calls `retry` later. Without this function, there is always room.
    */
   readonly hasRoom?: (retry: () => void) => boolean;
   /**

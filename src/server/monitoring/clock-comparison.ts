@@ -118,9 +118,10 @@ export class ClockComparison implements Disposable {
 }
 
 /**
- * Returns 0 if a majority of the clocks, including this server's, agrees with this server's.
- * Otherwise returns the median of the differences. So if only two clocks are compared, both servers
- * report a difference: nothing tells which clock is right.
+ * Returns how far this server's clock is from the clocks of the others. Returns 0 if a majority of
+ * the clocks, including this server's, agrees with this server's. Otherwise returns the median of
+ * the differences. So if only two clocks are compared, both servers report a difference: nothing
+ * tells which clock is right.
  */
 export function offsetFromMajority(offsetsMs: readonly number[]): number {
   const differing = offsetsMs.filter((offsetMs) => Math.abs(offsetMs) > TOLERANCE_MS);

@@ -177,8 +177,8 @@ export class StorageQuota {
   }
 
   /**
-   * Returns undefined if the state may grow by `bytes`. Otherwise returns a sentence that says why
-   * free room is refused, or "".
+   * Decides whether a write fits into the storage quota. Returns undefined if the state may grow by
+   * `bytes`. Otherwise returns a sentence that says why free room is refused, or "".
    */
   #admit(demands: readonly StorageDemand[], bytes: number, token: string): string | undefined {
     if (bytes === 0 || bytes <= this.#dataRoomBytes) return undefined;

@@ -216,7 +216,10 @@ function remoteHealth(records: readonly CheckServiceNode[] | undefined): Health 
   return { status: worstOf(statuses), text: `${passing} of ${records.length} passing` };
 }
 
-/** Returns undefined if the edge does not lead to one service of which this cluster has records. */
+/**
+ * Returns the health of the service at the end of an edge. Returns undefined if the edge does not
+ * lead to one service of which this cluster has records.
+ */
 function healthOf(
   { name, peer, datacenter, isPreparedQuery, key }: Edge,
   side: Side,

@@ -1,5 +1,5 @@
 # The container image, which can replace Consul's official one (docs/deploy/image.md). A release builds it without a container
-# engine: scripts/release/oci-image.mjs runs files.sh and reads the last stage.
+# engine: scripts/release/oci-image.ts runs files.sh and reads the last stage.
 FROM node:24-bookworm-slim AS build
 WORKDIR /build
 COPY package.json package-lock.json ./

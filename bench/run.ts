@@ -3,7 +3,7 @@
  * minutes. Writes the samples to bench/results.json, and generates bench/RESULTS.md, its chart, and
  * the figures of docs/deploy/sizing.md from that file.
  *
- * - CONSUL_1_16=/path/to/consul node scripts/run-typescript.mjs bench/run.ts [WORKLOAD…]
+ *     CONSUL_1_16=/path/to/consul node scripts/run-typescript.mjs bench/run.ts [WORKLOAD…]
  *
  * With names of workloads (bench/workloads/), it replaces only their samples. By default it runs
  * all but `fleet`, which takes over an hour, and `small`, which needs the permission to create
@@ -11,8 +11,7 @@
  *
  * - `--rounds N`: default 5, and 3 for `mix`, `fleet`, `small` and `idle`. The pages call fewer
  *   rounds a trial.
- * - `--program PATH`: the executable of Rollcall. The default is dist/rollcall, which `npm run bench`
- *   builds.
+ * - `--program PATH`: the executable of Rollcall. The default is dist/rollcall.
  * - `--previous PATH`: the executable of an earlier release, as one more product, so that small
  *   losses cannot add up unnoticed.
  * - `--rows ID,ID`: measures only these rows of `server` and `cluster`, for a trial.

@@ -18,6 +18,7 @@ const CACHE_DIR = join(DIR, `code-cache-${process.arch}-${process.version}`);
 /** Loaded modules by file name. */
 const loaded = new Map();
 
+/** @param {string} name */
 function load(name) {
   const cached = loaded.get(name);
   if (cached?.isComplete) return cached.exports;
@@ -41,6 +42,7 @@ function load(name) {
   return module.exports;
 }
 
+/** @param {string} id */
 function requireFrom(id) {
   return id.startsWith("./") ? load(id.slice(2)) : require(id);
 }
@@ -51,11 +53,14 @@ const deferred = new Map();
 /**
  * Returns an object that inherits the exports of a module. The module is loaded when the first of
  * them is read.
+ *
+ * @param {string} id
  */
 function requireAtFirstUse(id) {
   const module = loaded.get(id.slice(2));
   const known = module?.isComplete ? module.exports : deferred.get(id);
   if (known !== undefined) return known;
+  /** @type {(target: object, name: string) => unknown} */
   const get = (_, name) => Object.setPrototypeOf(exports, requireFrom(id))[name];
   const exports = Object.create(new Proxy({}, { get }));
   deferred.set(id, exports);
@@ -69,12 +74,16 @@ function requireAtFirstUse(id) {
  * which would cost a page fault per file.
  */
 const packed = isSea()
-  ? { bytes: Buffer.from(getRawAsset("chunks")), places: JSON.parse(getAsset("places", "utf8")) }
+  ? {
+      bytes: Buffer.from(/** @type {ArrayBuffer} */ (getRawAsset("chunks"))),
+      places: JSON.parse(getAsset("places", "utf8")),
+    }
   : undefined;
 
 /** An update can replace the files while an agent runs, so it does not defer them for long. */
 const DEFERRED_FILES_MS = 1000;
 
+/** @param {string} id */
 function loadSoon(id) {
   const tryLoad = () => {
     try {
@@ -86,6 +95,7 @@ function loadSoon(id) {
   setTimeout(tryLoad, DEFERRED_FILES_MS).unref();
 }
 
+/** @param {string} path */
 function bytesOf(path) {
   if (packed === undefined) return readFileSync(path);
   const [start, end] = packed.places[path.slice(DIR.length + 1)];
@@ -101,6 +111,8 @@ const initialFlagHash = readFlagHash();
  * V8 rejects a code cache that was recorded with other flags. An agent changes flags of the
  * collector and of the optimizing compiler, on a slow machine even before it has loaded its server.
  * Bytecode does not depend on those flags, so the cache gets the current hash.
+ *
+ * @param {Buffer} cache
  */
 function withCurrentFlags(cache) {
   const hash = readFlagHash();
@@ -112,6 +124,7 @@ function withCurrentFlags(cache) {
   return copy;
 }
 
+/** @param {string} name */
 function cacheOf(name) {
   try {
     return withCurrentFlags(bytesOf(join(CACHE_DIR, name)));
@@ -130,16 +143,21 @@ const NODE_VARIABLES =
   NODE_PENDING_DEPRECATION NODE_REDIRECT_WARNINGS NODE_TLS_REJECT_UNAUTHORIZED NODE_USE_ENV_PROXY NODE_USE_SYSTEM_CA
   NODE_V8_COVERAGE UV_THREADPOOL_SIZE UV_USE_IO_URING`.split(/\s+/);
 
-/** Reports whether a variable that Node has seen at its start has no effect once it is deleted. */
+/**
+ * Reports whether a variable that Node has seen at its start has no effect once it is deleted.
+ *
+ * @param {string} name
+ */
 function isHarmless(name) {
   // Each TLS context names its authorities (src/platform/node/tls.ts). Node still reads the file,
   // and warns if it cannot.
-  if (name === "NODE_EXTRA_CA_CERTS") return isReadableFile(process.env[name]);
+  if (name === "NODE_EXTRA_CA_CERTS") return isReadableFile(process.env[name] ?? "");
   // The executable ignores the first (scripts/build/build-exe.mjs). Node reads the second for each
   // connection.
   return name === "NODE_OPTIONS" || name === "NODE_TLS_REJECT_UNAUTHORIZED";
 }
 
+/** @param {string} path */
 function isReadableFile(path) {
   try {
     accessSync(path, constants.R_OK);

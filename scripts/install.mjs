@@ -1,4 +1,3 @@
-// @ts-check
 /**
  * Installs the npm packages and the Node of the executable, unless they are up to date. Other
  * scripts import this file for that effect.

@@ -1,4 +1,3 @@
-// @ts-check
 /** Runs programs for the scripts of package.json, which must work on Node 20 and without bash. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";

@@ -1,4 +1,3 @@
-// @ts-check
 /**
  * Runs a TypeScript file on the Node of the executable, because Node 20 cannot run it.
  *

@@ -1,4 +1,3 @@
-// @ts-check
 /**
  * Installs and builds what has changed, and runs a command of Rollcall.
  *

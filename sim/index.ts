@@ -1,4 +1,4 @@
-/** Entry point of scripts/sim/sim.mjs. */
+/** Entry point of scripts/sim/sim.ts. */
 export { runCertificates } from "./security/certificates.ts";
 export { runCores } from "./cores/core-run.ts";
 export { DATACENTER_MUTANTS, datacenterViolationOf } from "./datacenter/datacenter-mutants.ts";

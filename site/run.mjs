@@ -1,4 +1,3 @@
-// @ts-check
 /** Installs the packages of the site if necessary, and runs VitePress with the given arguments. */
 import { installPackages } from "../scripts/build/install-packages.mjs";
 import { runOrExit } from "../scripts/run-program.mjs";

@@ -39,7 +39,7 @@ beforeAll(async () => {
   await onHost(`unshare --mount debootstrap --variant=minbase bookworm ${root}`);
   const script = `
     import { execFileSync as run } from "node:child_process";
-    import { buildLinuxPackages } from "${new URL("../../scripts/release/linux-packages.mjs", import.meta.url).href}";
+    import { buildLinuxPackages } from "${new URL("../../scripts/release/linux-packages.ts", import.meta.url).href}";
     const [executable, release] = process.argv.slice(-2);
     buildLinuxPackages({ executable, target: "linux-x64", version: "1.0.0", release, run, report: () => {} });`;
   const node = [process.execPath, "--input-type=module", "-e", script];

@@ -8,8 +8,8 @@ test(
   async () => {
     const script = `
     import { execFileSync } from "node:child_process";
-    import { buildLinuxPackages } from "${new URL("../../scripts/release/linux-packages.mjs", import.meta.url).href}";
-    import { buildOciImage } from "${new URL("../../scripts/release/oci-image.mjs", import.meta.url).href}";
+    import { buildLinuxPackages } from "${new URL("../../scripts/release/linux-packages.ts", import.meta.url).href}";
+    import { buildOciImage } from "${new URL("../../scripts/release/oci-image.ts", import.meta.url).href}";
     const [release] = process.argv.slice(-1);
     const common = { executable: "/bin/true", version: "1.0.0" };
     const run = (command, args) => execFileSync(command, args);

@@ -62,12 +62,12 @@ export async function buildExecutable(): Promise<string> {
 const imageInputs = (): string[] => [
   ...executableInputs(),
   "Dockerfile",
-  "scripts/release/oci-image.mjs",
+  "scripts/release/oci-image.ts",
   ...filesIn("packaging/image"),
 ];
 
 /**
- * A program for `node -e` that takes the path of oci-image.mjs, an executable, a version and the
+ * A program for `node -e` that takes the path of oci-image.ts, an executable, a version and the
  * path of the archive.
  */
 const BUILD_IMAGE = `
@@ -76,7 +76,7 @@ const BUILD_IMAGE = `
 
 /** Returns the path of the archive with the container image `rollcall:VERSION`. */
 export async function buildImageArchive(): Promise<string> {
-  const command = `"$1" --input-type=module -e "$2" ./scripts/release/oci-image.mjs "$3" ${VERSION} "$out/image.tar"`;
+  const command = `"$1" --input-type=module -e "$2" ./scripts/release/oci-image.ts "$3" ${VERSION} "$out/image.tar"`;
   const args = [process.execPath, BUILD_IMAGE, await buildExecutable()];
   return join(await buildOnce("archive", imageInputs(), [command, ...args]), "image.tar");
 }

@@ -13,7 +13,7 @@ const path = (name: string): string => fileURLToPath(new URL(`../../${name}`, im
 type Component = Readonly<{ name: string; version?: string }>;
 
 test("lists all that has a license in the bundle, all dependencies, Node and OpenSSL", async () => {
-  const script = path("scripts/release/sbom.mjs");
+  const script = path("scripts/release/sbom.ts");
   const { code, stdout, stderr } = await run([process.execPath, script, `linux-${process.arch}`]);
   expect(code, stderr).toBe(0);
   const { metadata, components } = JSON.parse(stdout) as {

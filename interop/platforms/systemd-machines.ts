@@ -130,7 +130,7 @@ async function build(script: string, executable: string, version: string, tools:
  * previous release.
  */
 export async function buildPackages(tool: "dpkg-deb" | "rpmbuild" = "dpkg-deb"): Promise<string> {
-  const script = new URL("../../scripts/release/linux-packages.mjs", import.meta.url).href;
+  const script = new URL("../../scripts/release/linux-packages.ts", import.meta.url).href;
   return build(script, await buildExecutable(), `${VERSION}+checkout`, tool);
 }
 

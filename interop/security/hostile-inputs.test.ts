@@ -1,5 +1,5 @@
 /**
- * Runs `scripts/hostile/hostile-inputs.mjs`: a cluster of three servers receives mutated inputs on
+ * Runs `scripts/hostile/hostile-inputs.ts`: a cluster of three servers receives mutated inputs on
  * all ports, while a client reads and writes. `FUZZ_RUNS` sets the number of inputs of each kind,
  * `SEED` selects them.
  *
@@ -21,7 +21,7 @@ test(
     const options = [`--count=${RUNS}`, `--deadline=${DEADLINE_MS / 1000}`, `--seed=${SEED}`];
     const { code, stdout, stderr } = await run([
       process.execPath,
-      "scripts/hostile/hostile-inputs.mjs",
+      "scripts/hostile/hostile-inputs.ts",
       ...options,
     ]);
     expect(stderr).toBe("");

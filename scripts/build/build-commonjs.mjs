@@ -7,12 +7,25 @@ import { readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { rolldown } from "rolldown";
+import { nonEmpty } from "../required.mjs";
+
+/**
+ * The fields of a package.json that this script reads.
+ *
+ * @typedef {object} Manifest
+ * @property {Record<string, string | { require: string; default: string }>} exports
+ * @property {Record<string, string>} [dependencies]
+ */
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 
 for (const folder of [join(root, "client"), root]) {
-  const { exports, dependencies = {} } = JSON.parse(readFileSync(join(folder, "package.json")));
-  const conditions = Object.values(exports).filter((entry) => entry.require !== undefined);
+  /** @type {Manifest} */
+  const { exports, dependencies = {} } = JSON.parse(
+    readFileSync(join(folder, "package.json"), "utf8"),
+  );
+  const conditions = Object.values(exports).filter((entry) => typeof entry !== "string");
+  /** @param {string} file */
   const nameOf = (file) => basename(file, ".cjs");
   const bundle = await rolldown({
     input: Object.fromEntries(
@@ -23,7 +36,7 @@ for (const folder of [join(root, "client"), root]) {
     logLevel: "warn",
   });
   await bundle.write({
-    dir: join(folder, dirname(conditions[0].require)),
+    dir: join(folder, dirname(nonEmpty(conditions)[0].require)),
     format: "cjs",
     entryFileNames: "[name].cjs",
     chunkFileNames: "chunks/[name]-[hash].cjs",

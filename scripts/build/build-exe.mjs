@@ -2,14 +2,15 @@
  * `npm run build:exe`: builds a single executable application: a copy of Node that contains the
  * bundle, its V8 code cache and the licenses. Its entry point is bin/launch.cjs.
  *
- * node scripts/build/build-exe.mjs [TARGET [OUTPUT]]
+ *     node scripts/build/build-exe.mjs [TARGET [OUTPUT]]
  *
- * TARGET: default: this machine; node-programs.mjs lists the targets OUTPUT: path of the
- * executable; default: dist/rollcall, or dist/rollcall.exe for Windows
+ * - `TARGET`: one of those that node-programs.mjs lists. The default is this machine.
+ * - `OUTPUT`: the path of the executable. The default is dist/rollcall, or dist/rollcall.exe.
  *
- * NODE_BINARY: Node program to embed instead of the one for the target. It must run on this
- * machine. NODE_VERSION_TO_EMBED: version to download instead of the one that node-programs.mjs
- * lists. node-hashes.txt must have it.
+ * Two environment variables select another Node:
+ *
+ * - `NODE_BINARY`: the program to embed. It must run on this machine.
+ * - `NODE_VERSION_TO_EMBED`: a version to download. node-hashes.txt must have it.
  */
 import { execFileSync } from "node:child_process";
 import {
@@ -30,7 +31,9 @@ import { inject } from "postject";
 import { nodeLicense } from "./licenses.mjs";
 import { HOST, nodeProgram, TARGETS } from "./node-programs.mjs";
 
+/** @type {{ DIR: string }} */
 const { DIR } = createRequire(import.meta.url)("../../bin/launch.cjs");
+/** @param {string} name */
 const path = (name) => fileURLToPath(new URL(`../../${name}`, import.meta.url));
 
 /**
@@ -52,14 +55,21 @@ const builder = isForeign ? nodeProgram(HOST, nodeVersion) : node;
 /** The package for Windows contains no license, which is the same for all systems. */
 const licensed = given ?? nodeProgram("linux-x64", nodeVersion);
 
-/** Returns the assets with the chunks and their code cache, for bin/launch.cjs. */
+/**
+ * Returns the assets with the chunks and their code cache, for bin/launch.cjs.
+ *
+ * @param {string} directory
+ * @param {string} codeCache
+ */
 function packChunks(directory, codeCache) {
+  /** @type {[name: string, bytes: Buffer][]} */
   const files = readdirSync(DIR)
     .filter((name) => name.endsWith(".cjs"))
     .map((name) => [name, readFileSync(join(DIR, name))]);
   for (const name of readdirSync(join(directory, codeCache))) {
     files.push([join(codeCache, name), readFileSync(join(directory, codeCache, name))]);
   }
+  /** @type {Record<string, [start: number, end: number]>} */
   const places = {};
   let end = 0;
   for (const [name, { byteLength }] of files) places[name] = [end, (end += byteLength)];
@@ -69,6 +79,7 @@ function packChunks(directory, codeCache) {
   return assets;
 }
 
+/** @param {string} directory */
 function blobIn(directory) {
   const version = execFileSync(builder, ["--version"], { encoding: "utf8" }).trim();
   const licenses = join(directory, "licenses.txt");
@@ -123,6 +134,8 @@ function blobIn(directory) {
 /**
  * Removes the signature of a program for Windows, which embedding would make invalid ("PE Format",
  * certificate table).
+ *
+ * @param {Buffer} program
  */
 function withoutSignature(program) {
   if (program.toString("latin1", 0, 2) !== "MZ") return program;

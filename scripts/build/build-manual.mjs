@@ -23,8 +23,13 @@ export function buildManual() {
   return files;
 }
 
+/** @param {string} path */
 const isInManual = (path) => !path.startsWith("../") && /\.(md|png|svg)$/.test(path);
 
+/**
+ * @param {string} path
+ * @param {string} markdown
+ */
 function renderPage(path, markdown) {
   const top = "../".repeat(path.split("/").length - 1);
   return `<!doctype html>
@@ -39,7 +44,12 @@ function renderPage(path, markdown) {
 </html>`;
 }
 
+/**
+ * @param {string} path
+ * @returns {import("marked").RendererObject}
+ */
 function createRenderer(path) {
+  /** @type {Map<string, number>} */
   const slugCounts = new Map();
   return {
     /** Gives each heading the ID that GitHub gives it, because the links use these IDs. */
@@ -58,7 +68,7 @@ function createRenderer(path) {
     link({ href, tokens }) {
       if (/^([a-z]+:|#)/.test(href)) return false;
       const html = this.parser.parseInline(tokens);
-      const target = posix.join(posix.dirname(path), href.split("#")[0]);
+      const target = posix.join(posix.dirname(path), href.replace(/#.*/s, ""));
       if (isInManual(target)) return `<a href="${href.replace(/\.md\b/, ".html")}">${html}</a>`;
       return `${html} <small>(${posix.join("docs", target)} in the source code)</small>`;
     },

@@ -14,7 +14,7 @@ const root = fileURLToPath(new URL("../../ui", import.meta.url));
 
 /** @throws {Error} if the first page is larger than its limit */
 export async function buildUi() {
-  const { output } = await build({
+  const result = await build({
     root,
     // Relative to the <base> element, because the agent's `ui_content_path` is not known here.
     base: "./",
@@ -23,6 +23,8 @@ export async function buildUi() {
     logLevel: "warn",
     build: { write: false, target: "es2022", modulePreload: { polyfill: false } },
   });
+  if (!("output" in result)) throw new Error("the build of the web UI has not returned one output");
+  const { output } = result;
   const first = filesOfFirstPage(output);
   const compressed = output.map((file) => {
     const bytes = gzipSync(file.type === "chunk" ? file.code : file.source, { level: 9 });
@@ -47,14 +49,20 @@ export async function buildUi() {
 /**
  * Returns the names of the start page, the entry, the chunks that it imports statically, and their
  * styles.
+ *
+ * @param {import("vite").Rolldown.RolldownOutput["output"]} output
  */
 function filesOfFirstPage(output) {
   const byName = new Map(output.map((file) => [file.fileName, file]));
-  const entries = output.filter((file) => file.isEntry).map((file) => file.fileName);
+  const entries = output
+    .filter((file) => file.type === "chunk" && file.isEntry)
+    .map((file) => file.fileName);
   const names = new Set(["index.html", ...entries]);
   // The loop also visits the names that it adds.
   for (const name of names) {
-    const { imports = [], viteMetadata } = byName.get(name);
+    const file = byName.get(name);
+    if (file?.type !== "chunk") continue;
+    const { imports, viteMetadata } = file;
     for (const imported of [...imports, ...(viteMetadata?.importedCss ?? [])]) names.add(imported);
   }
   return names;

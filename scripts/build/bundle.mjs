@@ -12,11 +12,14 @@ import { buildUi } from "./build-ui.mjs";
 import { bundleLicenses } from "./licenses.mjs";
 import { checkoutNode } from "./node-programs.mjs";
 
+/** @param {string} name */
 const path = (name) => fileURLToPath(new URL(`../../${name}`, import.meta.url));
 
 /**
  * Escapes other characters than ASCII: V8 needs half the memory for ASCII sources, and does not
  * decode them.
+ *
+ * @param {string} code
  */
 function toAscii(code) {
   return code.replace(
@@ -28,6 +31,8 @@ function toAscii(code) {
 /**
  * Changes the static imports of a chunk, so that a module is loaded only if one of its exports is
  * used.
+ *
+ * @param {string} code
  */
 const withDeferredImports = (code) =>
   code.replace(/^(?:(?:const|let) ([\w$]+) = )?require\(("[^"]+")\);$/gm, (_, name, id) =>
@@ -37,6 +42,8 @@ const withDeferredImports = (code) =>
 /**
  * Replaces the getter of each export with its value, which is faster to define and to read. No
  * module assigns an export after it has loaded.
+ *
+ * @param {string} code
  */
 const withPlainExports = (code) =>
   code.replace(
@@ -103,17 +110,18 @@ const { output } = await bundle.generate({
   },
 });
 await bundle.close();
+const chunks = output.filter((file) => file.type === "chunk");
 const dir = path("dist/bin");
 rmSync(dir, { recursive: true, force: true });
 mkdirSync(dir, { recursive: true });
-for (const { fileName, code } of output) {
+for (const { fileName, code } of chunks) {
   const body = withPlainExports(withDeferredImports(code));
   const wrapped = `(function(require,requireAtFirstUse,module,exports,__filename){${body}\n})`;
   writeFileSync(join(dir, fileName), toAscii(wrapped));
 }
 const ui = await buildUi();
 writeFileSync(join(dir, "web-ui.json"), ui.files);
-const moduleIds = [...output.flatMap((chunk) => chunk.moduleIds), ...ui.moduleIds];
+const moduleIds = [...chunks.flatMap((chunk) => chunk.moduleIds), ...ui.moduleIds];
 writeFileSync(join(dir, "licenses.txt"), bundleLicenses(moduleIds));
 
 const recording = spawnSync(checkoutNode(), [path("scripts/build/code-cache.mjs")], {

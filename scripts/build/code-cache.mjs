@@ -2,7 +2,7 @@
  * Records the V8 code cache of the bundled command, for bin/launch.cjs: starts a server and a
  * client agent, sends them typical requests, and saves the functions that V8 has compiled.
  *
- * node scripts/build/code-cache.mjs [FOLDER] default: where bin/launch.cjs looks for it
+ *     node scripts/build/code-cache.mjs [FOLDER]     default: where bin/launch.cjs looks for it
  */
 import { createSocket } from "node:dgram";
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
@@ -11,8 +11,17 @@ import { createRequire } from "node:module";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { required } from "../required.mjs";
 
 const require = createRequire(import.meta.url);
+/**
+ * @type {{
+ *   CACHE_DIR: string;
+ *   DIR: string;
+ *   load: (name: string) => unknown;
+ *   loaded: Map<string, { script: import("node:vm").Script }>;
+ * }}
+ */
 const { CACHE_DIR, DIR, load, loaded } = require("../../bin/launch.cjs");
 // V8 accepts a code cache only under the flags with which it was recorded, and a busy agent changes
 // them.
@@ -22,19 +31,28 @@ const [, , output = CACHE_DIR] = process.argv;
 const HOST = "127.0.0.1";
 const DEADLINE_MS = 120_000;
 
-/** Returns distinct free ports. */
+/**
+ * Returns distinct free ports.
+ *
+ * @param {number} count
+ */
 async function freePorts(count) {
   const servers = Array.from({ length: count }, () => createServer().listen(0, HOST));
   await Promise.all(servers.map((server) => new Promise((done) => server.once("listening", done))));
-  const ports = servers.map((server) => server.address().port);
+  const ports = servers.map(
+    (server) => /** @type {import("node:net").AddressInfo} */ (server.address()).port,
+  );
   await Promise.all(servers.map((server) => new Promise((done) => server.close(done))));
   return ports;
 }
 
 const PORTS = ["http", "dns", "server", "serf-lan", "serf-wan", "grpc"];
 const free = await freePorts(2 * PORTS.length);
+/** @param {number} i */
 const portsOf = (i) =>
-  Object.fromEntries(PORTS.map((name, at) => [name, free[i * PORTS.length + at]]));
+  Object.fromEntries(
+    PORTS.map((name, at) => [name, required(free[i * PORTS.length + at], "a free port")]),
+  );
 const server = portsOf(0);
 const client = portsOf(1);
 const connections = new Agent({ keepAlive: true });
@@ -42,6 +60,12 @@ const connections = new Agent({ keepAlive: true });
 /** The agent that receives the requests. */
 let target = server;
 
+/**
+ * @param {string} method
+ * @param {string} path
+ * @param {unknown} [body]
+ * @returns {Promise<number | undefined>}
+ */
 function send(method, path, body) {
   return new Promise((resolve, reject) => {
     const options = {
@@ -58,7 +82,12 @@ function send(method, path, body) {
   });
 }
 
-/** Sends a DNS query for the service `web`. */
+/**
+ * Sends a DNS query for the service `web`.
+ *
+ * @param {number} type
+ * @returns {Promise<void>}
+ */
 function queryDns(type) {
   const labels = ["web", "service", "consul", ""];
   const name = labels.map((label) => String.fromCharCode(label.length) + label).join("");
@@ -80,8 +109,10 @@ async function waitUntilReady() {
 }
 
 const ROUNDS = 3;
+/** @param {number} port */
 const service = (port) => ({ Name: "web", Port: port, Tags: ["v1"], Meta: { version: "1" } });
 
+/** @param {number} round */
 async function sendRequests(round) {
   const blockingQuery = send("GET", "kv/a/key?index=1&wait=1s");
   await send("PUT", "kv/a/key", round);
@@ -124,6 +155,10 @@ async function sendRequests(round) {
   await send("DELETE", "kv/a/?recurse", undefined);
 }
 
+/**
+ * @param {Record<string, number>} ports
+ * @param {readonly string[]} flags
+ */
 function startAgent(ports, flags) {
   const portFlags = PORTS.map((name) => `-${name}-port=${ports[name]}`);
   process.argv.splice(1, Infinity, "rollcall", "agent", "-log-level=err", ...portFlags, ...flags);

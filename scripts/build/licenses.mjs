@@ -6,11 +6,17 @@ import { fileURLToPath } from "node:url";
 const RULE = "=".repeat(80);
 const root = fileURLToPath(new URL("../..", import.meta.url));
 
+/**
+ * @param {string} title
+ * @param {string} text
+ */
 const chapter = (title, text) => `${RULE}\n${title}\n${RULE}\n\n${text.trim()}\n`;
 
+/** @param {string} directory */
 function licenseOf(directory) {
+  /** @type {{ name: string; version: string; license: string; author?: unknown }} */
   const { name, version, license, author } = JSON.parse(
-    readFileSync(join(directory, "package.json")),
+    readFileSync(join(directory, "package.json"), "utf8"),
   );
   const file = readdirSync(directory).find((entry) => /^licen[cs]e/i.test(entry));
   const title = `${name} ${version} (${license})`;
@@ -27,6 +33,8 @@ function licenseOf(directory) {
 /**
  * Returns the directory of the package that contains a bundled module, or undefined for modules of
  * Rollcall.
+ *
+ * @param {string} moduleId
  */
 function packageOf(moduleId) {
   // A helper of the bundler.
@@ -40,7 +48,7 @@ const ENVOY_API = chapter(
   "Copyright The Envoy Project Authors\n\nLicensed under the Apache License, Version 2.0, like the package `long` in this list.",
 );
 
-/** @param moduleIds all modules in the bundle */
+/** @param {readonly string[]} moduleIds all modules in the bundle */
 export function bundleLicenses(moduleIds) {
   const packages = new Set(moduleIds.map(packageOf).filter((found) => found !== undefined));
   const sorted = [...packages].sort((a, b) => (a < b ? -1 : 1));
@@ -50,10 +58,12 @@ export function bundleLicenses(moduleIds) {
 /**
  * Returns the parts that a text of `bundleLicenses` names, Rollcall first. A part that is no
  * package has no version.
+ *
+ * @param {string} text
  */
 export function listLicensedParts(text) {
   const titles = new RegExp(`^${RULE}\\n(.+?)(?: (\\d\\S*))? \\((.+)\\)\\n${RULE}$`, "gm");
-  return Array.from(text.matchAll(titles), ([, name, version, license]) => ({
+  return Array.from(text.matchAll(titles), ([, name = "", version, license = ""]) => ({
     name,
     version,
     license,
@@ -64,7 +74,8 @@ export function listLicensedParts(text) {
  * Returns the license of Node, which includes those of its dependencies. Searches the paths of
  * Node's archives, Debian's packages and Homebrew; NODE_LICENSE overrides them.
  *
- * @param version for example v24.24.0
+ * @param {string} nodeBinary
+ * @param {string} version for example v24.24.0
  */
 export function nodeLicense(nodeBinary, version) {
   const binaryDir = dirname(nodeBinary);

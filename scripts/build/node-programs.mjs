@@ -3,8 +3,8 @@
  * project does not publish these packages, so a program is used only if it has the SHA-256 that
  * node-hashes.txt pins.
  *
- * - `node scripts/build/node-programs.mjs` installs the one for this machine, on which bin/rollcall
- *   then runs.
+ * `node scripts/build/node-programs.mjs` installs the one for this machine, on which bin/rollcall
+ * then runs.
  */
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";

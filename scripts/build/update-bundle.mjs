@@ -1,4 +1,3 @@
-// @ts-check
 /** `npm run bundle`: runs bundle.mjs, unless dist/bin was built from the same files. */
 import { createHash } from "node:crypto";
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";

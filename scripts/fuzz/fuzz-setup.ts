@@ -1,6 +1,15 @@
-/** Reports the duration and memory of each test to `fuzz.mjs`. */
+/** Reports the duration and memory of each test to `fuzz.ts`. */
 import { appendFileSync } from "node:fs";
 import { afterEach, beforeEach, expect } from "vitest";
+
+/** A line of the report. */
+export interface Measurement {
+  readonly test: string | undefined;
+  readonly seconds: number;
+  readonly beforeBytes: number;
+  readonly afterBytes: number;
+  readonly peakBytes: number;
+}
 
 const report = process.env["FUZZ_REPORT"];
 
@@ -19,7 +28,7 @@ beforeEach(() => {
 afterEach(() => {
   if (report === undefined) return;
   const seconds = (performance.now() - before.startedAt) / 1000;
-  const measured = {
+  const measured: Measurement = {
     test: expect.getState().currentTestName,
     seconds,
     beforeBytes: before.bytes,

@@ -1,5 +1,5 @@
 /**
- * The Vitest configuration of `fuzz.mjs`: the usual one, and a report of each test's time and
+ * The Vitest configuration of `fuzz.ts`: the usual one, and a report of each test's time and
  * memory.
  */
 import { mergeConfig } from "vitest/config";

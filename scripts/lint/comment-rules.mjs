@@ -1,4 +1,3 @@
-// @ts-check
 /** Lint rules for comments, as a plugin of oxlint. `.oxlintrc.json` loads this file. */
 
 const COLUMNS = 100;
@@ -32,7 +31,10 @@ function reportWideComments(context) {
       const text = sourceCode.lines[line - 1] ?? "";
       if (text.length <= COLUMNS || UNWRAPPABLE.test(text)) continue;
 
-      context.report({ message: `Wrap this comment at ${COLUMNS} columns.`, loc: { line, column: 0 } });
+      context.report({
+        message: `Wrap this comment at ${COLUMNS} columns.`,
+        loc: { line, column: 0 },
+      });
     }
   }
 }

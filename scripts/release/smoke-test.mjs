@@ -26,8 +26,13 @@ const dataDir = mkdtempSync(join(tmpdir(), "rollcall-smoke-"));
 const resolver = new Resolver();
 resolver.setServers([`${address}:8600`]);
 
+/**
+ * @param {string} method
+ * @param {string} target
+ * @param {string} [body]
+ */
 async function request(method, target, body) {
-  const response = await fetch(`http://${address}:8500${target}`, { method, body });
+  const response = await fetch(`http://${address}:8500${target}`, { method, body: body ?? null });
   const text = await response.text();
   assert.equal(response.status, 200, `${method} ${target}: ${text}`);
   return text;
@@ -36,6 +41,8 @@ async function request(method, target, body) {
 /**
  * Repeats the function until it succeeds.
  *
+ * @template T
+ * @param {() => Promise<T>} attempt
  * @throws its last error, at the deadline
  */
 async function eventually(attempt) {
@@ -50,7 +57,11 @@ async function eventually(attempt) {
   }
 }
 
-/** Starts a server, runs the steps once it leads, and kills it. */
+/**
+ * Starts a server, runs the steps once it leads, and kills it.
+ *
+ * @param {() => Promise<void>} steps
+ */
 async function withServer(steps) {
   const flags = ["-server", "-bootstrap", "-node=smoke", `-data-dir=${dataDir}`];
   const server = spawn(executable, ["agent", ...flags, `-bind=${address}`, `-client=${address}`], {

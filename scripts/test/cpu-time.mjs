@@ -1,4 +1,3 @@
-// @ts-check
 /**
  * Measures the CPU time of each test file, for summary.mjs. The wall time of a file shows little,
  * because several files share the cores.

@@ -21,16 +21,22 @@ const PROCEDURES = "interop/consul-1.16/operator-procedures/";
 const MESH_ENTRIES = "interop/mesh/mesh-entries.test.ts";
 /** Each platform needs both cores, so each has a part of its own. */
 const PLATFORMS = ["docker", "systemd", "kubernetes"];
+/** @param {string} prefix */
 const platformFiles = (prefix) => `interop/platforms/${prefix}`;
 
 /**
- * Each row has a name, and the prefixes of its test files. Optional fields:
+ * A part of the suite, or several parts of the same kind.
  *
- * - `except`: prefixes that another row has.
- * - `env`: the environment of its tests.
- * - `fileShards`, `inputShards`: divides the row into the parts NAME-1, NAME-2 …, which share its
- *   files, or the inputs of its tests.
+ * @typedef {object} Row
+ * @property {string} name
+ * @property {string[]} files The prefixes of its test files.
+ * @property {string[]} [except] Prefixes that another row has.
+ * @property {Record<string, string>} [env] The environment of its tests.
+ * @property {number} [fileShards] Divides the files among the parts NAME-1, NAME-2 ….
+ * @property {number} [inputShards] Divides the inputs of the tests among such parts.
  */
+
+/** @type {Row[]} */
 const ROWS = [
   {
     name: "sources",
@@ -66,6 +72,7 @@ const ROWS = [
   { name: "ui", files: ["interop/ui/"] },
 ];
 
+/** @param {Row} row */
 function partsOf({ name, files, except = [], env = {}, fileShards, inputShards }) {
   const count = fileShards ?? inputShards ?? 1;
   return Array.from({ length: count }, (_, at) => ({
@@ -90,12 +97,16 @@ export const testFilesOf = ({ files, except }) =>
     .flatMap((prefix) => {
       const folder = prefix.slice(0, prefix.lastIndexOf("/") + 1);
       return readdirSync(new URL(`../../${folder}`, import.meta.url), { recursive: true })
-        .map((path) => folder + path)
+        .map((path) => folder + String(path))
         .filter((file) => file.startsWith(prefix) && file.endsWith(".test.ts"));
     })
     .filter((file) => !except.some((prefix) => file.startsWith(prefix)));
 
-/** Returns the part with a name, and exits if there is none. */
+/**
+ * Returns the part with a name, and exits if there is none.
+ *
+ * @param {string} name
+ */
 export function findPart(name) {
   const part = PARTS.find((one) => one.name === name);
   if (part === undefined) {

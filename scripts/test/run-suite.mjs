@@ -1,4 +1,3 @@
-// @ts-check
 /** Runs a test suite. The last line of its output is `N passed, N failed, N skipped`. */
 import "../install.mjs";
 import { readFileSync } from "node:fs";

@@ -1,4 +1,3 @@
-// @ts-check
 /** Runs the stages of a test suite, and keeps their results for summary.mjs. */
 import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

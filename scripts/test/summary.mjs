@@ -1,4 +1,3 @@
-// @ts-check
 /**
  * Prints the last lines of a test run: times, skipped tests, failures, and the sums.
  *

@@ -40,7 +40,7 @@ test("SECURITY.md lists what a peer inside of the pool can do", async () => {
 });
 
 test("simulations find each deliberate weakness", { tags: "long" }, async () => {
-  const script = fileURLToPath(new URL("../../scripts/sim/sim.mjs", import.meta.url));
+  const script = fileURLToPath(new URL("../../scripts/sim/sim.ts", import.meta.url));
   const { stdout } = await promisify(execFile)(process.execPath, [script, "--weaknesses"]);
   expect(stdout.match(/^seed \d+: /gm)).toHaveLength(WEAKNESSES.length);
 });

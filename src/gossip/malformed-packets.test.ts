@@ -1,5 +1,5 @@
 /**
- * A node that receives mutated, replayed and forged packets. scripts/hostile/hostile-inputs.mjs
+ * A node that receives mutated, replayed and forged packets. scripts/hostile/hostile-inputs.ts
  * sends a million to running servers.
  *
  * @module-tag slow

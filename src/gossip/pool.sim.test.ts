@@ -1,6 +1,6 @@
 /**
  * Simulations of whole clusters in virtual time. Each scenario runs with several seeds; `SEED=41`
- * runs only that one. scripts/sim/gossip-figures.mjs runs larger clusters and measures the figures
+ * runs only that one. scripts/sim/gossip-figures.ts runs larger clusters and measures the figures
  * in docs/internals/gossip.md.
  */
 import { describe, expect, test } from "vitest";

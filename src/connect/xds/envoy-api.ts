@@ -2,7 +2,7 @@
  * The messages of Envoy's configuration, one a line: `NAME FIELD=NUMBER:TYPE … (ONE|OF|THESE)`. `*`
  * marks a list, and `KEY>` a map. Enums have no types.
  *
- * Written by scripts/build/envoy-api.mjs from Envoy's protobuf files (Apache-2.0, The Envoy Project
+ * Written by scripts/build/envoy-api.ts from Envoy's protobuf files (Apache-2.0, The Envoy Project
  * Authors) in @grpc/grpc-js-xds@1.14.1. Do not edit.
  */
 export const ENVOY_API = `

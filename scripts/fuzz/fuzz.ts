@@ -1,15 +1,16 @@
 /**
  * Runs the fuzz tests with many more inputs than the test suite, one kind after the other. Prints
  * the number of inputs, the duration, and the memory of the process before and after.
- * `hostile-inputs.mjs` attacks running servers.
+ * `hostile-inputs.ts` attacks running servers.
  *
- *     nice -n 10 node scripts/fuzz/fuzz.mjs [count] [kind …]          default: 1000000 of each kind
+ *     nice -n 10 npm run fuzz -- [count] [kind …]     default: 1000000 of each kind
  */
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import type { Measurement } from "./fuzz-setup.ts";
 
 const KINDS = [
   { kind: "dns", inputs: "DNS packets", file: "src/dns/handler.test.ts", tests: "mangled packets" },
@@ -76,15 +77,13 @@ const KINDS = [
 const [count = "1000000", ...selected] = process.argv.slice(2);
 const kinds = selected.length === 0 ? KINDS : KINDS.filter(({ kind }) => selected.includes(kind));
 if (!/^\d+$/.test(count) || kinds.length === 0) {
-  console.error(
-    `usage: node scripts/fuzz/fuzz.mjs [count] [${KINDS.map(({ kind }) => kind).join("|")} …]`,
-  );
+  console.error(`usage: npm run fuzz -- [count] [${KINDS.map(({ kind }) => kind).join("|")} …]`);
   process.exit(2);
 }
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const directory = mkdtempSync(join(tmpdir(), "rollcall-fuzz-"));
-const mebibytes = (bytes) => `${Math.round(bytes / 2 ** 20)} MiB`;
+const mebibytes = (bytes: number) => `${Math.round(bytes / 2 ** 20)} MiB`;
 let failed = false;
 console.log("| input | count | seconds | before | after | peak | result |");
 console.log("| --- | --: | --: | --: | --: | --: | --- |");
@@ -100,7 +99,7 @@ for (const { kind, inputs, file, tests } of kinds) {
   const env = { ...process.env, FUZZ_RUNS: count, FUZZ_REPORT: report };
   const run = spawnSync("npx", argv, { cwd: root, env, encoding: "utf8", maxBuffer: 2 ** 28 });
   const lines = run.status === 0 ? readFileSync(report, "utf8").trim().split("\n") : [];
-  const measured = lines.map((line) => JSON.parse(line));
+  const measured = lines.map((line): Measurement => JSON.parse(line));
   failed ||= run.status !== 0;
   const seconds = measured.reduce((sum, test) => sum + test.seconds, 0);
   const [before, after, peak] = [

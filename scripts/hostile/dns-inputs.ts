@@ -1,6 +1,8 @@
 /** DNS messages with mutated headers, names and records. */
 import * as dnsPacket from "dns-packet";
-import { DatagramSender, exchange } from "./connections.mjs";
+import type { RandomBytes } from "../../dist/msgpack/testkit.js";
+import { DatagramSender, exchange, type Probe } from "./connections.ts";
+import type { Worker } from "./worker.ts";
 
 const PORT = 8600;
 const DATAGRAMS = 100;
@@ -21,13 +23,14 @@ const NAMES = [
   `${"a.".repeat(110)}consul`,
 ];
 const TYPES = ["A", "AAAA", "ANY", "CNAME", "MX", "NS", "PTR", "SOA", "SRV", "TXT", "AXFR"];
+const RECURSION_DESIRED = 1 << 8;
 const EDNS = { type: "OPT", name: ".", udpPayloadSize: 4096 };
 const SEEDS = NAMES.flatMap((name) =>
   TYPES.map((type, i) =>
     dnsPacket.encode({
       type: "query",
       id: i,
-      flags: dnsPacket.RECURSION_DESIRED,
+      flags: RECURSION_DESIRED,
       questions: [{ type, name, class: "IN" }],
       additionals: i % 2 === 0 ? [EDNS] : [],
     }),
@@ -35,7 +38,7 @@ const SEEDS = NAMES.flatMap((name) =>
 );
 const HEADER_BYTES = 12;
 
-const MUTATIONS = [
+const MUTATIONS: readonly ((bytes: Buffer, random: RandomBytes) => Uint8Array)[] = [
   (bytes, random) => random.damaged(bytes),
   // Another number of questions or records.
   (bytes, random) =>
@@ -61,29 +64,31 @@ const MUTATIONS = [
   (bytes, random) => Buffer.concat([bytes.subarray(0, HEADER_BYTES), random.noise()]),
 ];
 
-function replace(bytes, at, values) {
+function replace(bytes: Uint8Array, at: number, values: readonly number[]) {
   const copy = Buffer.from(bytes);
   copy.set(values.slice(0, copy.length - at), at);
   return copy;
 }
 
-function mutatedQuery(random) {
+function mutatedQuery(random: RandomBytes) {
   const mutated = random.from(MUTATIONS)(random.from(SEEDS), random);
   return random.below(4) === 0 ? random.damaged(mutated) : mutated;
 }
 
-const PROBE = {
+const PROBE: Probe = {
   question: (name, id) =>
     dnsPacket.encode({
       type: "query",
       id,
+      flags: 0,
       questions: [{ type: "A", name: `${name}.node.consul`, class: "IN" }],
+      additionals: [],
     }),
   isAnswer: (bytes, id) =>
     bytes.length > HEADER_BYTES && bytes.readUInt16BE(0) === id && bytes.includes("node"),
 };
 
-export async function sendDnsDatagrams(worker) {
+export async function sendDnsDatagrams(worker: Worker) {
   const sender = new DatagramSender(worker, PORT);
   await sender.bind();
   for (let size = worker.take(DATAGRAMS); size > 0; size = worker.take(DATAGRAMS)) {
@@ -93,7 +98,7 @@ export async function sendDnsDatagrams(worker) {
   sender.close();
 }
 
-export async function sendDnsStreams(worker) {
+export async function sendDnsStreams(worker: Worker) {
   const { random } = worker;
   for (
     let size = worker.take(MESSAGES_PER_CONNECTION);

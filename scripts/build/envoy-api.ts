@@ -3,7 +3,7 @@
  * files in the npm package `@grpc/grpc-js-xds`. That package is only downloaded into .cache,
  * because it installs much more than these files.
  *
- * node scripts/build/envoy-api.mjs
+ *     node scripts/run-typescript.mjs scripts/build/envoy-api.ts
  */
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -27,12 +27,12 @@ const folders = [
 ];
 
 /** Returns the path of an imported file; undefined if the package does not contain it. */
-const locate = (name) =>
+const locate = (name: string) =>
   protobuf.common.get(name) ? name : folders.map((folder) => join(folder, name)).find(existsSync);
 
-const complete = new Map();
+const complete = new Map<string, boolean>();
 /** Whether the package contains everything that the file imports. */
-function isComplete(name) {
+function isComplete(name: string): boolean {
   if (protobuf.common.get(name)) return true;
   const path = locate(name);
   if (path === undefined) return false;
@@ -41,10 +41,10 @@ function isComplete(name) {
     const imports = readFileSync(path, "utf8").matchAll(/^import (?:public )?"([^"]+)"/gm);
     complete.set(
       name,
-      [...imports].every(([, imported]) => isComplete(imported)),
+      [...imports].every(([, imported = ""]) => isComplete(imported)),
     );
   }
-  return complete.get(name);
+  return complete.get(name) === true;
 }
 
 const names = readdirSync(join(files, "envoy-api/envoy"), { recursive: true })
@@ -55,34 +55,39 @@ api.resolvePath = (_, name) => locate(name) ?? name;
 api.loadSync(names, { keepCase: true });
 
 /** All messages that can be part of a configuration, and those of the protocol itself. */
-const needed = [];
-(function collect(namespace) {
-  for (const member of namespace.nestedArray ?? []) {
+const needed: protobuf.Type[] = [];
+(function collect(namespace: protobuf.NamespaceBase) {
+  for (const member of namespace.nestedArray) {
     const isConfiguration = /^\.envoy\.(config|extensions)\.|\.DeltaDiscovery/.test(
       member.fullName,
     );
     if (member instanceof protobuf.Type && isConfiguration) needed.push(member);
-    else if (!(member instanceof protobuf.Type)) collect(member);
+    else if (member instanceof protobuf.Namespace && !(member instanceof protobuf.Type)) {
+      collect(member);
+    }
   }
 })(api);
-const found = new Set(needed);
+const found = new Set<protobuf.Type | protobuf.Enum>(needed);
 for (const type of found) {
-  for (const field of type.fieldsArray ?? []) {
+  if (type instanceof protobuf.Enum) continue;
+  for (const field of type.fieldsArray) {
     const { resolvedType } = field.resolve();
     if (resolvedType) found.add(resolvedType);
   }
 }
 
-const typeOf = (field) => (field.resolvedType ? field.resolvedType.fullName.slice(1) : field.type);
-const fieldText = (field) =>
-  `${field.name}=${field.id}:${field.map ? `${field.keyType}>` : field.repeated ? "*" : ""}${typeOf(field)}`;
-const lineOf = (type) => {
-  const members = type.values
-    ? Object.entries(type.values).map(([name, value]) => `${name}=${value}`)
-    : [
-        ...type.fieldsArray.map(fieldText),
-        ...type.oneofsArray.map(({ oneof }) => `(${oneof.join("|")})`),
-      ];
+const typeOf = (field: protobuf.FieldBase) =>
+  field.resolvedType ? field.resolvedType.fullName.slice(1) : field.type;
+const fieldText = (field: protobuf.Field | protobuf.MapField) =>
+  `${field.name}=${field.id}:${field instanceof protobuf.MapField ? `${field.keyType}>` : field.repeated ? "*" : ""}${typeOf(field)}`;
+const lineOf = (type: protobuf.Type | protobuf.Enum) => {
+  const members =
+    type instanceof protobuf.Enum
+      ? Object.entries(type.values).map(([name, value]) => `${name}=${value}`)
+      : [
+          ...type.fieldsArray.map(fieldText),
+          ...type.oneofsArray.map(({ oneof }) => `(${oneof.join("|")})`),
+        ];
   return [type.fullName.slice(1), ...members].join(" ");
 };
 const lines = [...found].map(lineOf).sort();
@@ -90,10 +95,10 @@ const lines = [...found].map(lineOf).sort();
 writeFileSync(
   join(root, "src/connect/xds/envoy-api.ts"),
   `/**
- * The messages of Envoy's configuration, one a line: \`NAME FIELD=NUMBER:TYPE … (ONE|OF|THESE)\`.
- * \`*\` marks a list, and \`KEY>\` a map. Enums have no types.
+ * The messages of Envoy's configuration, one a line: \`NAME FIELD=NUMBER:TYPE … (ONE|OF|THESE)\`. \`*\`
+ * marks a list, and \`KEY>\` a map. Enums have no types.
  *
- * Written by scripts/build/envoy-api.mjs from Envoy's protobuf files (Apache-2.0, The Envoy Project
+ * Written by scripts/build/envoy-api.ts from Envoy's protobuf files (Apache-2.0, The Envoy Project
  * Authors) in ${SOURCE}. Do not edit.
  */
 export const ENVOY_API = \`

@@ -12,11 +12,15 @@ import {
   unwrapPacket,
   wrapPacket,
   wrapStream,
+  type GossipMessage,
+  type WrapOptions,
 } from "../../dist/gossip/wire/index.js";
-import { SERVERS } from "./cluster.mjs";
-import { DatagramSender, exchange } from "./connections.mjs";
-import { gossipSamples } from "./gossip-samples.mjs";
-import { mutateSample } from "./structure.mjs";
+import type { RandomBytes } from "../../dist/msgpack/testkit.js";
+import { SERVERS } from "./cluster.ts";
+import { DatagramSender, exchange, type Probe } from "./connections.ts";
+import { gossipSamples } from "./gossip-samples.ts";
+import { mutateSample } from "./structure.ts";
+import type { Worker } from "./worker.ts";
 
 const DATAGRAMS = 50;
 /** Less than the limit of UDP, since wrapping adds bytes. */
@@ -24,13 +28,17 @@ const DATAGRAM_BYTES_MAX = 60_000;
 const PUSH_PULL_TYPE = 6;
 const OTHER_KEY = Buffer.alloc(32, 8);
 
+/** The options with which a packet or a stream is encrypted, if it is. */
+type Sealing = Pick<WrapOptions, "encryption">;
+
 /** Returns the name of a server in the pool of a port: 8302 has the servers of all datacenters. */
-const nameIn = (port, name) => (port === 8302 ? `${name}.dc1` : name);
-const serversIn = (port) => SERVERS.map(({ name }) => nameIn(port, name));
+const nameIn = (port: number, name: string) => (port === 8302 ? `${name}.dc1` : name);
+const serversIn = (port: number) => SERVERS.map(({ name }) => nameIn(port, name));
 
 /** Whether a packet says that a server leaves. */
-function removesServer(packet, servers) {
-  if (!servers.some((name) => packet.includes(name))) return false;
+function removesServer(packet: Uint8Array, servers: readonly string[]) {
+  const bytes = Buffer.from(packet);
+  if (!servers.some((name) => bytes.includes(name))) return false;
   try {
     const { messages } = unwrapPacket(packet, { keys: [], verifyIncoming: true });
     return messages.some(({ kind, body }) => {
@@ -44,20 +52,28 @@ function removesServer(packet, servers) {
   }
 }
 
-function encryptionWith(key, random) {
+function encryptionWith(key: Buffer | undefined, random: RandomBytes): Sealing {
   if (key === undefined) return {};
   const nonce = Buffer.from(Array.from({ length: NONCE_BYTES }, () => random.below(256)));
   return { encryption: { key: gossipKey(key), nonce } };
 }
 
 /** With encryption, an attacker can only damage the packets of others, or use another key. */
-function sealed(random, key, wrap) {
+function sealed(
+  random: RandomBytes,
+  key: Buffer | undefined,
+  wrap: (encryption: Sealing) => Uint8Array,
+) {
   const isOther = random.chance();
   const bytes = wrap(encryptionWith(isOther ? OTHER_KEY : key, random));
   return isOther ? bytes : random.damaged(bytes);
 }
 
-function mutatedPacket({ random, key }, { packets, wrapped }, servers) {
+function mutatedPacket(
+  { random, key }: Worker,
+  { packets, wrapped }: ReturnType<typeof gossipSamples>,
+  servers: readonly string[],
+) {
   for (;;) {
     const kind = random.below(10);
     let packet = kind === 0 ? random.damaged(random.from(wrapped)) : mutateSample(packets, random);
@@ -65,18 +81,21 @@ function mutatedPacket({ random, key }, { packets, wrapped }, servers) {
     if (kind === 1) packet = compound([packet, random.from(packets).bytes]);
     if (removesServer(packet, servers)) continue;
     const wrapping = { compress: kind === 2, crc: kind === 3 };
-    const wrap = (encryption) => wrapPacket(packet, { ...wrapping, ...encryption });
+    const wrap = (encryption: Sealing) => wrapPacket(packet, { ...wrapping, ...encryption });
     return key === undefined ? wrap({}) : sealed(random, key, wrap);
   }
 }
 
 /** A ping, which each member acknowledges. */
-function probeOf({ routing, key }, port) {
+function probeOf({ routing, key }: Worker, port: number): Probe {
   const source = { SourceAddr: new Uint8Array(0), SourcePort: 0, SourceNode: "" };
   const keys = key === undefined ? [] : [gossipKey(key)];
   return {
     question: (name, SeqNo) => {
-      const message = { kind: "ping", body: { SeqNo, Node: nameIn(port, name), ...source } };
+      const message: GossipMessage = {
+        kind: "ping",
+        body: { SeqNo, Node: nameIn(port, name), ...source },
+      };
       const wrapping = { compress: false, crc: false, ...encryptionWith(key, routing) };
       return wrapPacket(encodeGossipMessage(message), wrapping);
     },
@@ -87,7 +106,7 @@ function probeOf({ routing, key }, port) {
   };
 }
 
-export const sendGossipDatagrams = (port) => async (worker) => {
+export const sendGossipDatagrams = (port: number) => async (worker: Worker) => {
   const servers = serversIn(port);
   const samples = gossipSamples(servers);
   const probe = probeOf(worker, port);
@@ -101,7 +120,7 @@ export const sendGossipDatagrams = (port) => async (worker) => {
 };
 
 /** One message per connection, as in the protocol. */
-export const sendGossipStreams = (port) => async (worker) => {
+export const sendGossipStreams = (port: number) => async (worker: Worker) => {
   const { random, key } = worker;
   const { streams, userState } = gossipSamples(serversIn(port));
   while (worker.take(1) > 0) {
@@ -109,7 +128,7 @@ export const sendGossipStreams = (port) => async (worker) => {
     const state = random.below(4) === 0 ? random.damaged(userState) : userState;
     const message = mutated[0] === PUSH_PULL_TYPE ? Buffer.concat([mutated, state]) : mutated;
     const compress = random.below(4) === 0;
-    const wrap = (encryption) => wrapStream(message, { compress, ...encryption });
+    const wrap = (encryption: Sealing) => wrapStream(message, { compress, ...encryption });
     await exchange(worker, port, key === undefined ? wrap({}) : sealed(random, key, wrap));
   }
 };

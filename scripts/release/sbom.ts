@@ -3,7 +3,7 @@
  * names, the packages that npm installs with Rollcall's, and the Node and OpenSSL of each target.
  * It needs `npm run build` first.
  *
- * node scripts/release/sbom.mjs TARGET…
+ *     node scripts/run-typescript.mjs scripts/release/sbom.ts TARGET…
  *
  * `npm sbom` omits each package that a development tool needs too, and does not know what the
  * bundler adds.
@@ -11,23 +11,40 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { listLicensedParts } from "../build/licenses.mjs";
-import { HOST, nodeProgram, pinnedHash, TARGETS } from "../build/node-programs.mjs";
+import { HOST, nodeProgram, packageOf, pinnedHash } from "../build/node-programs.mjs";
+import { nonEmpty } from "../required.mjs";
 
-const read = (path) => readFileSync(new URL(`../../${path}`, import.meta.url), "utf8");
+const read = (path: string) => readFileSync(new URL(`../../${path}`, import.meta.url), "utf8");
+
+interface Library {
+  readonly name: string;
+  readonly version: string | undefined;
+  readonly license: string;
+}
+
+/** A package in package-lock.json. It has a name only if that differs from its folder. */
+interface LockedPackage extends Omit<Library, "name"> {
+  readonly name?: string;
+  readonly integrity?: string;
+  readonly dev?: boolean;
+  readonly devOptional?: boolean;
+}
+
+const lockFile: { packages: Record<string, LockedPackage> } = JSON.parse(read("package-lock.json"));
 
 /** The packages of the lock file that come from the registry. */
-const locked = Object.entries(JSON.parse(read("package-lock.json")).packages)
+const locked = Object.entries(lockFile.packages)
   .filter(([, { integrity }]) => integrity !== undefined)
-  .map(([path, entry]) => ({ name: path.split("node_modules/").at(-1), ...entry }));
+  .map(([path, entry]) => ({ name: path.replace(/.*node_modules\//, ""), ...entry }));
 
 /** Describes a package, or a part without a version that is no package. */
-function describeLibrary({ name, version, license }) {
+function describeLibrary({ name, version, license }: Library) {
   const library = { type: "library", name, licenses: [{ expression: license }] };
   if (version === undefined) return { "bom-ref": name, ...library };
   const purl = `pkg:npm/${name.replace("@", "%40")}@${version}`;
   const { integrity = "" } =
     locked.find((one) => one.name === name && one.version === version) ?? {};
-  const hashes = Array.from(integrity.matchAll(/sha512-(\S+)/g), ([, base64]) => ({
+  const hashes = Array.from(integrity.matchAll(/sha512-(\S+)/g), ([, base64 = ""]) => ({
     alg: "SHA-512",
     content: Buffer.from(base64, "base64").toString("hex"),
   }));
@@ -35,8 +52,8 @@ function describeLibrary({ name, version, license }) {
 }
 
 /** Returns the Node program of a target, and its OpenSSL. Scanners find both by their CPE names. */
-function describeRuntime(target) {
-  const { version } = TARGETS[target];
+function describeRuntime(target: string) {
+  const { version } = packageOf(target);
   // A version of Node has the same OpenSSL on all systems, and this machine can run only its own
   // program.
   const openssl = execFileSync(
@@ -46,7 +63,7 @@ function describeRuntime(target) {
       encoding: "utf8",
     },
   ).trim();
-  const describe = (name, vendor, partVersion, license) => ({
+  const describe = (name: string, vendor: string, partVersion: string, license: string) => ({
     "bom-ref": `${name}-${target}`,
     name,
     version: partVersion,
@@ -61,8 +78,8 @@ function describeRuntime(target) {
   ];
 }
 
-const [rollcall, ...bundled] = listLicensedParts(read("dist/bin/licenses.txt"));
-const client = JSON.parse(read("client/package.json"));
+const [rollcall, ...bundled] = nonEmpty(listLicensedParts(read("dist/bin/licenses.txt")));
+const client: Library = JSON.parse(read("client/package.json"));
 // `devOptional` marks the optional peers of the client, which npm does not install.
 const installed = locked.filter(({ dev, devOptional }) => !dev && !devOptional);
 const libraries = [client, ...bundled, ...installed].map(describeLibrary);

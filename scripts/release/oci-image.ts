@@ -9,13 +9,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
+import { required } from "../required.mjs";
 
-const source = (name) => fileURLToPath(new URL(`../../${name}`, import.meta.url));
-const sha256 = (bytes) => createHash("sha256").update(bytes).digest("hex");
-const setOf = (names) => Object.fromEntries(names.map((name) => [name, {}]));
+const source = (name: string) => fileURLToPath(new URL(`../../${name}`, import.meta.url));
+const sha256 = (bytes: Buffer) => createHash("sha256").update(bytes).digest("hex");
+const setOf = (names: readonly string[]) => Object.fromEntries(names.map((name) => [name, {}]));
 
 /** Returns an archive of a directory's content that depends only on names, modes and contents. */
-function tar(folder, uid = 0, gid = 0) {
+function tar(folder: string, uid: number | string = 0, gid: number | string = 0) {
   const flags = `--sort=name --mtime=@0 --format=gnu --numeric-owner --owner=${uid} --group=${gid}`;
   const argv = [...flags.split(" "), "-cf", "-", ...readdirSync(folder).toSorted()];
   return execFileSync("tar", argv, { cwd: folder, maxBuffer: 2 ** 30 });
@@ -34,16 +35,26 @@ function creationTime() {
   return (seconds > 0 ? new Date(seconds * 1000) : new Date()).toISOString();
 }
 
+/** The part of an image's configuration that describes its containers (OCI image format). */
+interface ImageSettings {
+  readonly Env?: readonly string[];
+  readonly Labels?: Readonly<Record<string, string>>;
+  readonly Volumes?: object;
+  readonly ExposedPorts?: object;
+  readonly Entrypoint?: readonly string[];
+  readonly Cmd?: readonly string[];
+}
+
 /**
  * The forms of instructions that the last stage can have, and the part of the image's configuration
  * that each sets.
  */
-const SETTINGS = [
+const SETTINGS: readonly [RegExp, (argument: string, earlier: ImageSettings) => ImageSettings][] = [
   [/^ENV ([^\s"$]+=[^\s"$]+)$/, (variable, { Env = [] }) => ({ Env: [...Env, variable] })],
   [
     /^LABEL (\S+="[^"$\\]*")$/,
     (label, { Labels }) => {
-      const [, name, value] = /^(.*?)="(.*)"$/.exec(label);
+      const [, name = "", value = ""] = /^(.*?)="(.*)"$/.exec(label) ?? [];
       return { Labels: { ...Labels, [name]: value } };
     },
   ],
@@ -62,17 +73,18 @@ const COPY = /^COPY --from=build (?:--chown=(\d+):(\d+) )?\/image\/(\w+) \/$/;
  *
  * @param files the output of files.sh
  */
-function runLastStage(files) {
+function runLastStage(files: string) {
   const [, stage] = readFileSync(source("Dockerfile"), "utf8").split("\nFROM scratch\n");
   const layers = [];
-  const settings = {};
+  const settings: ImageSettings = {};
   const history = [];
-  for (const line of stage.match(/^[^#\n].*/gm)) {
+  for (const line of required(stage?.match(/^[^#\n].*/gm), "the last stage of the Dockerfile")) {
     const [, uid, gid, directory] = COPY.exec(line) ?? [];
     const [form, read] = SETTINGS.find(([one]) => one.test(line)) ?? [];
     if (directory !== undefined) layers.push(tar(join(files, directory), uid, gid));
-    else if (form !== undefined) Object.assign(settings, read(form.exec(line)[1], settings));
-    else {
+    else if (form !== undefined && read !== undefined) {
+      Object.assign(settings, read(form.exec(line)?.[1] ?? "", settings));
+    } else {
       throw new Error(`the last stage of the Dockerfile has an unsupported instruction: ${line}`);
     }
     history.push({ created_by: line, empty_layer: directory === undefined });
@@ -80,20 +92,25 @@ function runLastStage(files) {
   return { layers, settings, history };
 }
 
-/**
- * @param output path of the archive
- * @param level of gzip
- */
-export function buildOciImage({ executable, version, output, level = 6 }) {
+interface ImageOptions {
+  readonly executable: string;
+  readonly version: string;
+  /** The path of the archive. */
+  readonly output: string;
+  /** The level of gzip. */
+  readonly level?: number;
+}
+
+export function buildOciImage({ executable, version, output, level = 6 }: ImageOptions) {
   const folder = mkdtempSync(join(tmpdir(), "rollcall-image-"));
   const blobs = join(folder, "image/blobs/sha256");
   mkdirSync(blobs, { recursive: true });
-  const addBlob = (mediaType, bytes) => {
+  const addBlob = (mediaType: string, bytes: Buffer) => {
     const digest = sha256(bytes);
     writeFileSync(join(blobs, digest), bytes);
     return { mediaType, digest: `sha256:${digest}`, size: bytes.length };
   };
-  const addJson = (kind, value) =>
+  const addJson = (kind: string, value: object) =>
     addBlob(`application/vnd.oci.image.${kind}.v1+json`, Buffer.from(JSON.stringify(value)));
   try {
     const files = join(folder, "files");
@@ -103,7 +120,7 @@ export function buildOciImage({ executable, version, output, level = 6 }) {
     const Labels = { ...settings.Labels, "org.opencontainers.image.version": version };
     const config = addJson("config", {
       created,
-      architecture: { x64: "amd64" }[process.arch] ?? process.arch,
+      architecture: process.arch === "x64" ? "amd64" : process.arch,
       os: "linux",
       config: { ...settings, Labels },
       history: history.map((step) => ({ created, ...step })),
@@ -128,7 +145,7 @@ export function buildOciImage({ executable, version, output, level = 6 }) {
     const index = { schemaVersion: 2, manifests: [{ ...manifest, annotations }] };
     writeFileSync(join(folder, "image/index.json"), JSON.stringify(index));
     // `docker load` reads this file instead of the index.
-    const pathOf = ({ digest }) => `blobs/${digest.replace(":", "/")}`;
+    const pathOf = ({ digest }: { digest: string }) => `blobs/${digest.replace(":", "/")}`;
     const docker = [{ Config: pathOf(config), RepoTags: [name], Layers: layerBlobs.map(pathOf) }];
     writeFileSync(join(folder, "image/manifest.json"), JSON.stringify(docker));
     writeFileSync(join(folder, "image/oci-layout"), '{"imageLayoutVersion":"1.0.0"}');

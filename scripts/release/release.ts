@@ -4,7 +4,8 @@
  * and checksums. The same sources give the same bytes, except for the recorded bytecode in the
  * executable for this machine.
  *
- * npm run release all targets npm run release -- linux-x64 only this target
+ *     npm run release                  all targets
+ *     npm run release -- linux-x64     only this target
  *
  * node-programs.mjs lists the targets. The packages need dpkg-deb and rpmbuild, and the image needs
  * apt-get. Without one of these programs, its files are skipped with a message.
@@ -15,26 +16,31 @@ import { cpSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { rmSync, writeFileSync } from "node:fs";
 import { extname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { buildLinuxPackages } from "./linux-packages.mjs";
-import { HOST, TARGETS } from "../build/node-programs.mjs";
-import { buildOciImage } from "./oci-image.mjs";
+import { buildLinuxPackages } from "./linux-packages.ts";
+import { HOST, packageOf, TARGETS } from "../build/node-programs.mjs";
+import { buildOciImage } from "./oci-image.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const release = join(root, "release");
-const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
+const { version }: { version: string } = JSON.parse(
+  readFileSync(join(root, "package.json"), "utf8"),
+);
 
 // Tools write this time, not the current one, into archives.
-const env = { ...process.env, SOURCE_DATE_EPOCH: "1700000000" };
+const env: NodeJS.ProcessEnv = { ...process.env, SOURCE_DATE_EPOCH: "1700000000" };
 // A release contains the Node programs that its SBOM lists.
 delete env.NODE_BINARY;
 delete env.NODE_VERSION_TO_EMBED;
-const run = (command, args, cwd = root) =>
+const run = (command: string, args: readonly string[], cwd = root) =>
   execFileSync(command, args, { cwd, env, encoding: "utf8", stdio: ["ignore", "pipe", "inherit"] });
-const report = (text) => process.stderr.write(`release: ${text}\n`);
+const report = (text: string) => process.stderr.write(`release: ${text}\n`);
 
-function buildExecutable(target) {
+function buildExecutable(target: string) {
   report(`building the executable for ${target}`);
-  const output = join(release, `rollcall-${version}-${target}${extname(TARGETS[target].program)}`);
+  const output = join(
+    release,
+    `rollcall-${version}-${target}${extname(packageOf(target).program)}`,
+  );
   run(process.execPath, ["scripts/build/build-exe.mjs", target, output]);
   return output;
 }
@@ -48,10 +54,8 @@ function writeChecksums() {
 }
 
 const requested = process.argv.slice(2);
-const unknown = requested.find((target) => TARGETS[target] === undefined);
-if (unknown !== undefined) {
-  throw new Error(`unknown target ${unknown}; known: ${Object.keys(TARGETS).join(", ")}`);
-}
+// Refuses an unknown target before it deletes the previous files.
+for (const target of requested) packageOf(target);
 rmSync(release, { recursive: true, force: true });
 mkdirSync(release);
 report("building the npm packages");
@@ -74,7 +78,7 @@ for (const target of targets) {
     buildOciImage({ executable, version, output: join(release, `rollcall-${version}-oci.tar`) });
   }
 }
-const sbom = run(process.execPath, ["scripts/release/sbom.mjs", ...targets]);
+const sbom = run(process.execPath, ["scripts/release/sbom.ts", ...targets]);
 writeFileSync(join(release, `rollcall-${version}.cdx.json`), sbom);
 writeChecksums();
 report(`finished: ${release}`);

@@ -15,10 +15,11 @@ import {
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { required } from "../required.mjs";
 
-const source = (name) => fileURLToPath(new URL(`../../packaging/${name}`, import.meta.url));
+const source = (name: string) => fileURLToPath(new URL(`../../packaging/${name}`, import.meta.url));
 const SUMMARY = "Service discovery, health checks and a key/value store";
-const ARCHITECTURES = {
+const ARCHITECTURES: Record<string, { deb: string; rpm: string }> = {
   "linux-x64": { deb: "amd64", rpm: "x86_64" },
   "linux-arm64": { deb: "arm64", rpm: "aarch64" },
 };
@@ -26,9 +27,28 @@ const CONFIG_DIR = "/etc/rollcall.d";
 const CONFIG_FILES = ["00-defaults.hcl", "rollcall.hcl"];
 const CONFIG_PATHS = CONFIG_FILES.map((name) => `${CONFIG_DIR}/${name}`);
 
+interface LinuxPackagesOptions {
+  readonly executable: string;
+  /** A Linux target of node-programs.mjs. */
+  readonly target: string;
+  readonly version: string;
+  /** The directory that receives the packages. */
+  readonly release: string;
+  /** Runs a program, and throws if it fails. */
+  readonly run: (program: string, args: readonly string[]) => unknown;
+  /** Receives messages about the progress. */
+  readonly report: (text: string) => void;
+}
+
+interface PackageOptions extends Pick<LinuxPackagesOptions, "version" | "release" | "run"> {
+  /** The directory with the installed files. */
+  readonly folder: string;
+  readonly architecture: string;
+}
+
 /** Writes the installed files below `folder`. */
-function stage(folder, executable) {
-  const write = (path, text, mode = 0o644) => {
+function stage(folder: string, executable: string) {
+  const write = (path: string, text: string, mode = 0o644) => {
     mkdirSync(dirname(join(folder, path)), { recursive: true, mode: 0o755 });
     writeFileSync(join(folder, path), text);
     chmodSync(join(folder, path), mode);
@@ -54,7 +74,7 @@ function stage(folder, executable) {
   write("usr/share/doc/rollcall/copyright", readFileSync(source("../LICENSE"), "utf8"));
 }
 
-function buildDeb({ folder, architecture, version, release, run }) {
+function buildDeb({ folder, architecture, version, release, run }: PackageOptions) {
   mkdirSync(join(folder, "DEBIAN"));
   const control = {
     Package: "rollcall",
@@ -81,8 +101,8 @@ function buildDeb({ folder, architecture, version, release, run }) {
   rmSync(join(folder, "DEBIAN"), { recursive: true });
 }
 
-function buildRpm({ folder, architecture, version, release, run }) {
-  const script = (name, argument) =>
+function buildRpm({ folder, architecture, version, release, run }: PackageOptions) {
+  const script = (name: string, argument: string) =>
     `set -- ${argument}\n${readFileSync(source(`linux/${name}`), "utf8")}`;
   const spec = `
 %global debug_package %{nil}
@@ -145,22 +165,28 @@ ${CONFIG_PATHS.map((path) => `%config(noreplace) %verify(not group) ${path}`).jo
   }
 }
 
-export function buildLinuxPackages({ executable, target, report, ...context }) {
+export function buildLinuxPackages({
+  executable,
+  target,
+  report,
+  ...context
+}: LinuxPackagesOptions) {
   const folder = mkdtempSync(join(tmpdir(), "rollcall-package-"));
   chmodSync(folder, 0o755);
   try {
     stage(folder, executable);
-    const formats = {
-      deb: { tool: "dpkg-deb", build: buildDeb },
-      rpm: { tool: "rpmbuild", build: buildRpm },
-    };
-    for (const [format, { tool, build }] of Object.entries(formats)) {
+    const architectures = required(ARCHITECTURES[target], `the architecture of ${target}`);
+    const formats = [
+      { format: "deb", tool: "dpkg-deb", build: buildDeb },
+      { format: "rpm", tool: "rpmbuild", build: buildRpm },
+    ] as const;
+    for (const { format, tool, build } of formats) {
       if (spawnSync(tool, ["--version"]).status !== 0) {
         report(`no .${format} for ${target}: ${tool} is not installed`);
         continue;
       }
       report(`building the .${format} for ${target}`);
-      build({ folder, architecture: ARCHITECTURES[target][format], ...context });
+      build({ folder, architecture: architectures[format], ...context });
     }
   } finally {
     rmSync(folder, { recursive: true, force: true });

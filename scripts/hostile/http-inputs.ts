@@ -4,7 +4,10 @@
  * connection each.
  */
 import { readFileSync } from "node:fs";
-import { exchange, printable } from "./connections.mjs";
+import type { RandomBytes } from "../../dist/msgpack/testkit.js";
+import { required } from "../required.mjs";
+import { exchange, printable } from "./connections.ts";
+import type { Worker } from "./worker.ts";
 
 const FIXTURES = new URL("../../interop/testdata/http/", import.meta.url);
 const PORT = 8500;
@@ -19,10 +22,25 @@ const RAW_SHARE = 0.1;
 const EXCLUDED =
   /monitor|metrics\/stream|\/join|leave|reload|operator\/(raft|keyring|autopilot)|snapshot|recurse.*DELETE|DELETE.*recurse|delete-tree/i;
 
-const readJson = (file) => JSON.parse(readFileSync(new URL(file, FIXTURES), "utf8"));
-const SEEDS = readJson("index.json")
-  .fixtures.flatMap(({ file }) => {
-    const { setup = [], request } = readJson(file);
+interface HttpRequest {
+  readonly method: string;
+  readonly target: string;
+  readonly body: string;
+}
+
+/** A request in a file of `FIXTURES`. */
+interface RecordedRequest {
+  readonly method: string;
+  readonly path: string;
+  readonly body?: unknown;
+}
+
+const readFixture = (file: string) => readFileSync(new URL(file, FIXTURES), "utf8");
+const INDEX: { fixtures: { file: string }[] } = JSON.parse(readFixture("index.json"));
+const SEEDS = INDEX.fixtures
+  .flatMap(({ file }) => {
+    const { setup = [], request }: { setup?: RecordedRequest[]; request: RecordedRequest } =
+      JSON.parse(readFixture(file));
     return [...setup, request];
   })
   .map(({ method, path, body = "" }) => {
@@ -36,7 +54,7 @@ const SEEDS = readJson("index.json")
   .filter(isHarmless);
 const WITH_BODY = SEEDS.filter(({ body }) => body !== "");
 
-function isHarmless({ method, target, body }) {
+function isHarmless({ method, target, body }: HttpRequest) {
   let decoded = target;
   try {
     decoded = decodeURIComponent(target);
@@ -137,7 +155,7 @@ const HEAD_PIECES = [
  * Applies one to four random edits: insert a piece; delete, repeat or replace a slice; change a
  * byte; truncate.
  */
-function mutate(random, text, pieces) {
+function mutate(random: RandomBytes, text: string, pieces: readonly string[]) {
   let mutated = text;
   for (let times = 1 + random.below(4); times > 0; times -= 1) {
     const at = random.below(mutated.length + 1);
@@ -178,14 +196,14 @@ const JSON_VALUES = [
 ];
 
 /** Replaces a value in valid JSON by one of another type, to reach the code behind the parser. */
-function replaceJsonValue(random, body) {
+function replaceJsonValue(random: RandomBytes, body: string) {
   const values = [...body.matchAll(/(?<=[:[,])("(?:[^"\\]|\\.)*"|[\w.-]+)(?=[,}\]])/g)];
   if (values.length === 0) return body;
   const { 0: value, index } = random.from(values);
   return body.slice(0, index) + random.from(JSON_VALUES) + body.slice(index + value.length);
 }
 
-function mutateBody(random) {
+function mutateBody(random: RandomBytes) {
   const seed = random.from(WITH_BODY);
   const body = random.chance()
     ? replaceJsonValue(random, seed.body)
@@ -194,7 +212,7 @@ function mutateBody(random) {
 }
 
 /** Mutates the target, without characters that end the request line. */
-function mutateTarget(random) {
+function mutateTarget(random: RandomBytes) {
   const seed = random.from(SEEDS);
   const target = mutate(random, seed.target, TARGET_PIECES).replace(/[\0-\x20\x7f]/g, "") || "/";
   const methods = ["GET", "PUT", "DELETE", "POST", "HEAD", "OPTIONS"];
@@ -202,20 +220,20 @@ function mutateTarget(random) {
 }
 
 /** Returns a request with a valid head, as Latin-1 text. */
-function encode({ method, target, body }) {
+function encode({ method, target, body }: HttpRequest) {
   const length = body === "" && method === "GET" ? "" : `Content-Length: ${body.length}\r\n`;
   return `${method} ${target} HTTP/1.1\r\nHost: x\r\n${length}\r\n${body}`;
 }
 
 /** Returns one or two requests with mutations anywhere, also in the headers. */
-function mutateBytes(random) {
+function mutateBytes(random: RandomBytes) {
   const text =
     encode(random.from(SEEDS)) + (random.below(5) === 0 ? encode(random.from(SEEDS)) : "");
   return mutate(random, text, HEAD_PIECES);
 }
 
 /** Draws until a request is harmless. */
-function draw(create, isAllowed) {
+function draw<T>(create: () => T, isAllowed: (request: T) => boolean) {
   for (;;) {
     const request = create();
     if (isAllowed(request)) return request;
@@ -230,7 +248,7 @@ const HEAD = /^HTTP\/1\.1 [1-5]\d\d [^\r\n]+\r\n(?:[A-Z][A-Za-z0-9-]*: [^\r\n]*\
  * @returns the offset after the response that starts at `start`; undefined while it is incomplete,
  *   or if it is malformed
  */
-function endOfResponse(text, start, isHead) {
+function endOfResponse(text: string, start: number, isHead: boolean) {
   const headEnd = text.indexOf("\r\n\r\n", start);
   if (headEnd === -1) return undefined;
   const head = text.slice(start, headEnd + 4);
@@ -245,11 +263,11 @@ function endOfResponse(text, start, isHead) {
   return end <= text.length ? end : undefined;
 }
 
-function endOfChunks(text, start) {
+function endOfChunks(text: string, start: number) {
   for (let at = start; ;) {
     const size = /^([0-9a-f]+)\r\n/.exec(text.slice(at, at + 12));
     if (size === null) return undefined;
-    const length = Number.parseInt(size[1], 16);
+    const length = Number.parseInt(size[0], 16);
     at += size[0].length + length + 2;
     if (text.length < at) return undefined;
     if (length === 0) return at;
@@ -261,18 +279,19 @@ function endOfChunks(text, start) {
  *
  * @returns the number of responses before the server closed it
  */
-async function pipeline(worker, requests) {
+async function pipeline(worker: Worker, requests: readonly HttpRequest[]) {
   let text = "";
   let at = 0;
   let answered = 0;
   let chunks = 0;
   let isClosing = false;
-  const readResponses = (received) => {
-    for (; chunks < received.length; chunks += 1) text += received[chunks].toString("latin1");
+  const readResponses = (received: readonly Buffer[]) => {
+    for (const chunk of received.slice(chunks)) text += chunk.toString("latin1");
+    chunks = received.length;
     while (answered < requests.length && !isClosing) {
-      const end = endOfResponse(text, at, requests[answered].method === "HEAD");
+      const end = endOfResponse(text, at, requests[answered]?.method === "HEAD");
       if (end === undefined) return false;
-      isClosing = CLOSES.test(text.slice(at, end).split("\r\n\r\n", 1)[0]);
+      isClosing = CLOSES.test(text.slice(at, end).split("\r\n\r\n", 1)[0] ?? "");
       at = end;
       answered += 1;
     }
@@ -287,9 +306,9 @@ async function pipeline(worker, requests) {
  * Expects a response to each request. After a malformed one the server closes the connection, and
  * does not respond to those behind it: they are sent again.
  */
-async function sendAll(worker, requests) {
+async function sendAll(worker: Worker, requests: readonly HttpRequest[]) {
   for (let at = 0; at < requests.length;) {
-    const first = requests[at];
+    const first = required(requests[at], "the request");
     const answered =
       (await pipeline(worker, requests.slice(at))) || (await pipeline(worker, [first]));
     if (answered === 0) worker.fault(`no response to ${printable(encode(first))}`);
@@ -297,14 +316,14 @@ async function sendAll(worker, requests) {
   }
 }
 
-async function sendRaw(worker, text) {
+async function sendRaw(worker: Worker, text: string) {
   const response = (await exchange(worker, PORT, Buffer.from(text, "latin1"))).toString("latin1");
   if (response !== "" && !response.startsWith("HTTP/1.1 ")) {
     worker.fault(`no HTTP response to ${printable(text)}: ${printable(response)}`);
   }
 }
 
-export async function sendHttp(worker) {
+export async function sendHttp(worker: Worker) {
   const { random } = worker;
   const raw = () => mutateBytes(random);
   const valid = () => (random.chance() ? mutateBody(random) : mutateTarget(random));

@@ -2,7 +2,7 @@
  * A cluster of three server processes, and what an operator sees of them: memory, exits, elections
  * and log lines.
  */
-import { spawn } from "node:child_process";
+import { spawn, type ChildProcess } from "node:child_process";
 import { createReadStream, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -19,20 +19,35 @@ const SHORT_QUERIES = ['-hcl=default_query_time = "20ms"', '-hcl=max_query_time 
 const STACK = /\\n +at /;
 const ERRORS_MAX = 20;
 
-export const SERVERS = [1, 2, 3].map((number) => ({
+export interface Server {
+  readonly name: string;
+  readonly host: string;
+}
+
+interface ServerProcess extends Server {
+  readonly child: ChildProcess;
+  readonly log: string;
+  /** The number of bytes of the log that were read. */
+  logOffset: number;
+  /** The highest resident memory in the current measurement. */
+  peakBytes: number;
+}
+
+export const SERVERS: readonly Server[] = [1, 2, 3].map((number) => ({
   name: `s${number}`,
   host: `127.0.0.${number}`,
 }));
 
 export class Cluster {
   #directory = mkdtempSync(join(tmpdir(), "rollcall-hostile-"));
-  #servers = [];
-  #sampling;
+  #servers: ServerProcess[] = [];
+  #sampling: NodeJS.Timeout | undefined;
+  #isStopping = false;
   /** A description of each unexpected exit of a server. */
-  exits = [];
+  exits: string[] = [];
 
   /** @param key the gossip key in base64, or undefined */
-  async start(key) {
+  async start(key: string | undefined) {
     const joins = SERVERS.map(({ host }) => `-retry-join=${host}`);
     for (const { name, host } of SERVERS) {
       const data = join(this.#directory, name);
@@ -60,7 +75,7 @@ export class Cluster {
       const child = spawn(ROLLCALL, flags, { stdio: ["ignore", output, output] });
       const server = { name, host, child, log, logOffset: 0, peakBytes: 0 };
       child.on("exit", (code, signal) => {
-        if (!server.isStopping) this.exits.push(`${name} exited: ${code ?? signal}`);
+        if (!this.#isStopping) this.exits.push(`${name} exited: ${code ?? signal}`);
       });
       this.#servers.push(server);
     }
@@ -93,7 +108,7 @@ export class Cluster {
           messages,
           errors,
           memory: this.#servers.map((server, i) => ({
-            beforeBytes: before[i],
+            beforeBytes: before[i] ?? 0,
             peakBytes: server.peakBytes,
             afterBytes: residentBytes(server),
           })),
@@ -103,12 +118,10 @@ export class Cluster {
   }
 
   /** Stops the servers. Deletes their logs and data, unless the run has failed. */
-  stop(isFailed) {
+  stop(isFailed: boolean) {
     clearInterval(this.#sampling);
-    for (const server of this.#servers) {
-      server.isStopping = true;
-      server.child.kill("SIGKILL");
-    }
+    this.#isStopping = true;
+    for (const { child } of this.#servers) child.kill("SIGKILL");
     if (!isFailed) rmSync(this.#directory, { recursive: true, force: true });
   }
 
@@ -131,22 +144,24 @@ export class Cluster {
       const response = await fetch(`http://${host}:8500/v1/agent/self`, {
         signal: AbortSignal.timeout(DEADLINE_MS),
       });
-      return Number((await response.json()).Stats.raft.term);
+      const { Stats }: { Stats: { raft: { term: string } } } = JSON.parse(await response.text());
+      return Number(Stats.raft.term);
     });
     return Math.max(...(await Promise.all(terms)));
   }
 
   /** Counts the new records of all logs by their message. */
   async #readLogs() {
-    const messages = new Map();
-    const errors = [];
+    const messages = new Map<string, number>();
+    const errors: string[] = [];
     for (const server of this.#servers) {
       let rest = "";
-      const options = { start: server.logOffset, encoding: "latin1" };
-      for await (const chunk of createReadStream(server.log, options)) {
+      const options = { start: server.logOffset, encoding: "latin1" } as const;
+      const chunks: AsyncIterable<string> = createReadStream(server.log, options);
+      for await (const chunk of chunks) {
         server.logOffset += chunk.length;
         const records = (rest + chunk).split("\n");
-        rest = records.pop();
+        rest = records.pop() ?? "";
         for (const record of records) {
           const message = /"@message":"([^"]{0,60})/.exec(record)?.[1] ?? record.slice(0, 60);
           messages.set(message, (messages.get(message) ?? 0) + 1);
@@ -160,15 +175,17 @@ export class Cluster {
   }
 }
 
-async function fetchNodeCount(host) {
+async function fetchNodeCount(host: string) {
   try {
-    return (await (await fetch(`http://${host}:8500/v1/catalog/nodes?stale`)).json()).length;
+    const response = await fetch(`http://${host}:8500/v1/catalog/nodes?stale`);
+    const nodes: unknown[] = JSON.parse(await response.text());
+    return nodes.length;
   } catch {
     return 0;
   }
 }
 
-function residentBytes({ child }) {
+function residentBytes({ child }: ServerProcess) {
   try {
     const [, kibibytes] =
       /^VmRSS:\s+(\d+)/m.exec(readFileSync(`/proc/${child.pid}/status`, "utf8")) ?? [];

@@ -8,7 +8,12 @@
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { MsgpackWriter } from "../../dist/msgpack/index.js";
-import { encodeRaftRequest, RaftRequestDecoder } from "../../dist/raft/wire/index.js";
+import type { RandomBytes } from "../../dist/msgpack/testkit.js";
+import {
+  encodeRaftRequest,
+  RaftRequestDecoder,
+  type RaftRequest,
+} from "../../dist/raft/wire/index.js";
 import {
   encodeYamuxHeader,
   writeRpcRequestHeader,
@@ -16,10 +21,13 @@ import {
   YAMUX_HEADER_BYTES,
   YAMUX_TYPE,
   YAMUX_WINDOW_BYTES,
+  type YamuxHeader,
 } from "../../dist/rpc/wire/index.js";
-import { SERVERS } from "./cluster.mjs";
-import { exchange } from "./connections.mjs";
-import { mutateSample, opaqueSample, sampleOf } from "./structure.mjs";
+import { required } from "../required.mjs";
+import { SERVERS } from "./cluster.ts";
+import { exchange } from "./connections.ts";
+import { mutateSample, opaqueSample, sampleOf } from "./structure.ts";
+import type { Worker } from "./worker.ts";
 
 const PORT = 8300;
 const FIRST_BYTE = { plain: 0, raft: 1, multiplexed: 4, snapshot: 5 };
@@ -31,8 +39,8 @@ const SOURCES = {
 const EXCLUDED_CALLS = /RaftRemovePeer|KeyringOperation|AutopilotSetConfiguration|delete-tree/;
 const CALLS_PER_CONNECTION = 64;
 
-const read = (folder, file) => readFileSync(new URL(file, folder));
-const requests = (folder) =>
+const read = (folder: URL, file: string) => readFileSync(new URL(file, folder));
+const requests = (folder: URL) =>
   readdirSync(folder).filter((file) => file.endsWith(".req.bin") && !file.startsWith("lib-"));
 
 const CALLS = requests(SOURCES.rpc)
@@ -41,13 +49,19 @@ const CALLS = requests(SOURCES.rpc)
   .map((bytes) => sampleOf(bytes));
 const CONNECTION = read(SOURCES.rpc, "yamux-conn-c2s.bin");
 
-function frame(type, flags, streamId, payload = Buffer.alloc(0)) {
+function frame(
+  type: YamuxHeader["type"],
+  flags: number,
+  streamId: number,
+  payload: Uint8Array = Buffer.alloc(0),
+) {
   const bytes = Buffer.alloc(YAMUX_HEADER_BYTES + payload.length);
   encodeYamuxHeader({ type, flags, streamId, length: payload.length }, bytes, 0);
   bytes.set(payload, YAMUX_HEADER_BYTES);
   return bytes;
 }
-const streamOf = (index, payload) => frame(YAMUX_TYPE.data, YAMUX_FLAG.syn, 2 * index + 1, payload);
+const streamOf = (index: number, payload: Uint8Array) =>
+  frame(YAMUX_TYPE.data, YAMUX_FLAG.syn, 2 * index + 1, payload);
 
 /** Repeated by the response. */
 const PING_SEQ = 0x1122_3344_5566_7788n;
@@ -63,10 +77,13 @@ const PING = ping();
  * Returns a mutated call that is none of the excluded ones, and fits into the window of a new
  * stream.
  */
-function mutatedCall(random) {
+function mutatedCall(random: RandomBytes) {
   for (;;) {
     const call = mutateSample(CALLS, random);
-    if (call.length <= YAMUX_WINDOW_BYTES && !EXCLUDED_CALLS.test(call.toString("latin1"))) {
+    if (
+      call.length <= YAMUX_WINDOW_BYTES &&
+      !EXCLUDED_CALLS.test(Buffer.from(call).toString("latin1"))
+    ) {
       return call;
     }
   }
@@ -75,20 +92,21 @@ function mutatedCall(random) {
 /**
  * Sends each call on a stream of its own, and waits until the server answers a last, valid call.
  */
-async function sendCalls(worker, count) {
+async function sendCalls(worker: Worker, count: number) {
   const streams = Array.from({ length: count }, (_, i) => streamOf(i, mutatedCall(worker.random)));
   const bytes = Buffer.concat([
     Buffer.of(FIRST_BYTE.multiplexed),
     ...streams,
     streamOf(count, PING),
   ]);
-  const isAnswered = (received) => Buffer.concat(received.slice(-2)).includes(PING_SEQ_BYTES);
+  const isAnswered = (received: readonly Buffer[]) =>
+    Buffer.concat(received.slice(-2)).includes(PING_SEQ_BYTES);
   const response = await exchange(worker, PORT, bytes, isAnswered);
   if (!response.includes(PING_SEQ_BYTES)) worker.fault("a connection with valid frames was closed");
 }
 
 /** Damages the frames of a recorded connection, or of mutated calls. */
-function damagedFrames(random) {
+function damagedFrames(random: RandomBytes) {
   const frames = Array.from({ length: 1 + random.below(5) }, (_, i) =>
     streamOf(i, mutatedCall(random)),
   );
@@ -96,7 +114,7 @@ function damagedFrames(random) {
   return Buffer.concat([Buffer.of(FIRST_BYTE.multiplexed), random.damaged(bytes)]);
 }
 
-const plainCalls = (random) =>
+const plainCalls = (random: RandomBytes) =>
   Buffer.concat([Buffer.of(FIRST_BYTE.plain), mutatedCall(random), mutatedCall(random)]);
 
 /** Requests of unknown servers, as recorded, and of known servers in an old term. */
@@ -107,13 +125,13 @@ const RAFT_SAMPLES = [
   ),
 ];
 
-function sampleOfRaft(bytes) {
+function sampleOfRaft(bytes: Buffer) {
   // The bytes of a snapshot follow the request, without a structure.
   const isSnapshot = bytes[0] === 2;
   return isSnapshot ? opaqueSample(bytes) : sampleOf(bytes, 1);
 }
 
-function staleRequests(address) {
+function staleRequests(address: string): RaftRequest[] {
   const name = Buffer.from(address);
   const sender = { ProtocolVersion: 3, ID: Buffer.alloc(0), Addr: name, Term: 0 };
   const entry = { Index: 1, Term: 0, Type: 0, Data: Buffer.from("?"), Extensions: null };
@@ -142,11 +160,18 @@ function staleRequests(address) {
 
 const ADDRESSES = SERVERS.map(({ host }) => `${host}:${PORT}`);
 
+/** The fields with which the kinds of Raft requests name their sender. */
+type RaftSender = { Term?: number } & Partial<
+  Record<"Addr" | "Leader" | "Candidate", Uint8Array | null>
+>;
+
 /** Whether these bytes contain a request in the name of a server that would change the cluster. */
-function isForged(bytes) {
+function isForged(bytes: Buffer) {
   try {
-    for (const { kind, body } of new RaftRequestDecoder().read(bytes)) {
-      if (kind === "snapshotBytes" || (body.Term === 0 && kind !== "timeoutNow")) continue;
+    for (const part of new RaftRequestDecoder().read(bytes)) {
+      if (part.kind === "snapshotBytes") continue;
+      const body: RaftSender = part.body;
+      if (body.Term === 0 && part.kind !== "timeoutNow") continue;
       const senders = [body.Addr, body.Leader, body.Candidate];
       if (senders.some((name) => ADDRESSES.includes(Buffer.from(name ?? []).toString()))) {
         return true;
@@ -158,7 +183,7 @@ function isForged(bytes) {
   return false;
 }
 
-function raftRequests(random) {
+function raftRequests(random: RandomBytes) {
   for (;;) {
     const stale = random.from(RAFT_SAMPLES).bytes;
     const mutated = [mutateSample(RAFT_SAMPLES, random), mutateSample(RAFT_SAMPLES, random)];
@@ -169,7 +194,15 @@ function raftRequests(random) {
 
 const ARCHIVE = readFileSync(SOURCES.archive);
 
-function snapshotRequest({ AllowStale, Op, Datacenter }) {
+function snapshotRequest({
+  AllowStale,
+  Op,
+  Datacenter,
+}: {
+  AllowStale: boolean;
+  Op: number;
+  Datacenter: string;
+}) {
   const writer = new MsgpackWriter();
   writer.mapHeader(4);
   writer.text("AllowStale");
@@ -192,7 +225,7 @@ const SNAPSHOT_SAMPLES = [
 /**
  * A mutated request, and an archive that is always invalid: a valid one would replace all state.
  */
-function snapshotStream(random) {
+function snapshotStream(random: RandomBytes) {
   const archive = Buffer.from(ARCHIVE);
   const at = 1000 + random.below(archive.length - 2000);
   archive.fill(0x55, at, at + 64);
@@ -213,15 +246,18 @@ const KINDS = [
   { share: 1, create: snapshotStream },
 ];
 
-export async function sendRpc(worker) {
+export async function sendRpc(worker: Worker) {
   for (
     let size = worker.take(CALLS_PER_CONNECTION);
     size > 0;
     size = worker.take(CALLS_PER_CONNECTION)
   ) {
     let at = worker.random.below(100);
-    const { send, create } = KINDS.find(({ share }) => (at -= share) < 0);
-    if (send !== undefined) await send(worker, size);
-    else for (let i = 0; i < size; i += 1) await exchange(worker, PORT, create(worker.random));
+    const kind = required(
+      KINDS.find(({ share }) => (at -= share) < 0),
+      "the kind of input",
+    );
+    if (kind.send !== undefined) await kind.send(worker, size);
+    else for (let i = 0; i < size; i += 1) await exchange(worker, PORT, kind.create(worker.random));
   }
 }

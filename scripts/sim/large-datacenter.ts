@@ -3,7 +3,10 @@
  * agents join, leave and crash. Exits with 1 if the catalog is wrong, the leader changes, or one of
  * its steps takes more than 100 ms.
  *
- *     node --max-old-space-size=8000 scripts/sim/large-datacenter.mjs [--agents 5000] [--rounds 10] [--seed 1]      after `npm run build`
+ * Run `npm run build` first. The defaults are 5000 agents, 10 rounds and the seed 1:
+ *
+ *     node scripts/run-typescript.mjs --max-old-space-size=8000 scripts/sim/large-datacenter.ts
+ *       [--agents N] [--rounds N] [--seed N]
  *
  * The three servers, and the clients that join and leave, are complete agents. The others run
  * memberlist, relay Serf's messages, and register a service by RPC: the member lists of 5,000
@@ -13,12 +16,12 @@
  * it is CPU time, which other programs disturb less. The limit does not count pauses of the garbage
  * collector, since the heap contains all agents; the output shows both.
  */
-import { PerformanceObserver } from "node:perf_hooks";
+import { PerformanceObserver, type PerformanceEntry } from "node:perf_hooks";
 import { parseArgs } from "node:util";
 import { loadServer, startAgent } from "../../dist/agent/index.js";
 import { loadConfig } from "../../dist/config/index.js";
 import { parseIp } from "../../dist/go/index.js";
-import { retransmitLimit, TransmitQueue } from "../../dist/gossip/index.js";
+import { retransmitLimit, TransmitQueue, type GossipMember } from "../../dist/gossip/index.js";
 import { encodeTags } from "../../dist/gossip/serf/wire/index.js";
 import {
   hostAt,
@@ -28,13 +31,22 @@ import {
   SIM_PROFILE,
   SimCluster,
   VSN,
+  type SimNode,
 } from "../../dist/gossip/testkit.js";
 import { DEFAULT_SERVICE, ZERO_CHECK } from "../../dist/model/index.js";
 import { testMemory } from "../../dist/limits/testkit.js";
-import { noLogger } from "../../dist/platform/index.js";
+import { noLogger, type Logger } from "../../dist/platform/index.js";
 import { ProcessLifetime, processPlatform, simPlatform } from "../../dist/platform/sim/index.js";
-import { DEFAULT_QUERY, RpcPool } from "../../dist/rpc/index.js";
+import {
+  DEFAULT_QUERY,
+  RpcPool,
+  type DialServer,
+  type MethodName,
+  type Methods,
+} from "../../dist/rpc/index.js";
 import { clientTags } from "../../dist/rpc/wire/index.js";
+import { required } from "../required.mjs";
+import { median, nodeAt } from "./gossip-pool.ts";
 
 const { values } = parseArgs({
   options: {
@@ -51,8 +63,8 @@ const ROUND_MS = 5000;
 const WAIT_MAX_MS = 180_000;
 const SERVERS = ["10.200.0.1", "10.200.0.2", "10.200.0.3"];
 
-const idOf = (number) => `00000000-0000-4000-8000-${String(number).padStart(12, "0")}`;
-const members = Array.from({ length: AGENTS }, (_, at) => {
+const idOf = (number: number) => `00000000-0000-4000-8000-${String(number).padStart(12, "0")}`;
+const members = Array.from({ length: AGENTS }, (_, at): GossipMember => {
   const tags = clientTags({
     Datacenter: "dc1",
     Segment: "",
@@ -60,7 +72,7 @@ const members = Array.from({ length: AGENTS }, (_, at) => {
     Build: "1.8.7:",
     Acls: "disabled",
   });
-  const addr = parseIp(hostAt(at));
+  const addr = required(parseIp(hostAt(at)), "the address");
   return {
     name: `n${at}`,
     addr,
@@ -73,17 +85,17 @@ const members = Array.from({ length: AGENTS }, (_, at) => {
 });
 
 /** By the name of a member that has crashed or joined: the times at which the agents noticed it. */
-const noticed = new Map();
-const falseDeaths = new Set();
+const noticed = new Map<string, { startMs: number; times: number[] }>();
+const falseDeaths = new Set<string>();
 
-function delegateOf(name) {
+function delegateOf(name: string) {
   const queue = new TransmitQueue({ maxMessages: 64 });
   const transmitLimit = retransmitLimit(SIM_PROFILE.retransmitMult, AGENTS);
-  const relayed = new Set();
+  const relayed = new Set<string>();
   return noopDelegate({
-    meta: () => members[Number(name.slice(1))].meta,
+    meta: () => required(members[Number(name.slice(1))], name).meta,
     onUserMessage: (bytes) => {
-      const text = Buffer.from(bytes).latin1Slice();
+      const text = Buffer.from(bytes).toString("latin1");
       if (!relayed.has(text)) queue.add(Uint8Array.from(bytes));
       relayed.add(text);
     },
@@ -109,7 +121,27 @@ const cpuMs = () => {
   const usage = process.threadCpuUsage?.();
   return usage === undefined ? performance.now() : (usage.user + usage.system) / 1000;
 };
-const steps = {
+
+/** A step of the leader: its CPU time, and its real start and end. */
+interface Step {
+  readonly ms: number;
+  readonly startedAt: number;
+  readonly endedAt: number;
+}
+
+interface Steps {
+  leader: string | undefined;
+  elections: number;
+  /** Whether the leader has worked in the current step. */
+  isLeaders: boolean;
+  /** The CPU time at the start of the current step. */
+  startMs: number;
+  startedAt: number;
+  /** The steps of the leader that took more than 1 ms. */
+  long: Step[];
+}
+
+const steps: Steps = {
   leader: undefined,
   elections: 0,
   isLeaders: false,
@@ -133,17 +165,17 @@ function endStep() {
 }
 
 /** Advances the time. The work of this script afterwards is no part of the last step. */
-async function run(durationMs) {
+async function run(durationMs: number) {
   await clock.run(durationMs);
   endStep();
 }
 
-const pauses = [];
+const pauses: PerformanceEntry[] = [];
 new PerformanceObserver((list) => pauses.push(...list.getEntries())).observe({ type: "gc" });
 
 /** Returns the longest of the steps in ms, with and without the pauses of the garbage collector. */
-function longestOf(long) {
-  const pausedMs = ({ startedAt, endedAt }) =>
+function longestOf(long: readonly Step[]) {
+  const pausedMs = ({ startedAt, endedAt }: Step) =>
     pauses
       .filter(({ startTime }) => startTime >= startedAt && startTime < endedAt)
       .reduce((sum, { duration }) => sum + duration, 0);
@@ -153,7 +185,7 @@ function longestOf(long) {
   };
 }
 
-async function startComplete(name, host, flags) {
+async function startComplete(name: string, host: string, flags: readonly string[]) {
   const machine = simPlatform({ seed: `${values.seed} ${name}`, hostname: name, beside: world });
   const life = new ProcessLifetime();
   const own = processPlatform({ life, machine, host, clockRate: 1 });
@@ -163,15 +195,15 @@ async function startComplete(name, host, flags) {
     if (steps.leader === name) steps.isLeaders = true;
     return now();
   };
-  const info = (message) => {
+  const info = (message: string) => {
     if (message !== "cluster leadership acquired") return;
     steps.leader = name;
     steps.elections += 1;
   };
-  const logger = { ...noLogger, info, named: () => logger };
+  const logger: Logger = { ...noLogger, info, named: () => logger };
   const argv = ["-data-dir=/data", `-node=${name}`, `-bind=${host}`, `-client=${host}`, ...flags];
   const readConfig = () => loadConfig({ argv, platform: own });
-  const onFailure = (message) => {
+  const onFailure = (message: string) => {
     throw new Error(`${name}: ${message}`);
   };
   const options = {
@@ -186,10 +218,10 @@ async function startComplete(name, host, flags) {
   return Object.assign(await startAgent(options), { life, name });
 }
 
-function poolAt(host) {
+function poolAt(host: string) {
   const network = world.network.at(host);
-  const dial = (to, _datacenter, signal) =>
-    network.connect({ host: to.split(":")[0], port: 8300 }, { signal });
+  const dial: DialServer = (to, _datacenter, signal) =>
+    network.connect({ host: to.replace(/:.*/, ""), port: 8300 }, { signal });
   const pool = new RpcPool({
     memory: testMemory(),
     clock,
@@ -198,11 +230,12 @@ function poolAt(host) {
     datacenter: "dc1",
     dial,
   });
-  return (server, method, args) =>
+  return <M extends MethodName>(server: string, method: M, args: Methods[M]["args"]) =>
     pool.call({ name: server, address: `${server}:8300` }, method, args);
 }
+const serverAt = (turn: number) => required(SERVERS[turn % SERVERS.length], "the server");
 const observe = poolAt("10.200.1.1");
-const sleep = (delayMs) => new Promise((resolve) => clock.after(delayMs, resolve));
+const sleep = (delayMs: number) => new Promise<void>((resolve) => clock.after(delayMs, resolve));
 
 /**
  * By node: the status of its `serfHealth` check. All of them but the servers have one instance of
@@ -210,7 +243,7 @@ const sleep = (delayMs) => new Promise((resolve) => clock.after(delayMs, resolve
  */
 const expected = new Map(members.map(({ name }) => [name, "passing"]));
 
-async function registerService({ name: Node, host }, at) {
+async function registerService({ name: Node, host }: SimNode, at: number) {
   await sleep(2 * at);
   const Service = { ...DEFAULT_SERVICE, ID: "web", Service: "web", Port: 80 };
   const Check = {
@@ -230,7 +263,7 @@ async function registerService({ name: Node, host }, at) {
     NodeMeta: null,
     Locality: null,
   };
-  await poolAt(host)(SERVERS[at % SERVERS.length], "Catalog.Register", {
+  await poolAt(host)(serverAt(at), "Catalog.Register", {
     ...node,
     Service,
     Check,
@@ -241,11 +274,11 @@ async function registerService({ name: Node, host }, at) {
 
 /** Returns the nodes that differ from `expected` on any server. */
 async function findWrongNodes() {
-  const wrong = new Set();
+  const wrong = new Set<string>();
   for (const server of SERVERS) {
-    const query = { ...DEFAULT_QUERY, Consistency: "stale" };
+    const query = { ...DEFAULT_QUERY, Consistency: "stale" } as const;
     const { Dump } = (await observe(server, "Internal.NodeDump", query)).value;
-    const found = new Map(Dump.map((node) => [node.Node, node]));
+    const found = new Map(Dump?.map((node) => [node.Node, node]));
     for (const name of new Set([...expected.keys(), ...found.keys()])) {
       const { Checks, Services } = found.get(name) ?? {};
       const status = Checks?.find(({ CheckID }) => CheckID === "serfHealth")?.Status;
@@ -262,7 +295,7 @@ async function findWrongNodes() {
  * Resolves with the longest step since the last call. The reads of the whole catalog do not count
  * as steps.
  */
-async function waitForCatalog(title) {
+async function waitForCatalog(title: string) {
   const startMs = clock.now();
   for (;;) {
     await run(5000);
@@ -296,17 +329,17 @@ while (steps.leader === undefined) await clock.run(1000);
 await clock.until(Promise.all(cluster.nodes.map(registerService)));
 const registrationStepMs = await waitForCatalog(`${AGENTS} agents register`);
 
-let previous;
+let previous: Awaited<ReturnType<typeof startComplete>> | undefined;
 for (let round = 0; round < Number(values.rounds); round += 1) {
   for (let crash = 0; crash < CRASHES; crash += 1) {
-    const node = cluster.nodes[1 + Math.floor(world.random.float() * (cluster.nodes.length - 1))];
+    const node = nodeAt(cluster, 1 + Math.floor(world.random.float() * (cluster.nodes.length - 1)));
     expected.set(node.name, "critical");
     noticed.set(`crash ${node.name}`, { startMs: clock.now(), times: [] });
     await clock.until(cluster.kill(node));
   }
   const name = `client-${round}`;
   noticed.set(`join ${name}`, { startMs: clock.now(), times: [] });
-  const flags = [`-retry-join=${SERVERS[round % SERVERS.length]}`, '-hcl=service { name = "web" }'];
+  const flags = [`-retry-join=${serverAt(round)}`, '-hcl=service { name = "web" }'];
   const client = await clock.until(startComplete(name, `10.200.2.${round + 1}`, flags));
   const leaving = previous;
   if (leaving !== undefined) expected.delete(leaving.name);
@@ -318,17 +351,13 @@ const churnStepMs = await waitForCatalog("agents join, leave and crash");
 
 for (const kind of ["join", "crash"]) {
   const events = [...noticed].filter(([title]) => title.startsWith(kind)).map(([, event]) => event);
-  const seconds = events
-    .map(
-      ({ startMs, times }) =>
-        ((times[Math.floor(0.99 * cluster.nodes.length)] ?? Infinity) - startMs) / 1000,
-    )
-    .toSorted((a, b) => a - b);
-  const [median, longest] = [seconds[seconds.length >> 1], seconds.at(-1)].map((one) =>
-    one.toFixed(1),
+  const seconds = events.map(
+    ({ startMs, times }) =>
+      ((times[Math.floor(0.99 * cluster.nodes.length)] ?? Infinity) - startMs) / 1000,
   );
+  const [middle, longest] = [median(seconds), Math.max(...seconds)].map((one) => one.toFixed(1));
   console.log(
-    `99 % of the agents notice a ${kind} after ${median} s (median of ${events.length}), at most ${longest} s`,
+    `99 % of the agents notice a ${kind} after ${middle} s (median of ${events.length}), at most ${longest} s`,
   );
 }
 console.log(`false deaths: ${falseDeaths.size}; changes of the leader: ${steps.elections - 1}`);

@@ -3,8 +3,31 @@
  * lengths and types.
  */
 import { MsgpackReader } from "../../dist/msgpack/index.js";
+import type { RandomBytes } from "../../dist/msgpack/testkit.js";
 
-const bytesOf = (...parts) =>
+/** The offsets of a msgpack value in its message. */
+interface ValuePosition {
+  readonly start: number;
+  readonly headerEnd: number;
+  end: number;
+  /** The first byte of a header with a 32-bit length, for lists, maps and texts; otherwise 0. */
+  readonly wide: number;
+}
+
+/** A valid message, from which mutated ones are made. */
+interface Sample {
+  readonly bytes: Buffer;
+  readonly values: readonly ValuePosition[];
+}
+
+type Mutation = (
+  sample: Sample,
+  value: ValuePosition,
+  random: RandomBytes,
+  others: readonly Sample[],
+) => Buffer;
+
+const bytesOf = (...parts: (number | string | readonly number[] | Uint8Array)[]) =>
   Buffer.concat(
     parts.map((part) => (typeof part === "number" ? Buffer.of(part) : Buffer.from(part))),
   );
@@ -54,23 +77,20 @@ const REPEATS = [1, 1, 2, 30, 500];
  *
  * @param start offset of the first value
  */
-export function sampleOf(bytes, start = 0) {
-  const values = [];
+export function sampleOf(bytes: Buffer, start = 0): Sample {
+  const values: ValuePosition[] = [];
   const from = new MsgpackReader(bytes, start);
   while (from.leftBytes > 0) addValue(from, values);
   return { bytes, values };
 }
 
 /** Returns a message whose content is mutated as one value. */
-export function opaqueSample(bytes) {
+export function opaqueSample(bytes: Buffer): Sample {
   return { bytes, values: [{ start: 1, headerEnd: 1, end: bytes.length, wide: 0 }] };
 }
 
-/**
- * Adds the next value, then the values that it contains. `wide` is the first byte of a header with
- * a 32-bit length, for lists, maps and texts; 0 for other types.
- */
-function addValue(from, values) {
+/** Adds the next value, then the values that it contains. */
+function addValue(from: MsgpackReader, values: ValuePosition[]) {
   const start = from.offset;
   const lead = from.peek();
   let inner = 0;
@@ -94,7 +114,7 @@ function addValue(from, values) {
   value.end = from.offset;
 }
 
-const MUTATIONS = [
+const MUTATIONS: readonly Mutation[] = [
   // Replaces the value with an extreme one.
   ({ bytes }, { start, end }, random) => splice(bytes, start, end, random.from(EXTREMES)),
   // Replaces the value with one of another message.
@@ -119,12 +139,12 @@ const MUTATIONS = [
   },
 ];
 
-function splice(bytes, start, end, ...inserted) {
+function splice(bytes: Buffer, start: number, end: number, ...inserted: Uint8Array[]) {
   return Buffer.concat([bytes.subarray(0, start), ...inserted, bytes.subarray(end)]);
 }
 
 /** Returns a random sample with a mutated value, with damaged bytes, or both. */
-export function mutateSample(samples, random) {
+export function mutateSample(samples: readonly Sample[], random: RandomBytes) {
   const sample = random.from(samples);
   const kind = random.below(8);
   if (kind === 0) return random.damaged(sample.bytes);

@@ -4,7 +4,8 @@
  * input gets no answer, or a call of the client fails. Needs Linux and `npm run build`: the cluster
  * runs in a network namespace, since some inputs make servers connect to other hosts.
  *
- *     node scripts/hostile/hostile-inputs.mjs [--port=8300,8600-udp,…] [--count=1000000] [--duration=SECONDS] [--deadline=SECONDS] [--seed=1] [--encrypt]
+ *     node scripts/run-typescript.mjs scripts/hostile/hostile-inputs.ts [--port=8300,8600-udp,…]
+ *       [--count=1000000] [--duration=SECONDS] [--deadline=SECONDS] [--seed=1] [--encrypt]
  *
  * `--count` is the number of inputs for each port and transport, `--duration` the maximum time for
  * each. An input or a call fails without a response within `--deadline` (default: 15). The same
@@ -13,16 +14,17 @@
  * cluster are left out: leave, force-leave, reload, removal of Raft peers, keyring, Autopilot,
  * valid archives.
  */
-import { fork, spawnSync } from "node:child_process";
+import { fork, spawnSync, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { RandomBytes } from "../../dist/msgpack/testkit.js";
-import { Cluster, SERVERS } from "./cluster.mjs";
-import { sendDnsDatagrams, sendDnsStreams } from "./dns-inputs.mjs";
-import { sendGossipDatagrams, sendGossipStreams } from "./gossip-inputs.mjs";
-import { sendHttp } from "./http-inputs.mjs";
-import { sendRpc } from "./rpc-inputs.mjs";
+import { Cluster } from "./cluster.ts";
+import { sendDnsDatagrams, sendDnsStreams } from "./dns-inputs.ts";
+import { sendGossipDatagrams, sendGossipStreams } from "./gossip-inputs.ts";
+import type { Counters } from "./honest-client.ts";
+import { sendHttp } from "./http-inputs.ts";
+import { sendRpc } from "./rpc-inputs.ts";
+import { Worker } from "./worker.ts";
 
 const TARGETS = {
   8300: sendRpc,
@@ -57,7 +59,7 @@ const { values: options } = parseArgs({
   },
 });
 const numbers = [options.count, options.duration, options.deadline, options.seed].map(Number);
-const [count, durationS, deadlineS, seed] = numbers;
+const [count = NaN, durationS = NaN, deadlineS = NaN, seed = NaN] = numbers;
 const ports = options.port.split(",").filter(Boolean);
 const targets = Object.entries(TARGETS).filter(
   ([name]) =>
@@ -65,7 +67,7 @@ const targets = Object.entries(TARGETS).filter(
 );
 if (targets.length === 0 || !numbers.every((value) => Number.isSafeInteger(value) && value >= 0)) {
   console.error(
-    `usage: node scripts/hostile/hostile-inputs.mjs [--port=${Object.keys(TARGETS).join(",")}] [--count=N] [--duration=SECONDS] [--deadline=SECONDS] [--seed=N] [--encrypt]`,
+    `usage: node scripts/run-typescript.mjs scripts/hostile/hostile-inputs.ts [--port=${Object.keys(TARGETS).join(",")}] [--count=N] [--duration=SECONDS] [--deadline=SECONDS] [--seed=N] [--encrypt]`,
   );
   process.exit(2);
 }
@@ -90,51 +92,24 @@ function runInNamespace() {
   return status ?? 2;
 }
 
-/** A part of the attack, with its own random source. */
-class Worker {
-  sent = 0;
-  deadlineMs = deadlineS * 1000;
-  #left;
-  #state;
-
-  constructor({ number, count, state, key, name }) {
-    this.random = new RandomBytes(`${name} ${number}`, seed);
-    // Only retries draw from this random source, so that they do not change the inputs.
-    this.routing = new RandomBytes(`${name} ${number} routing`, seed);
-    this.key = key;
-    this.#left = count;
-    this.#state = state;
-  }
-
-  /** Returns the number of inputs to send next, up to `most`; 0 at the end. */
-  take(most) {
-    if (this.#state.isOver()) return 0;
-    const taken = Math.min(most, this.#left);
-    this.#left -= taken;
-    this.sent += taken;
-    return taken;
-  }
-
-  anyServer() {
-    return this.routing.from(SERVERS);
-  }
-
-  fault(text) {
-    this.#state.faults.push(text);
-  }
-}
-
-async function attack(name, send, cluster, client, key) {
+async function attack(
+  name: string,
+  send: (worker: Worker) => Promise<void>,
+  cluster: Cluster,
+  client: ChildProcess,
+  key: Buffer | undefined,
+) {
   await report(client);
   const measurement = await cluster.measure();
   const end = performance.now() + durationS * 1000;
-  const faults = [];
+  const faults: string[] = [];
   const isOver = () =>
     cluster.exits.length > 0 || faults.length >= FAULTS_MAX || performance.now() > end;
-  const workers = Array.from({ length: WORKERS }, (_, number) => {
-    const share = Math.floor((count + number) / WORKERS);
-    return new Worker({ number, count: share, state: { faults, isOver }, key, name });
-  });
+  const shared = { name, seed, deadlineMs: deadlineS * 1000, key, faults, isOver };
+  const workers = Array.from(
+    { length: WORKERS },
+    (_, number) => new Worker(shared, number, Math.floor((count + number) / WORKERS)),
+  );
   await Promise.all(workers.map(send));
   const { seconds, elections, messages, errors, memory } = await measurement.finish();
   const honest = await report(client);
@@ -169,7 +144,7 @@ async function attack(name, send, cluster, client, key) {
 }
 
 /** Returns the client's counters since the last report, when its current call has ended. */
-async function report(client) {
+async function report(client: ChildProcess): Promise<Counters> {
   client.send("report");
   return (await once(client, "message"))[0];
 }
@@ -181,7 +156,7 @@ process.on("exit", () => cluster.stop(isFailed));
 process.on("SIGINT", () => process.exit(130));
 process.on("SIGTERM", () => process.exit(143));
 await cluster.start(key?.toString("base64"));
-const client = fork(fileURLToPath(new URL("honest-client.mjs", import.meta.url)), [
+const client = fork(fileURLToPath(new URL("honest-client.ts", import.meta.url)), [
   String(deadlineS * 1000),
 ]);
 await once(client, "message");

@@ -1,8 +1,17 @@
 /** Valid messages of memberlist and Serf about the servers and an unknown member, to be mutated. */
-import { encodeSerfMessage, encodeTags } from "../../dist/gossip/serf/wire/index.js";
-import { encodeGossipMessage, encodeStreamMessage } from "../../dist/gossip/wire/index.js";
+import {
+  encodeSerfMessage,
+  encodeTags,
+  type SerfMessage,
+} from "../../dist/gossip/serf/wire/index.js";
+import {
+  encodeGossipMessage,
+  encodeStreamMessage,
+  type StreamMessage,
+} from "../../dist/gossip/wire/index.js";
 import { validPackets } from "../../dist/gossip/wire/testkit.js";
-import { opaqueSample, sampleOf } from "./structure.mjs";
+import { nonEmpty, required } from "../required.mjs";
+import { opaqueSample, sampleOf } from "./structure.ts";
 
 /** First bytes of messages that contain other messages. */
 const WRAPPED_TYPES = [7, 9, 10, 12];
@@ -21,7 +30,7 @@ const DEPLOY_EVENT = {
  *
  * @param servers names of the servers in this pool
  */
-export function gossipSamples(servers) {
+export function gossipSamples(servers: readonly string[]) {
   const names = [...servers, STRANGER];
   const serf = serfMessages(names).map((message) => Buffer.from(encodeSerfMessage(message)));
   const users = serf.map((message) => sampleOf(Buffer.concat([Buffer.of(USER_TYPE), message]), 2));
@@ -29,9 +38,9 @@ export function gossipSamples(servers) {
     ...validPackets(names).map((packet) => Buffer.from(packet)),
     ...names.map(aliveMessage),
   ];
-  const isWrapped = ([type]) => WRAPPED_TYPES.includes(type);
+  const isWrapped = (packet: Buffer) => WRAPPED_TYPES.includes(packet.readUInt8(0));
   const plain = packets.filter((packet) => !isWrapped(packet) && packet[0] !== USER_TYPE);
-  const userState = serf.at(-1);
+  const userState = required(serf.at(-1), "the state of Serf");
   return {
     packets: [...users, ...plain.map((packet) => sampleOf(packet, 1))],
     wrapped: packets.filter(isWrapped),
@@ -41,18 +50,18 @@ export function gossipSamples(servers) {
 }
 
 /** Tags of a Consul server. */
-function metaOf(name) {
+function metaOf(name: string) {
   const id = `11111111-1111-4111-8111-11111111111${name.length % 10}`;
   const versions = { vsn: "2", vsn_min: "2", vsn_max: "3", raft_vsn: "3", build: "1.8.7:" };
   return encodeTags({ role: "consul", dc: "dc1", port: "8300", expect: "3", id, ...versions });
 }
 
-function aliveMessage(Node) {
+function aliveMessage(Node: string) {
   const body = { Incarnation: 2, Node, Addr: ADDRESS, Port: 9, Meta: metaOf(Node), Vsn: VERSIONS };
   return Buffer.from(encodeGossipMessage({ kind: "alive", body }));
 }
 
-function serfMessages(names) {
+function serfMessages(names: readonly string[]): SerfMessage[] {
   const LTime = 9;
   const query = {
     LTime,
@@ -66,16 +75,16 @@ function serfMessages(names) {
   const DestAddr = { IP: ADDRESS, Port: 9, Zone: "" };
   const StatusLTimes = Object.fromEntries(names.map((name) => [name, 3]));
   const Events = [{ LTime, Events: [DEPLOY_EVENT] }, null];
-  const [first] = names;
+  const [first] = nonEmpty(names);
   return [
-    ...names.map((Node) => ({ kind: "join", body: { LTime, Node } })),
+    ...names.map((Node): SerfMessage => ({ kind: "join", body: { LTime, Node } })),
     { kind: "leave", body: { LTime, Node: STRANGER, Prune: true } },
     { kind: "userEvent", body: { LTime, ...DEPLOY_EVENT, CC: false } },
     {
       kind: "userEvent",
       body: { LTime, Name: "consul:new-leader", Payload: Buffer.from(first), CC: false },
     },
-    ...QUERIES.map((Name, ID) => ({
+    ...QUERIES.map((Name, ID): SerfMessage => ({
       kind: "query",
       body: { ...query, ID, Name, Flags: ID % 4, RelayFactor: ID, Payload: Buffer.from(first) },
     })),
@@ -88,20 +97,23 @@ function serfMessages(names) {
   ];
 }
 
-function streamSamples(names, userState) {
+function streamSamples(names: readonly string[], userState: Buffer) {
   const nodes = names.map((Name, i) => {
     const node = { Name, Addr: ADDRESS, Port: 9, Meta: metaOf(Name), Vsn: VERSIONS };
     return { ...node, Incarnation: 1, State: i % 3 };
   });
   const pushPulls = [true, false].map((Join) => {
-    const message = { kind: "pushPull", body: { Join, nodes, userState } };
+    const message: StreamMessage = { kind: "pushPull", body: { Join, nodes, userState } };
     // The user state follows the values, and is mutated on its own.
     return sampleOf(Buffer.from(encodeStreamMessage(message)).subarray(0, -userState.length), 1);
   });
   const source = { SourceAddr: ADDRESS, SourcePort: 9, SourceNode: STRANGER };
-  const ping = { kind: "ping", body: { SeqNo: 1, Node: names[0], ...source } };
-  const err = { kind: "err", body: { Error: "no" } };
-  const user = { kind: "user", body: userState };
+  const ping: StreamMessage = {
+    kind: "ping",
+    body: { SeqNo: 1, Node: nonEmpty(names)[0], ...source },
+  };
+  const err: StreamMessage = { kind: "err", body: { Error: "no" } };
+  const user: StreamMessage = { kind: "user", body: userState };
   return [
     ...pushPulls,
     ...pushPulls,

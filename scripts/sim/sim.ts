@@ -29,7 +29,9 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
-import { rolldown } from "rolldown";
+import { rolldown, type Plugin } from "rolldown";
+import type * as Simulations from "../../sim/index.ts";
+import type { Weakness } from "../../sim/security/hostile-weaknesses.ts";
 
 const HOUR_MS = 3_600_000;
 const PROGRESS_EVERY_MS = 60_000;
@@ -39,6 +41,63 @@ const MUTANT_SEEDS_MAX = 10_000;
 const WEAKNESS_SEEDS_MAX = 20;
 /** Small enough for exact integers after additions. */
 const SEED_MAX = 2 ** 40;
+
+/** The options that select a simulation. Without one, it is "clusters". */
+const KIND_OPTIONS = [
+  "cores",
+  "reads",
+  "damage",
+  "restores",
+  "datacenters",
+  "damaged-datacenters",
+  "locks",
+  "versions",
+  "hostile",
+  "certificates",
+  "operator",
+] as const;
+type Kind = (typeof KIND_OPTIONS)[number] | "clusters";
+
+/** The result of one simulation. */
+interface Outcome {
+  readonly violation: string | undefined;
+  readonly simulatedMs: number;
+  readonly operations: number;
+  readonly elections: number;
+  /** The settings that the seed has drawn. */
+  readonly swarm?: unknown;
+  readonly timeline?: readonly string[];
+}
+
+type Simulate = (options: { seed: number; keepsLogs: boolean }) => Outcome | Promise<Outcome>;
+
+/** The message of a worker about one seed. */
+interface SeedResult extends Omit<Outcome, "swarm" | "timeline"> {
+  readonly seed: number;
+  /** The description of a failing run, shrunk if its simulation can do that. */
+  shrunk: string;
+}
+
+/** The seeds of one worker: `from`, and then each `stride`th seed below `end`. */
+interface WorkerTask {
+  /** The path of the bundled simulations. */
+  readonly program: string;
+  readonly kind: Kind;
+  readonly keepsLogs: boolean;
+  readonly from: number;
+  readonly stride: number;
+  readonly end: number;
+}
+
+interface SeedsOptions extends Pick<WorkerTask, "program" | "kind" | "from"> {
+  readonly count: number;
+  readonly workers: number;
+  /** The number of violations after which the run stops. */
+  readonly stopAfter: number;
+  readonly keepsLogs?: boolean;
+}
+
+const importSimulations = (program: string): Promise<typeof Simulations> => import(program);
 
 let bundleCount = 0;
 
@@ -99,29 +158,16 @@ async function main() {
 }
 
 /** @returns the selected simulation; default: "clusters" */
-function kindOf(values) {
-  const kinds = [
-    "cores",
-    "reads",
-    "damage",
-    "restores",
-    "datacenters",
-    "damaged-datacenters",
-    "locks",
-    "versions",
-    "hostile",
-    "certificates",
-    "operator",
-  ];
-  return kinds.find((kind) => values[kind]) ?? "clusters";
+function kindOf(values: Partial<Record<Kind, boolean>>): Kind {
+  return KIND_OPTIONS.find((kind) => values[kind]) ?? "clusters";
 }
 
 /**
- * Bundles the simulation into one file, because Node does not run TypeScript.
+ * Bundles the simulation into one file, in which a line of the product can be replaced.
  *
  * @param weakness replaces a line of the product by a wrong one
  */
-async function bundle(directory, weakness) {
+async function bundle(directory: string, weakness?: Weakness) {
   const input = fileURLToPath(new URL("../../sim/index.ts", import.meta.url));
   const transform = { target: "node20" };
   const plugins = weakness === undefined ? [] : [replaceLine(weakness)];
@@ -136,7 +182,7 @@ async function bundle(directory, weakness) {
  * @throws if the file does not contain the line exactly once: then
  *   `sim/security/hostile-weaknesses.ts` is outdated
  */
-function replaceLine({ name, file, line, replacement }) {
+function replaceLine({ name, file, line, replacement }: Weakness): Plugin {
   return {
     name: "weakness",
     transform(code, id) {
@@ -155,8 +201,8 @@ function replaceLine({ name, file, line, replacement }) {
  *
  * @param selected "hostile" or "certificates"; default: both
  */
-async function runWeaknesses(program, directory, selected) {
-  const { WEAKNESSES } = await import(program);
+async function runWeaknesses(program: string, directory: string, selected: Kind) {
+  const { WEAKNESSES } = await importSimulations(program);
   for (const weakness of WEAKNESSES) {
     if (selected !== "clusters" && selected !== weakness.simulation) continue;
     console.log(`\n## ${weakness.name}`);
@@ -168,7 +214,15 @@ async function runWeaknesses(program, directory, selected) {
   }
 }
 
-async function runSeeds({ program, count, from, workers, stopAfter, kind, keepsLogs }) {
+async function runSeeds({
+  program,
+  count,
+  from,
+  workers,
+  stopAfter,
+  kind,
+  keepsLogs = false,
+}: SeedsOptions) {
   console.log(`${kind}: ${count} seeds from ${from}`);
   const startedAt = performance.now();
   const sum = { done: 0, violations: 0, simulatedMs: 0, operations: 0, elections: 0 };
@@ -182,16 +236,18 @@ async function runSeeds({ program, count, from, workers, stopAfter, kind, keepsL
     );
   };
   const progress = setInterval(() => console.log(summary()), PROGRESS_EVERY_MS);
-  const onResult = (result) => {
+  const onResult = (result: SeedResult) => {
     sum.done += 1;
-    for (const part of ["simulatedMs", "operations", "elections"]) sum[part] += result[part];
+    for (const part of ["simulatedMs", "operations", "elections"] as const) {
+      sum[part] += result[part];
+    }
     if (result.violation === undefined) return;
     sum.violations += 1;
     console.log(`\nseed ${result.seed}: ${result.violation}\n${result.shrunk}\n`);
     if (sum.violations >= stopAfter) for (const worker of running) void worker.terminate();
   };
   const running = Array.from({ length: Math.min(workers, count) }, (_, index) => {
-    const data = {
+    const data: WorkerTask = {
       program,
       kind,
       keepsLogs,
@@ -212,8 +268,8 @@ async function runSeeds({ program, count, from, workers, stopAfter, kind, keepsL
  *
  * @param selected such as "damage"; default: all
  */
-async function runMutants(program, selected) {
-  const { MUTANTS, findDetectingSeed, violationOf } = await import(program);
+async function runMutants(program: string, selected: Kind) {
+  const { MUTANTS, findDetectingSeed, violationOf } = await importSimulations(program);
   console.log("| bug | in | seeds | seconds | detected as |\n| --- | --- | --: | --: | --- |");
   for (const mutant of MUTANTS) {
     if (selected !== "clusters" && selected !== mutant.where) continue;
@@ -229,8 +285,8 @@ async function runMutants(program, selected) {
 }
 
 /** Prints a table of the explored states. */
-async function runExploration(program) {
-  const { explore, BUILD_BOUNDS, LARGER_BOUNDS } = await import(program);
+async function runExploration(program: string) {
+  const { explore, BUILD_BOUNDS, LARGER_BOUNDS } = await importSimulations(program);
   console.log(
     "| logs | timeouts | proposals | crashes | losses | messages | disks | states | transitions | depth | skipped | seconds |",
   );
@@ -250,17 +306,20 @@ async function runExploration(program) {
   }
 }
 
-function waitForExit(worker, onResult) {
+function waitForExit(worker: Worker, onResult: (result: SeedResult) => void) {
   return new Promise((resolve, reject) => {
     worker.on("message", onResult).on("error", reject).on("exit", resolve);
   });
 }
 
-async function work({ program, kind, keepsLogs, from, stride, end }) {
-  const simulations = await import(program);
+async function work({ program, kind, keepsLogs, from, stride, end }: WorkerTask) {
+  const simulations = await importSimulations(program);
   const { runCertificates, runCluster, runCores, runDatacenter, runHostile } = simulations;
   const { runLocks, shrinkCluster, shrinkDatacenter } = simulations;
-  const kinds = {
+  const kinds: Record<
+    Kind,
+    { simulate: Simulate; shrink?: (options: { seed: number }) => Promise<Outcome> }
+  > = {
     cores: { simulate: runCores },
     clusters: { simulate: runCluster, shrink: shrinkCluster },
     datacenters: { simulate: runDatacenter, shrink: shrinkDatacenter },
@@ -276,25 +335,27 @@ async function work({ program, kind, keepsLogs, from, stride, end }) {
   };
   const { simulate, shrink } = kinds[kind];
   // Report unhandled errors as violations instead of exiting.
-  let unhandled;
-  const recordError = (error) => (unhandled ??= `unhandled error: ${error?.stack ?? error}`);
+  let unhandled: string | undefined;
+  const recordError = (error: unknown) =>
+    (unhandled ??= `unhandled error: ${error instanceof Error ? error.stack : String(error)}`);
   process.on("unhandledRejection", recordError).on("uncaughtException", recordError);
   for (let seed = from; seed < end; seed += stride) {
     unhandled = undefined;
-    const { simulatedMs, operations, elections, ...outcome } = await simulate({ seed, keepsLogs });
+    const outcome = await simulate({ seed, keepsLogs });
+    const { simulatedMs, operations, elections } = outcome;
     const violation = outcome.violation ?? unhandled;
-    const result = { seed, violation, simulatedMs, operations, elections, shrunk: "" };
+    const result: SeedResult = { seed, violation, simulatedMs, operations, elections, shrunk: "" };
     if (violation !== undefined && shrink !== undefined) {
       result.shrunk = `shrunk: ${describe(await shrink({ seed }))}`;
     } else if (violation !== undefined && outcome.swarm !== undefined) {
       result.shrunk = describe({ ...outcome, violation: "" });
     }
     // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread, not a window
-    parentPort.postMessage(result);
+    parentPort?.postMessage(result);
   }
 }
 
 /** Formats a run. */
-function describe({ violation, swarm, timeline }) {
+function describe({ violation, swarm, timeline = [] }: Outcome) {
   return `${violation}\n${JSON.stringify(swarm)}\n${timeline.join("\n")}`;
 }

@@ -1,32 +1,43 @@
 /**
  * Measures the figures in docs/internals/gossip.md with simulated clusters: medians of the seeds,
- * and sums for counts. Takes minutes. Run `npx tsc -b` first.
+ * and sums for counts. Takes minutes. Run `npm run build` first.
  *
- * node scripts/sim/gossip-figures.mjs [report ...] reports: pools, large, join, slow, stalls;
- * default: all MEMBERS=100,1000 SEEDS=1,2,3 LOSS=0,0.05,0.3 node scripts/sim/gossip-figures.mjs
- * pools MEMBERS=10000 SEEDS=1 node --max-old-space-size=16000 scripts/sim/gossip-figures.mjs large
- * MEMBERS=10000 SEEDS=1 LOSS=0.3 OF=join,event,death node --max-old-space-size=16000
- * scripts/sim/gossip-figures.mjs large
+ *     node scripts/run-typescript.mjs scripts/sim/gossip-figures.ts [REPORT…]
+ *
+ * The reports are `pools`, `large`, `join`, `slow` and `stalls`, by default all. Environment
+ * variables select the runs: `MEMBERS=100,1000 SEEDS=1,2,3 LOSS=0,0.05,0.3 OF=join,event,death`.
+ * With 10,000 members, put `--max-old-space-size=16000` before the name of this file.
  */
-import { retransmitLimit, TransmitQueue } from "../../dist/gossip/index.js";
+import {
+  retransmitLimit,
+  TransmitQueue,
+  type Gossip,
+  type GossipDelegate,
+  type GossipMember,
+} from "../../dist/gossip/index.js";
 import { noLogger } from "../../dist/platform/index.js";
 import {
   LIFEGUARD_ONLY,
   NEVER,
+  noopDelegate,
   PORT,
   SIM_PROFILE,
-  noopDelegate,
   SimCluster,
   SWIM_ONLY,
+  type MemberNotification,
+  type SimNode,
 } from "../../dist/gossip/testkit.js";
+import { nonEmpty, required } from "../required.mjs";
 import {
-  startJoinedPool,
   joinInTree,
   LATENCY,
   median,
   MINUTE_MS,
+  nodeAt,
   printTitle,
-} from "./gossip-pool.mjs";
+  startJoinedPool,
+  type PoolOptions,
+} from "./gossip-pool.ts";
 
 // Larger buffer pools save a third of the time, as most packets are short-lived.
 Buffer.poolSize = 1_048_576;
@@ -42,7 +53,14 @@ const PROFILES = {
 
 /** Clusters of at least this size log their progress. */
 const SLOW_MEMBERS = 2000;
-const MEASURES = { join: measureJoin, event: measureEvent, death: measureLargeDeath };
+type EventDelegates = ReturnType<typeof createEventDelegates>;
+type Measure = (cluster: SimCluster, events: EventDelegates) => Promise<number[]>;
+
+const MEASURES: Record<string, Measure> = {
+  join: measureJoin,
+  event: measureEvent,
+  death: measureLargeDeath,
+};
 const OF = (process.env.OF ?? Object.keys(MEASURES).join()).split(",");
 
 const REPORTS = { pools, large, join, slow, stalls };
@@ -64,25 +82,25 @@ async function pools() {
     `members | loss | ${spread} | first knows | half know | all know | false deaths`,
   );
   for (const members of MEMBERS) {
-    const rowsByLoss = LOSS.map(() => []);
+    const runs = LOSS.map((lossRatio) => ({ lossRatio, rows: new Array<number[]>() }));
     for (const seed of SEEDS) {
       const cluster = await startJoinedPool({ members, seed });
-      for (const [i, lossRatio] of LOSS.entries()) {
+      for (const { lossRatio, rows } of runs) {
         cluster.world.network.links.everywhere({ latency: LATENCY, lossRatio });
         const updateTimes = await measureUpdate(cluster, lossRatio);
-        rowsByLoss[i].push([...updateTimes, ...(await measureDeath(cluster))]);
+        rows.push([...updateTimes, ...(await measureDeath(cluster))]);
       }
       await cluster[Symbol.asyncDispose]();
     }
-    for (const [i, rows] of rowsByLoss.entries()) print(members, LOSS[i], rows, "count");
+    for (const { lossRatio, rows } of runs) print(members, lossRatio, rows, "count");
   }
 }
 
-async function measureUpdate(cluster, lossRatio) {
-  const [{ name, gossip }] = cluster.nodes;
+async function measureUpdate(cluster: SimCluster, lossRatio: number) {
+  const { name, gossip } = nodeAt(cluster, 0);
   const before = gossip.local.incarnation;
   gossip.updateMeta({ timeoutMs: 10 * MINUTE_MS, signal: NEVER }).catch(() => {});
-  const isUpdated = ({ gossip: other }) => other.member(name).incarnation > before;
+  const isUpdated = ({ gossip: other }: SimNode) => (other.member(name)?.incarnation ?? 0) > before;
   const startMs = cluster.nowMs;
   const times = [];
   for (const part of [0.5, 0.99, 1]) {
@@ -92,14 +110,15 @@ async function measureUpdate(cluster, lossRatio) {
   return [...times, expectedSpreadMs(cluster.nodes.length, lossRatio, 0.99)];
 }
 
-async function measureDeath(cluster, parts = [Number.MIN_VALUE, 0.5, 1]) {
+async function measureDeath(cluster: SimCluster, parts = [Number.MIN_VALUE, 0.5, 1]) {
   cluster.notifications.length = 0;
-  const killed = cluster.nodes.at(-1);
+  const killed = nodeAt(cluster, -1);
   const startMs = cluster.nowMs;
   await cluster.kill(killed);
-  const isInformed = ({ gossip }) =>
-    !["alive", "suspect"].includes(gossip.member(killed.name)?.state);
-  const isFalse = ({ event, member }) => event === "dead" && member !== killed.name;
+  const isInformed = ({ gossip }: SimNode) =>
+    !["alive", "suspect"].includes(gossip.member(killed.name)?.state ?? "dead");
+  const isFalse = ({ event, member }: MemberNotification) =>
+    event === "dead" && member !== killed.name;
   const falseDeaths = () => cluster.notifications.filter(isFalse).length;
   const times = [];
   for (const part of parts) {
@@ -109,20 +128,20 @@ async function measureDeath(cluster, parts = [Number.MIN_VALUE, 0.5, 1]) {
       return share >= part;
     }, 20 * MINUTE_MS);
     times.push(cluster.nowMs - startMs);
-    logResult(cluster, `death at ${part}`, times.at(-1));
+    logResult(cluster, `death at ${part}`, cluster.nowMs - startMs);
   }
   return [...times, falseDeaths()];
 }
 
-function measureLargeDeath(cluster) {
+function measureLargeDeath(cluster: SimCluster) {
   return measureDeath(cluster, [Number.MIN_VALUE, 0.99, 1]);
 }
 
-function shareOf(cluster, condition) {
+function shareOf(cluster: SimCluster, condition: (node: SimNode) => unknown) {
   return countOf(cluster.nodes, condition) / cluster.nodes.length;
 }
 
-function countOf(nodes, condition) {
+function countOf(nodes: readonly SimNode[], condition: (node: SimNode) => unknown) {
   return nodes.filter(condition).length;
 }
 
@@ -146,7 +165,7 @@ async function large() {
         for (const of of OF) {
           const { cluster, events } = await startConvergedPool({ members, seed });
           cluster.world.network.links.everywhere({ latency: LATENCY, lossRatio });
-          row.push(...(await MEASURES[of](cluster, events)));
+          row.push(...(await required(MEASURES[of], `the measurement ${of}`)(cluster, events)));
           await cluster[Symbol.asyncDispose]();
         }
         rows.push(row);
@@ -156,11 +175,15 @@ async function large() {
   }
 }
 
-async function startConvergedPool({ members, seed }) {
+async function startConvergedPool({ members, seed }: PoolOptions) {
   const events = createEventDelegates(members);
-  const onLeave = ({ name: member }) => cluster.notifications.push({ event: "dead", member });
-  const options = (name) => ({ delegate: events.delegateOf(name, onLeave) });
-  const cluster = new SimCluster({ seed, options });
+  const options = (observer: string) => {
+    const onLeave = ({ name: member }: GossipMember) =>
+      cluster.notifications.push({ atMs: cluster.nowMs, observer, event: "dead", member });
+    return { delegate: events.delegateOf(observer, onLeave) };
+  };
+
+  const cluster: SimCluster = new SimCluster({ seed, options });
   cluster.world.network.links.everywhere({ latency: LATENCY });
   await cluster.startConverged(members);
   // Waits until the members have sent their own alive messages.
@@ -169,25 +192,26 @@ async function startConvergedPool({ members, seed }) {
   return { cluster, events };
 }
 
-async function measureJoin(cluster) {
+async function measureJoin(cluster: SimCluster) {
   const others = [...cluster.nodes];
-  const { host } = others[0];
+  const { host } = nodeAt(cluster, 0);
   const startMs = cluster.nowMs;
   const { name, gossip } = await cluster.startNode(`n${others.length}`);
-  const tryToJoin = () => gossip.join([`${host}:${PORT}`], { signal: NEVER }).catch(tryToJoin);
+  const tryToJoin = (): Promise<unknown> =>
+    gossip.join([`${host}:${PORT}`], { signal: NEVER }).catch(tryToJoin);
   void tryToJoin();
   return measureShares(cluster, startMs, () => {
     return countOf(others, ({ gossip: other }) => other.member(name)) / others.length;
   });
 }
 
-async function measureEvent(cluster, events) {
+async function measureEvent(cluster: SimCluster, events: EventDelegates) {
   const startMs = cluster.nowMs;
-  events.fire(cluster.nodes[0].name);
+  events.fire(nodeAt(cluster, 0).name);
   return measureShares(cluster, startMs, () => events.received.size / cluster.nodes.length);
 }
 
-async function measureShares(cluster, startMs, share) {
+async function measureShares(cluster: SimCluster, startMs: number, share: () => number) {
   const times = [];
   for (const part of [0.99, 1]) {
     await cluster.runUntil(() => {
@@ -196,18 +220,18 @@ async function measureShares(cluster, startMs, share) {
       return now >= part;
     }, 10 * MINUTE_MS);
     times.push(cluster.nowMs - startMs);
-    logResult(cluster, `at ${part}`, times.at(-1));
+    logResult(cluster, `at ${part}`, cluster.nowMs - startMs);
   }
   return times;
 }
 
 /** Logs an intermediate result of a large cluster. */
-function logResult({ nodes }, event, ms) {
+function logResult({ nodes }: SimCluster, event: string, ms: number) {
   if (nodes.length >= SLOW_MEMBERS) console.error(`  ${event}: ${ms} ms`);
 }
 
 /** Logs the progress of a large cluster once per simulated second. */
-function logProgress({ nodes, nowMs }, startMs, text) {
+function logProgress({ nodes, nowMs }: SimCluster, startMs: number, text: () => string) {
   const ms = nowMs - startMs;
   if (nodes.length < SLOW_MEMBERS || ms % 1000 !== 0) return;
   const heapMiB = Math.round(process.memoryUsage().heapUsed / 2 ** 20);
@@ -218,28 +242,28 @@ function logProgress({ nodes, nowMs }, startMs, text) {
 /**
  * A minimal delegate that spreads events: each node forwards an event when it receives it first.
  */
-function createEventDelegates(members) {
-  const received = new Set();
+function createEventDelegates(members: number) {
+  const received = new Set<string>();
   let latest = 0;
-  const queues = new Map();
-  const gossips = new Map();
+  const queues = new Map<string, TransmitQueue>();
+  const gossips = new Map<string, Gossip>();
   const transmitLimit = retransmitLimit(SIM_PROFILE.retransmitMult, members);
-  const receive = (name, bytes) => {
+  const receive = (name: string, bytes: Uint8Array) => {
     if (bytes[0] !== latest || received.has(name)) return;
     received.add(name);
-    queues.get(name).add(bytes);
-    gossips.get(name).broadcastSoon();
+    queues.get(name)?.add(bytes);
+    gossips.get(name)?.broadcastSoon();
   };
   return {
     received,
     gossips,
-    fire: (name) => {
+    fire: (name: string) => {
       latest += 1;
       received.clear();
       // Similar in size to a Serf event with a short payload.
       receive(name, new Uint8Array(40).fill(latest));
     },
-    delegateOf: (name, onLeave) => {
+    delegateOf: (name: string, onLeave: GossipDelegate["onLeave"]) => {
       const queue = new TransmitQueue({ maxMessages: 1 });
       queues.set(name, queue);
       return noopDelegate({
@@ -334,15 +358,16 @@ async function stalls() {
       let suspicions = 0;
       let deaths = 0;
       for (const seed of SEEDS) {
-        const info = (line) => {
+        const info = (line: string) => {
           if (line.includes("has failed")) suspicions += 1;
         };
-        const options = (member) => (member === "n4" ? { logger: { ...noLogger, info } } : {});
+        const options = (member: string) =>
+          member === "n4" ? { logger: { ...noLogger, info } } : {};
         const cluster = await startJoinedPool({ members: 20, seed, profile, options, lossRatio });
         cluster.notifications.length = 0;
         const random = cluster.world.random.fork("pauses");
         for (let round = 0; round < 60; round += 1) {
-          const stall = cluster.nodes[4].loop.stall();
+          const stall = nodeAt(cluster, 4).loop.stall();
           await cluster.advance(5000, 10);
           stall[Symbol.dispose]();
           await cluster.advance(random.between(0, 3000), 10);
@@ -358,7 +383,7 @@ async function stalls() {
 }
 
 /** Serf's convergence simulator: a logistic curve over gossip rounds, solved for the time. */
-function expectedSpreadMs(members, lossRatio, share) {
+function expectedSpreadMs(members: number, lossRatio: number, share: number) {
   const { gossipNodes, gossipIntervalMs } = SIM_PROFILE;
   const contacts = gossipNodes * (1 - lossRatio);
   const rounds = Math.log((members + 1) / (1 / share - 1)) / contacts;
@@ -366,8 +391,13 @@ function expectedSpreadMs(members, lossRatio, share) {
 }
 
 /** @param rows one per seed; durations in ms, except the last column if it is a count */
-function print(members, lossRatio, rows, last = "duration") {
-  const columns = rows[0].map((_, i) => rows.map((row) => row[i]));
+function print(
+  members: number,
+  lossRatio: number,
+  rows: readonly number[][],
+  last: "duration" | "count" = "duration",
+) {
+  const columns = nonEmpty(rows)[0].map((_, i) => rows.map((row) => row[i] ?? NaN));
   const shown = columns.map((values, i) => {
     const middle = median(values);
     const isCount = last === "count" && i === columns.length - 1;

@@ -2,6 +2,8 @@
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { connect } from "node:net";
+import type { Server } from "./cluster.ts";
+import type { Worker } from "./worker.ts";
 
 const RETRY_MS = 250;
 const TEXT_MAX = 300;
@@ -19,9 +21,14 @@ const SOURCES = Array.from({ length: 40 }, (_, i) => `127.0.1.${i + 1}`);
  * @param isComplete called with all received bytes; ends the connection when it returns true. By
  *   default it ends at once.
  */
-export function exchange(worker, port, bytes, isComplete) {
+export function exchange(
+  worker: Worker,
+  port: number,
+  bytes: Uint8Array,
+  isComplete?: (received: readonly Buffer[]) => boolean,
+): Promise<Buffer> {
   return new Promise((resolve) => {
-    const received = [];
+    const received: Buffer[] = [];
     const host = worker.anyServer().host;
     const socket = connect({
       host,
@@ -47,6 +54,14 @@ export function exchange(worker, port, bytes, isComplete) {
   });
 }
 
+/** A valid query, whose response shows that the server has handled the datagrams before it. */
+export interface Probe {
+  /** Returns a datagram for the server with this name, with this 16-bit ID. */
+  readonly question: (name: string, id: number) => Uint8Array;
+  /** Returns whether a received datagram answers the question with this ID. */
+  readonly isAnswer: (bytes: Buffer, id: number) => boolean;
+}
+
 /**
  * Sends datagrams in batches. After each, waits for the response to a valid query: faster datagrams
  * would be lost.
@@ -55,28 +70,27 @@ export class DatagramSender {
   #worker;
   #port;
   #socket = createSocket("udp4");
-  #onMessage = () => {};
+  #onMessage: (bytes: Buffer) => void = () => {};
   #lastId = 0;
 
-  constructor(worker, port) {
+  constructor(worker: Worker, port: number) {
     this.#worker = worker;
     this.#port = port;
     this.#socket.on("message", (bytes) => this.#onMessage(bytes));
   }
 
-  /**
-   * @param question returns a datagram with this 16-bit ID
-   * @param isAnswer whether a received datagram answers the question with this ID
-   */
-  async send({ name, host }, datagrams, { question, isAnswer }) {
+  async send(
+    { name, host }: Server,
+    datagrams: readonly Uint8Array[],
+    { question, isAnswer }: Probe,
+  ) {
     for (const datagram of datagrams) this.#socket.send(datagram, this.#port, host);
     this.#lastId = (this.#lastId % 0xffff) + 1;
     const id = this.#lastId;
     const answered = new Promise((resolve) => {
       this.#onMessage = (bytes) => isAnswer(bytes, id) && resolve("answered");
     });
-    const ask = () =>
-      this.#socket.send(question(name, id, this.#socket.address().port), this.#port, host);
+    const ask = () => this.#socket.send(question(name, id), this.#port, host);
     ask();
     const retries = setInterval(ask, RETRY_MS);
     const limit = new AbortController();
@@ -101,7 +115,7 @@ export class DatagramSender {
   }
 }
 
-export function printable(bytes) {
+export function printable(bytes: Uint8Array | string) {
   const text =
     typeof bytes === "string" ? JSON.stringify(bytes) : Buffer.from(bytes).toString("hex");
   return text.length > TEXT_MAX ? `${text.slice(0, TEXT_MAX)}…` : text;

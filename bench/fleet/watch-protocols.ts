@@ -14,8 +14,8 @@ import {
   type FeedItem,
 } from "../../dist/rpc/feeds/feed-events.js";
 import { METHODS, type CallOptions } from "../../dist/rpc/index.js";
-import { messageOf } from "../../scripts/message-of.mjs";
 import { required } from "../../scripts/required.mjs";
+import { messageOf } from "../harness/message-of.ts";
 import type { Load } from "../mix/load.ts";
 import type { InstanceList, WatchedService, Watcher } from "./watched-service.ts";
 

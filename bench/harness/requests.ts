@@ -1,7 +1,7 @@
 /** HTTP requests that prepare and check a measurement. */
 import http from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
-import { messageOf } from "../../scripts/message-of.mjs";
+import { messageOf } from "./message-of.ts";
 
 const keepAlive = new http.Agent({ keepAlive: true });
 

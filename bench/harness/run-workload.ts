@@ -3,9 +3,9 @@
  * once, so that a crash loses none.
  */
 import { appendFileSync } from "node:fs";
-import { messageOf } from "../../scripts/message-of.mjs";
 import { required } from "../../scripts/required.mjs";
 import { WORKLOADS } from "../workloads/index.ts";
+import { messageOf } from "./message-of.ts";
 import { stopAll } from "./processes.ts";
 import type { SavedSample } from "./results.ts";
 import type { Context, ProductName, Task } from "./workload.ts";

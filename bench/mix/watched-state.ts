@@ -3,7 +3,7 @@
  * load has written.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { messageOf } from "../../scripts/message-of.mjs";
+import { messageOf } from "../harness/message-of.ts";
 import { HttpConnection, type LoadResponse } from "./http-connection.ts";
 import type { Load } from "./load.ts";
 import type { SecureAgent } from "./secure-agent.ts";

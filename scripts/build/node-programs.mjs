@@ -12,7 +12,6 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync } from "node:fs";
 import { renameSync, rmSync, symlinkSync } from "node:fs";
 import { join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
-import { messageOf } from "../message-of.mjs";
 
 /**
  * The newest release of Node 24 (LTS) that the registry has for each system. An idle agent needs 10
@@ -143,7 +142,7 @@ export function installCheckoutNode() {
     rmSync(LINK, { force: true });
     if (error instanceof RefusedProgram) throw error;
     process.stderr.write(
-      `Node 24 is not available, so bin/rollcall uses the installed Node: ${messageOf(error)}\n`,
+      `Node 24 is not available, so bin/rollcall uses the installed Node: ${String(error)}\n`,
     );
   }
 }

@@ -1,0 +1,3 @@
+/** Returns the message of a caught error. */
+export const messageOf = (error: unknown) =>
+  error instanceof Error ? error.message : String(error);

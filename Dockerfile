@@ -4,6 +4,7 @@ FROM node:24-bookworm-slim AS build
 WORKDIR /build
 COPY package.json package-lock.json ./
 COPY client/package.json client/
+COPY scripts/build/package.json scripts/build/
 COPY ui/package.json ui/
 RUN npm ci --ignore-scripts --no-audit --no-fund
 COPY . .

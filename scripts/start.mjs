@@ -5,8 +5,9 @@
  *     npm start -- -tour               passes flags to the demo
  *     npm start -- agent -dev          runs another command
  */
-import "./install.mjs";
 import { join } from "node:path";
+import { installPackages } from "./build/install-packages.mjs";
+import { installCheckoutNode } from "./build/node-programs.mjs";
 import { ROOT, runOrExit } from "./run-program.mjs";
 
 /** On Windows, this is the command of bin/rollcall.cmd, which only a shell could run. */
@@ -18,5 +19,7 @@ const ROLLCALL =
 const words = process.argv.slice(2);
 const hasCommand = /^[^-]/.test(words[0] ?? "");
 
+await installPackages(ROOT, "without-dev");
+installCheckoutNode();
 await runOrExit([process.execPath, "scripts/build/update-bundle.mjs"]);
 await runOrExit([...ROLLCALL, ...(hasCommand ? words : ["demo", ...words])]);

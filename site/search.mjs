@@ -54,7 +54,7 @@ function processTerm(term) {
 function boostDocument(id) {
   const isStartOfPage = !id.includes("#");
   const isGuide =
-    !/\/(api|internals|migrate|reference|project\/(src|bench))\/|\/project\/(architecture|changelog|contributing)\./.test(
+    !/\/(api|node-api|internals|migrate|reference|project\/(src|bench))\/|\/project\/(architecture|changelog|contributing)\./.test(
       id,
     );
   return (isStartOfPage ? 2 : 1) * (isGuide ? 1 : 0.5);

@@ -39,14 +39,15 @@ import { Peerings } from "./resources/peering.ts";
 import { Queries } from "./resources/query.ts";
 import { Sessions } from "./resources/session.ts";
 import { Snapshots } from "./resources/snapshot.ts";
-import { Status } from "./resources/status.ts";
+import { RaftStatus } from "./resources/status.ts";
 import { runTxn, type Operation, type TxnOutcome } from "./resources/txn.ts";
-import { Usage } from "./resources/usage.ts";
+import { UsageReports } from "./resources/usage.ts";
 import { systemRuntime, type Runtime } from "./runtime.ts";
 import { createServiceFetch, type ServiceFetch } from "./service-fetch.ts";
 import { Transport, type Answer } from "./transport.ts";
 import { watch, type Watch, type Watchable, type WatchOptions } from "./watch.ts";
 
+/** The settings of a {@link Client}: which agent it calls, with which token, and for how long. */
 export interface ClientOptions {
   /**
    * Address of the agent; in Node also `unix:///path`. Default: CONSUL_HTTP_ADDR, or
@@ -61,9 +62,9 @@ export interface ClientOptions {
   readonly tls?: TlsOptions;
   /** ACL token. Default: that in CONSUL_HTTP_TOKEN_FILE, or CONSUL_HTTP_TOKEN. */
   readonly token?: string;
-  /** Used for calls without `dc`. Default: the agent's datacenter. */
+  /** The datacenter for calls without the option `dc`. Default: the agent's datacenter. */
   readonly datacenter?: string;
-  /** Limit for a call, including retries. Default 30,000. */
+  /** The longest duration of a call with its retries, in milliseconds. Default: 30,000. */
   readonly timeoutMs?: number;
   /** Maximum number of attempts, if a retry is safe. Default 4. */
   readonly attempts?: number;
@@ -80,27 +81,66 @@ const DEFAULT_ADDRESS = "127.0.0.1:8500";
 const DEFAULT_TIMEOUT_MS = 30_000;
 const DEFAULT_ATTEMPTS = 4;
 
+/**
+ * A client of the HTTP API of one Rollcall or Consul agent.
+ *
+ * Each call can fail in two ways, which the methods do not repeat. It throws an {@link ApiError} if
+ * the agent responds with an error, for example with status 403 if the token lacks a permission. It
+ * throws a {@link NoAnswerError} if there is no response, even after retries.
+ *
+ * The methods name the permissions that their token needs, such as `key:read`. These apply only in
+ * a cluster with access control (ACLs).
+ *
+ * @example
+ *   ```ts
+ *   const client = new Client("http://127.0.0.1:8500");
+ *   await client.kv.put("app/color", "green");
+ *   const instance = await client.resolve("web");
+ *   ```;
+ */
 export class Client {
   readonly #transport: Transport;
+  /** Access control: tokens, policies, roles and logins. */
   readonly acl: Acl;
+  /** The agent itself, with the services and checks that are registered on it. */
   readonly agent: Agent;
+  /** The nodes and services of a datacenter, regardless of their health. */
   readonly catalog: Catalog;
+  /** The config entries, which are the settings of the service mesh. */
   readonly config: Config;
+  /** The network coordinates, which estimate the round-trip time between nodes. */
   readonly coordinate: Coordinates;
+  /** The user events, which gossip delivers to all agents. */
   readonly event: Events;
+  /** The services and nodes of a datacenter, with the results of their checks. */
   readonly health: Health;
+  /** The recent changes of a datacenter, and their undo. */
   readonly history: History;
+  /** The intentions, which say which services may connect to each other. */
   readonly intention: Intentions;
+  /** The key/value store. */
   readonly kv: Kv;
+  /** The operation of the servers: Raft, autopilot, backups and gossip encryption. */
   readonly operator: Operator;
+  /** The connections to other clusters. */
   readonly peering: Peerings;
+  /** The prepared queries, which are stored lookups of services. */
   readonly query: Queries;
+  /** The sessions, which hold locks. */
   readonly session: Sessions;
+  /** The snapshots of the whole state of the servers. */
   readonly snapshot: Snapshots;
-  readonly status: Status;
-  readonly usage: Usage;
+  /** The addresses of the leader and of the other servers. */
+  readonly status: RaftStatus;
+  /** The record of which nodes and tokens use a service, a key or a token. */
+  readonly usage: UsageReports;
 
-  /** @param addressOrOptions for example `http://10.0.0.1:8500` */
+  /**
+   * Creates a client. It connects to the agent only at its first call.
+   *
+   * @param addressOrOptions the address of the agent, such as `http://10.0.0.1:8500`, or all
+   *   settings
+   */
   constructor(addressOrOptions: string | ClientOptions = {}) {
     const options =
       typeof addressOrOptions === "string" ? { address: addressOrOptions } : addressOrOptions;
@@ -135,8 +175,8 @@ export class Client {
     this.query = new Queries(transport);
     this.session = new Sessions(transport);
     this.snapshot = new Snapshots(transport);
-    this.status = new Status(transport);
-    this.usage = new Usage(transport);
+    this.status = new RaftStatus(transport);
+    this.usage = new UsageReports(transport);
   }
 
   /**
@@ -154,7 +194,7 @@ export class Client {
     return this.#transport.call(endpoint, request);
   }
 
-  /** Watches any endpoint that supports blocking queries. */
+  /** Watches any endpoint that supports blocking queries, and yields each new result. */
   watch<E extends Watchable>(
     endpoint: E,
     request: CallRequest<E> & WatchOptions,
@@ -162,7 +202,12 @@ export class Client {
     return watch(this.#transport, endpoint, request, (value) => value);
   }
 
-  /** Runs a transaction: applies all operations or none. */
+  /**
+   * Runs a transaction, which applies all of its operations or none. Each operation needs the same
+   * permission as outside of a transaction.
+   *
+   * @returns the results, or the errors of the operations that have failed
+   */
   txn(
     operations: readonly Operation[],
     options: Omit<CallRequest<"PUT /v1/txn">, "body" | "path"> = {},
@@ -172,7 +217,7 @@ export class Client {
 
   /**
    * Registers a service with a TTL check, and updates the check until the registration is disposed
-   * or the program exits. The default ID is `NAME-PORT`.
+   * or the program exits. The default ID is `NAME-PORT`. Needs `service:write`.
    */
   register(service: ServiceDefinition, options: RegistrationOptions = {}): Promise<Registration> {
     return Registration.start(this.#transport.runtime, this.agent, service, options);
@@ -180,7 +225,8 @@ export class Client {
 
   /**
    * Returns an instance that is not critical, selected at random by weight, or undefined if there
-   * is none. A service can fail open.
+   * is none. If the service is set to fail open and has only critical instances, it returns one of
+   * those. Needs `service:read` for the service, and `node:read` for its nodes.
    */
   resolve(service: string, options: InstanceOptions = {}): Promise<Instance | undefined> {
     return resolveService(this, () => this.#transport.runtime.random(), service, options);
@@ -236,7 +282,8 @@ export class Client {
   }
 
   /**
-   * Waits until the lock of the key is free, and acquires it.
+   * Waits until the lock of the key is free, and acquires it. Needs `key:write` for the key, and
+   * `session:write` for the agent's node.
    *
    * @throws {LockConflictError} if the key has other data
    */

@@ -1,9 +1,22 @@
-/** The agent returned an error. `message` is its text. */
+/**
+ * The agent has responded with an error. `message` is the text of the response.
+ *
+ * @example
+ *   ```ts
+ *   try {
+ *     await client.kv.put("app/color", "green");
+ *   } catch (error) {
+ *     if (error instanceof ApiError && error.status === 403) console.error("ask for a token");
+ *     else throw error;
+ *   }
+ *   ```;
+ */
 export class ApiError extends Error {
+  /** The name of the class, which also identifies the errors of another copy of this package. */
   override readonly name = "ApiError";
-  /** HTTP status. Consul returns 500 for many invalid requests too. */
+  /** The HTTP status. Like Consul, Rollcall returns 500 for many invalid requests too. */
   readonly status: number;
-  /** For example `PUT /v1/session/create`. */
+  /** The endpoint that was called, such as `PUT /v1/session/create`. */
   readonly endpoint: string;
 
   constructor(status: number, text: string, endpoint: string) {
@@ -18,11 +31,13 @@ export class ApiError extends Error {
  * out.
  */
 export class NoAnswerError extends Error {
+  /** The name of the class, which also identifies the errors of another copy of this package. */
   override readonly name = "NoAnswerError";
+  /** The endpoint that was called, such as `PUT /v1/session/create`. */
   readonly endpoint: string;
   /**
-   * After `broken` (connection closed) and `late` (timeout), the agent may have executed the
-   * request.
+   * The way in which the call has failed. After `broken` (the connection was closed) and `late` (a
+   * timeout), the agent may have executed the request.
    */
   readonly reason: "unreachable" | "broken" | "late";
 
@@ -38,7 +53,9 @@ export class NoAnswerError extends Error {
 
 /** A service has no instance that is not critical, or the token may not read any. */
 export class NoInstanceError extends Error {
+  /** The name of the class, which also identifies the errors of another copy of this package. */
   override readonly name = "NoInstanceError";
+  /** The name of the service. */
   readonly service: string;
 
   constructor(service: string) {
@@ -52,7 +69,9 @@ export class NoInstanceError extends Error {
  * Consul's Go client.
  */
 export class LockConflictError extends Error {
+  /** The name of the class, which also identifies the errors of another copy of this package. */
   override readonly name = "LockConflictError";
+  /** The key that was to be locked. */
   readonly key: string;
 
   constructor(key: string) {
@@ -65,8 +84,9 @@ export class LockConflictError extends Error {
 
 /** The keys of a live configuration do not match its schema. */
 export class InvalidConfigError extends Error {
+  /** The name of the class, which also identifies the errors of another copy of this package. */
   override readonly name = "InvalidConfigError";
-  /** Each begins with its key. */
+  /** One text for each mismatch, which begins with the name of its key. */
   readonly issues: readonly string[];
 
   constructor(issues: readonly string[]) {
@@ -77,10 +97,11 @@ export class InvalidConfigError extends Error {
 
 /** A request cannot be reverted. */
 export class UndoError extends Error {
+  /** The name of the class, which also identifies the errors of another copy of this package. */
   override readonly name = "UndoError";
   /**
-   * `changed`: a record is locked or has a later change. The option `skipChanged` reverts the
-   * others.
+   * The reason why the request cannot be reverted. `changed` means that a record is locked or has a
+   * later change; the option `skipChanged` then reverts the other records.
    */
   readonly reason: "changed" | "gap" | "unknown" | "unsupported" | "withheld";
 

@@ -1,3 +1,8 @@
+/**
+ * A typed client of the HTTP API of Rollcall and Consul. Start with {@link Client}.
+ *
+ * @module @rollcall/client
+ */
 /// <reference lib="esnext.disposable" preserve="true" />
 export { Client, type ClientOptions } from "./client.ts";
 export type * from "./endpoints.ts";
@@ -15,10 +20,31 @@ export type { HealthReport, Registration, RegistrationOptions } from "./registra
 export type { CallOptions, CallRequest, Consistency, Endpoint, Options } from "./request.ts";
 export type { Instance } from "./resolve.ts";
 export type { Resolver, ResolverOptions } from "./resolver.ts";
-export type { CheckStatus } from "./resources/agent.ts";
-export type { ConfigEntries, ConfigEntryInput, ConfigKind } from "./resources/config.ts";
-export { KvEntry, type KvVersion, type Value } from "./resources/kv.ts";
+export type {
+  Acl,
+  AclAuthMethods,
+  AclBindingRules,
+  AclPolicies,
+  AclRoles,
+  AclTokens,
+} from "./resources/acl.ts";
+export type { Agent, CheckStatus, Pool } from "./resources/agent.ts";
+export type { Catalog, ServiceTags } from "./resources/catalog.ts";
+export type { Config, ConfigEntries, ConfigEntryInput, ConfigKind } from "./resources/config.ts";
+export type { Coordinates } from "./resources/coordinate.ts";
+export type { Events } from "./resources/event.ts";
+export type { Health, InstanceOptions } from "./resources/health.ts";
+export type { History } from "./resources/history.ts";
+export type { Intentions } from "./resources/intention.ts";
+export { KvEntry, type Flags, type Kv, type KvVersion, type Value } from "./resources/kv.ts";
+export type { Operator } from "./resources/operator.ts";
+export type { Peerings } from "./resources/peering.ts";
+export type { Queries } from "./resources/query.ts";
+export type { Sessions } from "./resources/session.ts";
+export type { Snapshots } from "./resources/snapshot.ts";
+export type { RaftStatus } from "./resources/status.ts";
 export type { Operation, OperationResult, TxnOutcome } from "./resources/txn.ts";
+export type { UsageReports } from "./resources/usage.ts";
 export type { Runtime, Timer } from "./runtime.ts";
 export type { ServiceFetch } from "./service-fetch.ts";
 export type { TlsOptions } from "./node-fetch.ts";

@@ -13,7 +13,9 @@ import { watch, type WatchOptions } from "./watch.ts";
  * A schema of Zod, Valibot, ArkType or another library that implements https://standardschema.dev.
  */
 export interface StandardSchema<T> {
+  /** The part of the schema that all of these libraries have in common. */
   readonly "~standard": {
+    /** Returns the parsed value, or the ways in which it differs from the schema. */
     readonly validate: (value: unknown) => Validation<T> | Promise<Validation<T>>;
   };
 }
@@ -23,11 +25,25 @@ type Validation<T> =
 type Path = readonly (PropertyKey | Readonly<{ key: PropertyKey }>)[];
 
 /**
- * `onFailure` also gets an `InvalidConfigError` for each invalid update. Default: a warning on the
- * console for these.
+ * The settings of a live configuration. `onFailure` also gets an {@link InvalidConfigError} for each
+ * invalid update, which by default causes a warning on the console.
  */
-export type LiveConfigOptions = CallOptions & WatchOptions & { readonly dc?: string };
+export type LiveConfigOptions = CallOptions &
+  WatchOptions & {
+    /** The datacenter of the keys. Default: that of the client. */
+    readonly dc?: string;
+  };
 
+/**
+ * The keys below a prefix as a validated object that follows their changes, from
+ * {@link Client.liveConfig}.
+ *
+ * @example
+ *   ```ts
+ *   await using config = await client.liveConfig("app/", z.object({ color: z.string() }));
+ *   console.log(config.value.color);
+ *   ```;
+ */
 export class LiveConfig<T> implements AsyncDisposable {
   readonly #follower: Follower<Readonly<{ entries: readonly KvEntry[]; isPartial: boolean }>>;
   readonly #listeners = new Listeners<T>();
@@ -81,7 +97,11 @@ export class LiveConfig<T> implements AsyncDisposable {
     });
   }
 
-  /** @throws {InvalidConfigError | ApiError | NoAnswerError} if there is no valid first value */
+  /**
+   * Reads the keys, and starts to watch them. Programs call {@link Client.liveConfig} instead.
+   *
+   * @throws {InvalidConfigError | ApiError | NoAnswerError} if there is no valid first value
+   */
   static async start<T>(
     transport: Transport,
     { prefix, schema }: { readonly prefix: string; readonly schema: StandardSchema<T> },
@@ -98,12 +118,12 @@ export class LiveConfig<T> implements AsyncDisposable {
     return config;
   }
 
-  /** The last valid one. A change replaces the object. */
+  /** The last valid configuration. A change of the keys replaces this object. */
   get value(): T {
     return this.#value as T;
   }
 
-  /** Why the current keys are not used; undefined if they are. */
+  /** The reason why the current keys are not used, or undefined if they are valid. */
   get error(): InvalidConfigError | undefined {
     return this.#error;
   }
@@ -122,6 +142,7 @@ export class LiveConfig<T> implements AsyncDisposable {
     this.#follower.close();
   }
 
+  /** Ends the watch at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
   }

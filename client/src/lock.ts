@@ -12,8 +12,9 @@ import type { Sessions } from "./resources/session.ts";
 import { pause, type Runtime, type Timer } from "./runtime.ts";
 import { isTransient } from "./transport.ts";
 
+/** The settings of a lock or an election. */
 export interface LockOptions {
-  /** Written to the key, for example to identify the lock holder. */
+  /** The value to write to the key, for example to identify the holder of the lock. */
   readonly value?: Value;
   /**
    * TTL of the session, which releases the lock after the holder has failed; 10 s to 24 h. Default
@@ -33,7 +34,9 @@ export interface LockOptions {
  * which reject a lower number than the highest received so far. `Lock.put` does this for keys.
  */
 export interface Fence {
+  /** The Raft index at which the lock was acquired. */
   readonly number: number;
+  /** The ID of the session that holds the lock. */
   readonly session: string;
 }
 
@@ -62,8 +65,20 @@ const TRANSIENT_ERROR =
 const UNKNOWN_NODE = /Missing node registration/;
 const UNKNOWN_NODE_MAX_MS = 60_000;
 
+/**
+ * A lock that this program holds, from {@link Client.lock}. It renews its session until it is
+ * released or lost.
+ *
+ * @example
+ *   ```ts
+ *   await using lock = await client.lock("jobs/report");
+ *   await writeReport({ signal: lock.signal });
+ *   ```;
+ */
 export class Lock implements AsyncDisposable {
+  /** The key that is locked. */
   readonly key: string;
+  /** The token with which other systems can refuse the writes of an earlier holder. */
   readonly fence: Fence;
   readonly #runtime: Runtime;
   readonly #kv: Kv;
@@ -91,7 +106,8 @@ export class Lock implements AsyncDisposable {
   }
 
   /**
-   * Aborted with a `LockLostError` as soon as another session could hold the lock, and on release.
+   * A signal that is aborted when the lock is released, and with a {@link LockLostError} as soon as
+   * another session could hold the lock.
    */
   get signal(): AbortSignal {
     return this.#session.signal;
@@ -124,6 +140,7 @@ export class Lock implements AsyncDisposable {
     await this.#session.close();
   }
 
+  /** Releases the lock at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.release();
   }
@@ -305,8 +322,12 @@ function leaseMsOf(session: SessionInput & { readonly TTL: string }): number {
 const RENEWAL_FRACTION = 1 / 3;
 const RETRY_MS = 250;
 
-/** The reason of `Lock.signal`. */
+/**
+ * The session of a lock has ended or could have ended. This error is the reason of
+ * {@link Lock.signal}.
+ */
 export class LockLostError extends Error {
+  /** The name of the class, which also identifies the errors of another copy of this package. */
   override readonly name = "LockLostError";
 }
 

@@ -4,12 +4,13 @@
  */
 import { nodeModule, type Runtime } from "./runtime.ts";
 
-/** Certificates and keys are PEM texts. */
+/** The settings of an HTTPS connection to the agent. Certificates and keys are PEM texts. */
 export interface TlsOptions {
   /** Authorities that can sign the certificate of the agent. Default: those that Node trusts. */
   readonly ca?: string | readonly string[];
   /** Certificate of this client, for agents with `verify_incoming`. */
   readonly cert?: string;
+  /** The private key of `cert`. */
   readonly key?: string;
   /** The name in the certificate of the agent. Default: the host in `address`. */
   readonly serverName?: string;

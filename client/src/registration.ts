@@ -9,6 +9,7 @@ import type { Agent, CheckStatus } from "./resources/agent.ts";
 import { pause, type Runtime } from "./runtime.ts";
 import { isTransient } from "./transport.ts";
 
+/** The settings of the check that keeps a registration alive. */
 export interface RegistrationOptions {
   /** Without an update for this time, the service becomes critical. Default `15s`. */
   readonly ttl?: string;
@@ -20,8 +21,13 @@ export interface RegistrationOptions {
   /** Called if the check cannot be updated. The update is retried. */
   readonly onFailure?: (error: Error) => void;
 }
-/** `undefined` means `passing`. */
-export type HealthReport = void | Readonly<{ status: CheckStatus; output?: string }>;
+/** The result of a program's own health check. Returning nothing means `passing`. */
+export type HealthReport = void | Readonly<{
+  /** The status that the check gets. */
+  status: CheckStatus;
+  /** A text for people that explains the status. */
+  output?: string;
+}>;
 
 const DEFAULT_TTL = "15s";
 const UPDATES_PER_TTL = 3;
@@ -30,7 +36,16 @@ const RETRY_MS = 250;
 const DEREGISTER_CRITICAL_AFTER = "10m";
 const DEREGISTER_TIMEOUT_MS = 2000;
 
+/**
+ * A service instance whose TTL check this program keeps updating, from {@link Client.register}.
+ *
+ * @example
+ *   ```ts
+ *   await using registration = await client.register({ Name: "web", Port: 8080 });
+ *   ```;
+ */
 export class Registration implements AsyncDisposable {
+  /** The ID of the instance on its agent. */
   readonly serviceId: string;
   readonly #agent: Agent;
   readonly #runtime: Runtime;
@@ -59,7 +74,12 @@ export class Registration implements AsyncDisposable {
     this.#removeExitHandler = runtime.onExit(() => this[Symbol.asyncDispose]());
   }
 
-  /** @throws {ApiError | NoAnswerError} */
+  /**
+   * Registers the instance, and starts the updates of its check. Programs call
+   * {@link Client.register} instead.
+   *
+   * @throws {ApiError | NoAnswerError} if the registration fails
+   */
   static async start(
     runtime: Runtime,
     agent: Agent,
@@ -100,7 +120,10 @@ export class Registration implements AsyncDisposable {
     await this.#agent.deregister(this.serviceId, { timeoutMs: DEREGISTER_TIMEOUT_MS });
   }
 
-  /** Ignores errors: if the agent is unreachable, the TTL expires. */
+  /**
+   * Deregisters the instance at the end of an `await using` block. Ignores errors, because the TTL
+   * expires if the agent is unreachable.
+   */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.deregister().catch(() => {});
   }

@@ -1,7 +1,7 @@
 /** The parameters of a call, and their encoding as an HTTP request. */
 import type { Endpoints } from "./endpoints.ts";
 
-/** For example `GET /v1/health/service/:service`. */
+/** The method and the path of an endpoint, such as `GET /v1/health/service/:service`. */
 export type Endpoint = keyof Endpoints;
 
 /**
@@ -9,11 +9,20 @@ export type Endpoint = keyof Endpoints;
  * confirms with a majority that it still leads. `stale`: any server responds, even without a
  * leader. `maxStale`, such as `10s`, limits the staleness.
  */
-export type Consistency = "default" | "consistent" | "stale" | Readonly<{ maxStale: string }>;
+export type Consistency =
+  | "default"
+  | "consistent"
+  | "stale"
+  | Readonly<{
+      /** The greatest age that a stale result may have, such as `10s`. */
+      maxStale: string;
+    }>;
 
+/** The options that each call accepts. */
 export interface CallOptions {
   /** Replaces the client's token. */
   readonly token?: string;
+  /** How current the result of a read must be. */
   readonly consistency?: Consistency;
   /** Ends the call with the signal's reason. */
   readonly signal?: AbortSignal;
@@ -27,10 +36,16 @@ export interface CallOptions {
  */
 export type Options<E extends Endpoint> = Endpoints[E]["query"] & CallOptions;
 
+/** The options of a call of an endpoint, together with its path parameter and its body. */
 export type CallRequest<E extends Endpoint> = Options<E> & {
   /** Replaces the `:name` in the endpoint. */
   readonly path?: string;
-} & (Endpoints[E]["body"] extends undefined ? unknown : { readonly body?: Endpoints[E]["body"] });
+} & (Endpoints[E]["body"] extends undefined
+    ? unknown
+    : {
+        /** The body of the request. */
+        readonly body?: Endpoints[E]["body"];
+      });
 
 /** A request to any endpoint. */
 export type AnyRequest = CallOptions & {

@@ -6,8 +6,11 @@ import type { CheckServiceNode, HealthCheck } from "./endpoints.ts";
 import type { Config } from "./resources/config.ts";
 import type { Health, InstanceOptions } from "./resources/health.ts";
 
+/** An instance of a service, with the address at which to call it. */
 export interface Instance {
+  /** The address of the instance, or that of its node if the instance has none. */
   readonly host: string;
+  /** The port on which the instance listens. */
   readonly port: number;
   /** The node, service and checks of the instance. */
   readonly entry: CheckServiceNode;

@@ -17,6 +17,7 @@ import type { Timer } from "./runtime.ts";
 import type { Transport } from "./transport.ts";
 import type { WatchOptions } from "./watch.ts";
 
+/** The options that select the instances of a resolver, and those of its watch. */
 export type ResolverOptions = InstanceOptions & WatchOptions;
 
 /**
@@ -34,6 +35,16 @@ const FAIL_OPEN_POLL_MS = 5000;
 
 const addressOf = ({ host, port }: Instance): string => `${port} ${host}`;
 
+/**
+ * Selects instances of one service from a list that a watch keeps current, so that a request needs
+ * no call of the agent. {@link Client.resolver} creates it.
+ *
+ * @example
+ *   ```ts
+ *   await using prices = client.resolver("prices");
+ *   const instance = await prices.pick();
+ *   ```;
+ */
 export class Resolver implements AsyncDisposable {
   readonly #transport: Transport;
   readonly #follower: Follower<readonly CheckServiceNode[]>;
@@ -121,6 +132,7 @@ export class Resolver implements AsyncDisposable {
     this.#follower.close();
   }
 
+  /** Ends the watch at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
   }

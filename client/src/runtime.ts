@@ -3,19 +3,25 @@
  * replace them.
  */
 
-/** Not a `Disposable`, because some browsers do not support it. */
+/**
+ * A timer that has been started. It is not a `Disposable`, because some browsers lack that type.
+ */
 export interface Timer {
+  /** Prevents the timer from firing. */
   cancel(): void;
   /** Allows the program to exit before the timer fires. No effect in browsers. */
   unref(): void;
 }
 
+/** The clock, the random numbers and the network of a client, which tests can replace. */
 export interface Runtime {
+  /** Sends an HTTP request, as the global function `fetch` does. */
   fetch(url: string, init: RequestInit): Promise<Response>;
-  /** Milliseconds on a monotonic clock. */
+  /** Returns the time of a monotonic clock, in milliseconds. */
   nowMs(): number;
-  /** Uniform in [0, 1). */
+  /** Returns a random number that is at least 0 and less than 1. */
   random(): number;
+  /** Starts a timer that calls `fire` once, after `delayMs` milliseconds. */
   after(delayMs: number, fire: () => void): Timer;
   /** Returns an environment variable; undefined in browsers. */
   env(name: string): string | undefined;

@@ -5,7 +5,10 @@ import type { Resolver, ResolverOptions } from "./resolver.ts";
 import { inSpan, injectTrace } from "./tracing.ts";
 import { wasNotSent, type Transport } from "./transport.ts";
 
-/** Like the global function. It has a resolver for each service that it has called lately. */
+/**
+ * A function like the global `fetch`, which also accepts the name of a service as the host. It
+ * watches each service that it has called lately.
+ */
 export interface ServiceFetch extends AsyncDisposable {
   (input: string | URL | Request, init?: RequestInit): Promise<Response>;
   /** Ends the watches, which keep a program running. */

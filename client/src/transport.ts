@@ -6,7 +6,9 @@ import { bodyOf, urlOf, type AnyRequest, type CallRequest, type Endpoint } from 
 import { pause, type Runtime } from "./runtime.ts";
 import { inSpan } from "./tracing.ts";
 
+/** The response to a call: its value, and the facts from its headers. */
 export interface Answer<T> {
+  /** The decoded body. */
   readonly value: T;
   /**
    * HTTP status. For some endpoints a status other than 200 is not an error, such as 404 for a

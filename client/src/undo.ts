@@ -14,7 +14,9 @@ import { parseStoredValue } from "./stored-value.ts";
 import type { Transport } from "./transport.ts";
 import { describeLostLinks, readAclVersions, requireAclUndo, restoreAcl } from "./undo-acl.ts";
 
+/** The options that select which records of a request an undo reverts. */
 export interface UndoOptions extends Omit<CallOptions, "consistency"> {
+  /** The datacenter of the request. Default: that of the client. */
   readonly dc?: string;
   /** Reverts only the records whose names start with this. */
   readonly prefix?: string;
@@ -26,22 +28,34 @@ export interface UndoOptions extends Omit<CallOptions, "consistency"> {
    */
   readonly ignoreGaps?: boolean;
 }
+/** The change that an undo makes to one record. */
 export interface UndoStep {
+  /** The kind of the record. */
   readonly kind: "key" | "config-entry" | "intention" | "acl";
   /**
    * The key, `KIND/NAME` of a config entry or an ACL object, or the destination of the intentions.
    */
   readonly name: string;
-  /** undefined if the record does not exist. Records other than keys are text for display. */
+  /**
+   * The content that the record has now, or undefined if it does not exist. Records other than keys
+   * are given as text for display.
+   */
   readonly current: Uint8Array | undefined;
-  /** undefined if the undo deletes the record. */
+  /** The content that the record will have, or undefined if the undo deletes it. */
   readonly restored: Uint8Array | undefined;
+  /** The flags that a key has now. */
   readonly currentFlags: bigint;
+  /** The flags that a key will have. */
   readonly restoredFlags: bigint;
 }
+/**
+ * The changes that revert one request. {@link History.planUndo} makes a plan, and
+ * {@link History.undo} executes it.
+ */
 export interface UndoPlan {
+  /** The Raft index of the request to revert. */
   readonly index: number;
-  /** Empty if all records have their previous values. */
+  /** One step for each record to change. It is empty if all records have their previous values. */
   readonly steps: readonly UndoStep[];
   /** Whether one write makes all steps. */
   readonly isAtomic: boolean;
@@ -49,9 +63,11 @@ export interface UndoPlan {
   readonly warnings: readonly string[];
   /** Names of the records that `skipChanged` has left out. */
   readonly skipped: readonly string[];
-  /** For `undo`: the steps of each write, and the options of its calls. */
+  /** The steps, grouped into the writes that make them. Only `undo` needs this field. */
   readonly writes: readonly (readonly Write[])[];
+  /** The options with which `undo` makes its calls. */
   readonly call: Omit<UndoOptions, "prefix" | "skipChanged" | "ignoreGaps">;
+  /** Whether the plan was made although the history may lack changes. */
   readonly ignoreGaps: boolean;
 }
 interface Write extends UndoStep {

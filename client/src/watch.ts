@@ -11,12 +11,13 @@ import type { CallRequest, Endpoint } from "./request.ts";
 import { pause } from "./runtime.ts";
 import { isTransient, type Answer, type Transport } from "./transport.ts";
 
+/** The options that each watch accepts. */
 export interface WatchOptions {
   /** Called for each transient error. The watch continues. */
   readonly onFailure?: (error: Error) => void;
 }
 
-/** Endpoints that support blocking queries. */
+/** An endpoint that supports blocking queries. */
 export type Watchable = {
   [E in Endpoint]: E extends `GET ${string}`
     ? "index" extends keyof Endpoints[E]["query"]
@@ -44,6 +45,15 @@ type BlockingQuery<T> = (
   options: Readonly<{ index?: string; wait?: string; signal: AbortSignal }>,
 ) => Promise<Answer<T>>;
 
+/**
+ * Yields the result of a read at once, and again after each change. It continues after errors that
+ * can pass, such as a restart of the agent. Leaving the loop ends the watch.
+ *
+ * @example
+ *   ```ts
+ *   for await (const entry of client.kv.watch("app/color")) console.log(entry?.text());
+ *   ```;
+ */
 export class Watch<T> implements AsyncIterableIterator<T>, AsyncDisposable {
   readonly #states: AsyncGenerator<T, undefined>;
   readonly #stopped = new AbortController();
@@ -75,19 +85,23 @@ export class Watch<T> implements AsyncIterableIterator<T>, AsyncDisposable {
     return this.#error;
   }
 
+  /** Waits for the next result. */
   next(): Promise<IteratorResult<T, undefined>> {
     return this.#states.next();
   }
 
+  /** Ends the watch, and the request that it has open. */
   async return(): Promise<IteratorResult<T, undefined>> {
     this.#stopped.abort();
     return this.#states.return(undefined);
   }
 
+  /** Returns this watch, so that `for await` can iterate over it. */
   [Symbol.asyncIterator](): this {
     return this;
   }
 
+  /** Ends the watch at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.return();
   }

@@ -12,6 +12,7 @@ import { codeBlocks } from "../code-blocks.mjs";
 import { CONTENTS, readContents, routeOf, slugOf } from "../contents.ts";
 import { githubMarkdown } from "../github-markdown.mjs";
 import { findBrokenLinks, repositoryLinks } from "../links.mjs";
+import { generateNodeApi } from "../node-api.mjs";
 import { searchOptions } from "../search.mjs";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
@@ -20,7 +21,12 @@ const base = posix.join("/", process.env.SITE_BASE ?? "", "/");
 /** VitePress takes all pages from one directory, so the pages are copied there. */
 const srcDir = join(root, "site/.cache/pages");
 
-const sections = readContents(read(CONTENTS));
+const sections = [];
+for (const section of readContents(read(CONTENTS))) {
+  sections.push(section);
+  // The reference of the npm packages exists only on the site, and follows that of the HTTP API.
+  if (section.title === "HTTP API") sections.push(await generateNodeApi(root));
+}
 const start = {
   title: "Documentation",
   description: "",

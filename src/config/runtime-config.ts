@@ -245,21 +245,31 @@ export interface RuntimeConfig {
   readonly locality: { readonly region: string; readonly zone: string };
   /** Whether changed configuration files are reloaded without a request. */
   readonly autoReload: boolean;
-  /** The ports of the agent. -1 disables a listener. */
+  /** The ports on which the agent listens. A disabled port is -1. */
   readonly ports: {
+    /** The port for DNS queries, over UDP and TCP. */
     readonly dns: number;
+    /** The port of the HTTP API and the web UI. */
     readonly http: number;
+    /** The port of the HTTP API and the web UI, with TLS. */
     readonly https: number;
+    /** The port of the gRPC services for proxies. */
     readonly grpc: number;
+    /** The port of the gRPC services for proxies and peers, with TLS. */
     readonly grpcTls: number;
+    /** The port for gossip with the agents of this datacenter. */
     readonly serfLan: number;
+    /** The port for gossip with the servers of all datacenters. */
     readonly serfWan: number;
+    /** The port on which a server receives RPC calls and Raft messages. */
     readonly server: number;
     /** Range of the ports of sidecars that define none; -1: there is no range. */
     readonly sidecarMin: number;
+    /** The last port of the range for sidecars. */
     readonly sidecarMax: number;
     /** Ports on which proxies expose checks. */
     readonly exposeMin: number;
+    /** The last port on which proxies expose checks. */
     readonly exposeMax: number;
   };
   /**

@@ -20,6 +20,7 @@ import {
 } from "../platform/index.ts";
 import type { Settings } from "./settings.ts";
 
+/** The settings of an embedded agent. */
 export interface AgentOptions {
   /**
    * `dev` (default): a datacenter of its own, in memory, on free ports, reachable only from this
@@ -41,18 +42,32 @@ export interface AgentOptions {
    */
   readonly onEnd?: (reason: EndReason) => void;
 }
-export type EndReason = Readonly<{ kind: "left" } | { kind: "failed"; message: string }>;
+/** The reason why an agent has stopped by itself: it has left its cluster, or it has failed. */
+export type EndReason =
+  | Readonly<{
+      /** The agent has left its cluster, because a request asked for that. */
+      kind: "left";
+    }>
+  | Readonly<{
+      /** The agent cannot continue. */
+      kind: "failed";
+      /** The text that describes the failure. */
+      message: string;
+    }>;
 
+/** An agent that runs inside this process. */
 export interface EmbeddedAgent extends AsyncDisposable {
   /** A client of this agent's API. */
   readonly client: Client;
-  /** `http://127.0.0.1:8500` */
+  /** The URL of the agent's API, such as `http://127.0.0.1:8500`. */
   readonly httpAddress: string;
+  /** The name of the agent's node in its cluster. */
   readonly nodeName: string;
+  /** The UUID of the agent's node. */
   readonly nodeId: string;
-  /** All ports in use. -1: disabled. */
+  /** The ports on which the agent listens. A disabled port is -1. */
   readonly ports: RuntimeConfig["ports"];
-  /** `host:port`, for `retry_join` of other agents. */
+  /** The agent's gossip address as `host:port`, which other agents can name in `retry_join`. */
   readonly joinAddress: string;
   /** Stops the agent as SIGTERM does: a client leaves its pool, a server stays a member. */
   close(): Promise<void>;

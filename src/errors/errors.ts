@@ -28,18 +28,23 @@ export const ERRORS = {
   "wire/malformed": { status: 400, text: "Malformed bytes" },
 } as const;
 
+/** The kinds of errors that a caller can handle, such as `config/invalid`. */
 export type ErrorCode = keyof typeof ERRORS;
 
 /**
- * An expected failure with a code. `message` is `detail` if given, otherwise the text of the code.
+ * An expected failure, such as an invalid setting. Its `code` says which kind it is, and its
+ * `message` is the given detail or else the text of that code.
  */
 export class RollcallError extends Error {
+  /** The kind of the error. */
   readonly code: ErrorCode;
+  /** Creates an error. `detail` replaces the usual text of the code. */
   constructor(code: ErrorCode, detail?: string, options?: ErrorOptions) {
     super(detail ?? ERRORS[code].text, options);
     this.name = "RollcallError";
     this.code = code;
   }
+  /** The HTTP status with which the API reports this error. */
   get status(): number {
     return ERRORS[this.code].status;
   }

@@ -23,12 +23,30 @@ import type {
 import type { Options } from "../request.ts";
 import type { Transport } from "../transport.ts";
 
+/**
+ * Access control. A request presents a token, and the policies of that token say what the request
+ * may do.
+ *
+ * @example
+ *   ```ts
+ *   const { ID } = await client.acl.policy.create({
+ *     Name: "read-app",
+ *     Rules: 'key_prefix "app/" { policy = "read" }',
+ *   });
+ *   const { SecretID } = await client.acl.token.create({ Policies: [{ ID }] });
+ *   ```;
+ */
 export class Acl {
   readonly #transport: Transport;
+  /** The tokens, which requests present. */
   readonly token: AclTokens;
+  /** The policies, which are named sets of rules. */
   readonly policy: AclPolicies;
+  /** The roles, which are named sets of policies. */
   readonly role: AclRoles;
+  /** The auth methods, which are the identity providers that logins can use. */
   readonly authMethod: AclAuthMethods;
+  /** The binding rules, which say what the token of a login may do. */
   readonly bindingRule: AclBindingRules;
 
   constructor(transport: Transport) {
@@ -85,14 +103,14 @@ export class Acl {
   }
 
   /**
-   * Returns which rule allows or denies an access: `{ resource: "key", name: "a", access: "write"
-   * }`.
+   * Returns the rule that allows or denies an access, such as a write of the key `a`. Needs
+   * `acl:read` to explain another token than that of the client.
    */
   async explain(options: Options<"GET /v1/acl/explain">): Promise<ACLExplanation> {
     return (await this.#transport.call("GET /v1/acl/explain", options)).value;
   }
 
-  /** Lists the tokens that allow an access. */
+  /** Returns the tokens that allow an access. Needs `acl:read`. */
   async tokensWithPermission(
     options: Options<"GET /v1/acl/explain/tokens">,
   ): Promise<readonly ACLExplanation[]> {
@@ -100,8 +118,10 @@ export class Acl {
   }
 
   /**
-   * Records what a token uses, until `for` has passed after the last call. Returns the smallest
-   * policy since the start.
+   * Records which permissions a token uses, until the duration `for` has passed after the last
+   * call. Needs `acl:write`.
+   *
+   * @returns the smallest policy that allows all requests since the start of the recording
    */
   async record(
     accessor: string,
@@ -114,13 +134,23 @@ export class Acl {
   /**
    * Deletes the client's token.
    *
-   * @throws {ApiError} if a login did not create it
+   * @throws {ApiError} if the token does not come from a login
    */
   async logout(options: Options<"POST /v1/acl/logout"> = {}): Promise<void> {
     await this.#transport.call("POST /v1/acl/logout", options);
   }
 }
 
+/**
+ * The tokens. Each has a secret, which requests present, and a public ID, its accessor. Reads need
+ * `acl:read`, and writes need `acl:write`.
+ *
+ * @example
+ *   ```ts
+ *   const token = await client.acl.token.create({ Policies: [{ Name: "read-app" }] });
+ *   await client.acl.token.delete(token.AccessorID);
+ *   ```;
+ */
 export class AclTokens {
   readonly #transport: Transport;
 
@@ -128,11 +158,12 @@ export class AclTokens {
     this.#transport = transport;
   }
 
+  /** Returns all tokens. */
   async list(options: Options<"GET /v1/acl/tokens"> = {}): Promise<readonly ACLTokenListStub[]> {
     return (await this.#transport.call("GET /v1/acl/tokens", options)).value ?? [];
   }
 
-  /** @returns the token with its secret */
+  /** Creates a token, and returns it with its accessor and its secret. */
   async create(
     token: ACLTokenInput,
     options: Options<"PUT /v1/acl/token"> = {},
@@ -140,12 +171,16 @@ export class AclTokens {
     return (await this.#transport.call("PUT /v1/acl/token", { ...options, body: token })).value;
   }
 
-  /** Returns the client's own token. */
+  /** Returns the client's own token. Needs no permission. */
   async self(options: Options<"GET /v1/acl/token/self"> = {}): Promise<ACLToken> {
     return (await this.#transport.call("GET /v1/acl/token/self", options)).value;
   }
 
-  /** @throws {ApiError} `ACL not found` for an unknown accessor */
+  /**
+   * Returns the token with an accessor.
+   *
+   * @throws {ApiError} `ACL not found` for an unknown accessor
+   */
   async get(
     accessor: string,
     options: Options<"GET /v1/acl/token/:accessor"> = {},
@@ -154,7 +189,10 @@ export class AclTokens {
     return (await this.#transport.call("GET /v1/acl/token/:accessor", request)).value;
   }
 
-  /** Replaces everything except the IDs, the locality and the expiration. */
+  /**
+   * Replaces all fields of a token except its IDs, its locality and its expiration, and returns the
+   * changed token.
+   */
   async update(
     accessor: string,
     token: ACLTokenInput,
@@ -164,7 +202,7 @@ export class AclTokens {
     return (await this.#transport.call("PUT /v1/acl/token/:accessor", request)).value;
   }
 
-  /** Creates a token with the same permissions. */
+  /** Creates a token with the same permissions as another one, and returns the new token. */
   clone(
     accessor: string,
     description = "",
@@ -173,6 +211,10 @@ export class AclTokens {
     return this.update(`${accessor}/clone`, { Description: description }, options);
   }
 
+  /**
+   * Deletes a token. An agent that has cached the token can accept it until `acl.token_ttl` has
+   * passed.
+   */
   async delete(
     accessor: string,
     options: Options<"DELETE /v1/acl/token/:accessor"> = {},
@@ -182,6 +224,15 @@ export class AclTokens {
   }
 }
 
+/**
+ * The policies: named sets of rules that allow or deny access. Reads need `acl:read`, and writes
+ * need `acl:write`.
+ *
+ * @example
+ *   ```ts
+ *   const { Rules } = await client.acl.policy.getByName("global-management");
+ *   ```;
+ */
 export class AclPolicies {
   readonly #transport: Transport;
 
@@ -189,10 +240,16 @@ export class AclPolicies {
     this.#transport = transport;
   }
 
+  /** Returns all policies, without their rules. */
   async list(options: Options<"GET /v1/acl/policies"> = {}): Promise<readonly ACLPolicyListStub[]> {
     return (await this.#transport.call("GET /v1/acl/policies", options)).value ?? [];
   }
 
+  /**
+   * Creates a policy, and returns it with its ID.
+   *
+   * @throws {ApiError} if the name is in use, or the rules are invalid
+   */
   async create(
     policy: ACLPolicyInput,
     options: Options<"PUT /v1/acl/policy"> = {},
@@ -200,13 +257,21 @@ export class AclPolicies {
     return (await this.#transport.call("PUT /v1/acl/policy", { ...options, body: policy })).value;
   }
 
-  /** @throws {ApiError} `ACL not found` for an unknown ID */
+  /**
+   * Returns the policy with an ID.
+   *
+   * @throws {ApiError} `ACL not found` for an unknown ID
+   */
   async get(id: string, options: Options<"GET /v1/acl/policy/:policy"> = {}): Promise<ACLPolicy> {
     const request = { ...options, path: id };
     return (await this.#transport.call("GET /v1/acl/policy/:policy", request)).value;
   }
 
-  /** @throws {ApiError} `ACL not found` for an unknown name */
+  /**
+   * Returns the policy with a name.
+   *
+   * @throws {ApiError} `ACL not found` for an unknown name
+   */
   async getByName(
     name: string,
     options: Options<"GET /v1/acl/policy/name/:name"> = {},
@@ -215,6 +280,9 @@ export class AclPolicies {
     return (await this.#transport.call("GET /v1/acl/policy/name/:name", request)).value;
   }
 
+  /**
+   * Replaces a policy, and returns the changed policy. The new rules apply to all of its tokens.
+   */
   async update(
     id: string,
     policy: ACLPolicyInput,
@@ -230,6 +298,15 @@ export class AclPolicies {
   }
 }
 
+/**
+ * The roles: named sets of policies, which several tokens can share. Reads need `acl:read`, and
+ * writes need `acl:write`.
+ *
+ * @example
+ *   ```ts
+ *   await client.acl.role.create({ Name: "developer", Policies: [{ Name: "read-app" }] });
+ *   ```;
+ */
 export class AclRoles {
   readonly #transport: Transport;
 
@@ -237,15 +314,21 @@ export class AclRoles {
     this.#transport = transport;
   }
 
+  /** Returns all roles. */
   async list(options: Options<"GET /v1/acl/roles"> = {}): Promise<readonly ACLRole[]> {
     return (await this.#transport.call("GET /v1/acl/roles", options)).value ?? [];
   }
 
+  /**
+   * Creates a role, and returns it with its ID.
+   *
+   * @throws {ApiError} if the name is in use, or one of its policies is unknown
+   */
   async create(role: ACLRoleInput, options: Options<"PUT /v1/acl/role"> = {}): Promise<ACLRole> {
     return (await this.#transport.call("PUT /v1/acl/role", { ...options, body: role })).value;
   }
 
-  /** Returns undefined for an unknown ID. */
+  /** Returns the role with an ID, or undefined if there is none. */
   async get(
     id: string,
     options: Options<"GET /v1/acl/role/:role"> = {},
@@ -254,7 +337,7 @@ export class AclRoles {
     return answer.status === 404 ? undefined : answer.value;
   }
 
-  /** Returns undefined for an unknown name. */
+  /** Returns the role with a name, or undefined if there is none. */
   async getByName(
     name: string,
     options: Options<"GET /v1/acl/role/name/:name"> = {},
@@ -264,6 +347,7 @@ export class AclRoles {
     return answer.status === 404 ? undefined : answer.value;
   }
 
+  /** Replaces a role, and returns the changed role. */
   async update(
     id: string,
     role: ACLRoleInput,
@@ -273,11 +357,21 @@ export class AclRoles {
     return (await this.#transport.call("PUT /v1/acl/role/:role", request)).value;
   }
 
+  /** Deletes a role. The tokens with this role lose its permissions. */
   async delete(id: string, options: Options<"DELETE /v1/acl/role/:role"> = {}): Promise<void> {
     await this.#transport.call("DELETE /v1/acl/role/:role", { ...options, path: id });
   }
 }
 
+/**
+ * The auth methods: the identity providers, such as Kubernetes, whose identities can log in. Reads
+ * need `acl:read`, and writes need `acl:write`.
+ *
+ * @example
+ *   ```ts
+ *   const names = (await client.acl.authMethod.list()).map(({ Name }) => Name);
+ *   ```;
+ */
 export class AclAuthMethods {
   readonly #transport: Transport;
 
@@ -285,13 +379,14 @@ export class AclAuthMethods {
     this.#transport = transport;
   }
 
+  /** Returns all auth methods, without their settings. */
   async list(
     options: Options<"GET /v1/acl/auth-methods"> = {},
   ): Promise<readonly ACLAuthMethodListStub[]> {
     return (await this.#transport.call("GET /v1/acl/auth-methods", options)).value ?? [];
   }
 
-  /** Creates or replaces an auth method. */
+  /** Creates or replaces an auth method, and returns it. */
   async set(
     method: ACLAuthMethodInput,
     options: Options<"PUT /v1/acl/auth-method"> = {},
@@ -300,7 +395,7 @@ export class AclAuthMethods {
     return (await this.#transport.call("PUT /v1/acl/auth-method", request)).value;
   }
 
-  /** Returns undefined for an unknown name. */
+  /** Returns an auth method with its settings, or undefined for an unknown name. */
   async get(
     name: string,
     options: Options<"GET /v1/acl/auth-method/:method"> = {},
@@ -319,6 +414,19 @@ export class AclAuthMethods {
   }
 }
 
+/**
+ * The binding rules, which give roles and identities to the token of a login. Reads need
+ * `acl:read`, and writes need `acl:write`.
+ *
+ * @example
+ *   ```ts
+ *   await client.acl.bindingRule.create({
+ *     AuthMethod: "company",
+ *     BindType: "role",
+ *     BindName: "developer",
+ *   });
+ *   ```;
+ */
 export class AclBindingRules {
   readonly #transport: Transport;
 
@@ -326,12 +434,14 @@ export class AclBindingRules {
     this.#transport = transport;
   }
 
+  /** Returns all binding rules, or with `authmethod` those of one auth method. */
   async list(
     options: Options<"GET /v1/acl/binding-rules"> = {},
   ): Promise<readonly ACLBindingRule[]> {
     return (await this.#transport.call("GET /v1/acl/binding-rules", options)).value ?? [];
   }
 
+  /** Creates a binding rule, and returns it with its ID. */
   async create(
     rule: ACLBindingRuleInput,
     options: Options<"PUT /v1/acl/binding-rule"> = {},
@@ -340,7 +450,7 @@ export class AclBindingRules {
     return (await this.#transport.call("PUT /v1/acl/binding-rule", request)).value;
   }
 
-  /** Returns undefined for an unknown ID. */
+  /** Returns the binding rule with an ID, or undefined if there is none. */
   async get(
     id: string,
     options: Options<"GET /v1/acl/binding-rule/:rule"> = {},
@@ -350,6 +460,7 @@ export class AclBindingRules {
     return answer.status === 404 ? undefined : answer.value;
   }
 
+  /** Replaces a binding rule, and returns the changed rule. It applies to later logins. */
   async update(
     id: string,
     rule: ACLBindingRuleInput,
@@ -359,6 +470,7 @@ export class AclBindingRules {
     return (await this.#transport.call("PUT /v1/acl/binding-rule/:rule", request)).value;
   }
 
+  /** Deletes a binding rule. The tokens of earlier logins keep their permissions. */
   async delete(
     id: string,
     options: Options<"DELETE /v1/acl/binding-rule/:rule"> = {},

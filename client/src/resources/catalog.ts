@@ -10,9 +10,19 @@ import type { CallOptions, Options } from "../request.ts";
 import type { Transport } from "../transport.ts";
 import { watch, type Watch, type WatchOptions } from "../watch.ts";
 
-/** Tags by service name. */
+/** The tags of all instances of each service, by the name of the service. */
 export type ServiceTags = Readonly<Record<string, readonly string[]>>;
 
+/**
+ * The nodes and services of a datacenter, regardless of their health. A read omits the nodes for
+ * which the token lacks `node:read`, and the services for which it lacks `service:read`.
+ *
+ * @example
+ *   ```ts
+ *   const services = await client.catalog.services();
+ *   const instances = await client.catalog.service("web", { dc: "dc2" });
+ *   ```;
+ */
 export class Catalog {
   readonly #transport: Transport;
 
@@ -20,15 +30,17 @@ export class Catalog {
     this.#transport = transport;
   }
 
-  /** Sorted by round-trip time. */
+  /** Returns the names of all datacenters, with the nearest first. Needs no permission. */
   async datacenters(options: CallOptions = {}): Promise<readonly string[]> {
     return (await this.#transport.call("GET /v1/catalog/datacenters", options)).value ?? [];
   }
 
+  /** Returns the nodes for which the token has `node:read`. */
   async nodes(options: Options<"GET /v1/catalog/nodes"> = {}): Promise<readonly Node[]> {
     return (await this.#transport.call("GET /v1/catalog/nodes", options)).value ?? [];
   }
 
+  /** Returns the names and tags of the services for which the token has `service:read`. */
   async services(options: Options<"GET /v1/catalog/services"> = {}): Promise<ServiceTags> {
     return tagsOf((await this.#transport.call("GET /v1/catalog/services", options)).value);
   }
@@ -40,6 +52,10 @@ export class Catalog {
     return watch(this.#transport, "GET /v1/catalog/services", options, tagsOf);
   }
 
+  /**
+   * Returns the instances of a service, including the failing ones; an empty list for an unknown
+   * service. To find an instance to call, use {@link Health.service}.
+   */
   async service(
     name: string,
     options: Options<"GET /v1/catalog/service/:service"> = {},
@@ -48,7 +64,9 @@ export class Catalog {
     return (await this.#transport.call("GET /v1/catalog/service/:service", request)).value ?? [];
   }
 
-  /** Returns undefined for an unknown node. */
+  /**
+   * Returns a node with its services, or undefined if the node is unknown or hidden from the token.
+   */
   async node(
     name: string,
     options: Options<"GET /v1/catalog/node-services/:node"> = {},
@@ -60,12 +78,17 @@ export class Catalog {
 
   /**
    * Registers a node without an agent, and its services. For services of an agent, use
-   * `client.agent.register`.
+   * `client.agent.register`. Needs `node:write` to create or change the node, and `service:write`
+   * for its service.
    */
   async register(registration: RegisterRequest, options: CallOptions = {}): Promise<void> {
     await this.#transport.call("PUT /v1/catalog/register", { ...options, body: registration });
   }
 
+  /**
+   * Removes a node with all of its services, or one of its services or checks. An agent that runs
+   * on the node registers them again. Needs `node:write`, or `service:write` for a service.
+   */
   async deregister(registration: DeregisterRequest, options: CallOptions = {}): Promise<void> {
     await this.#transport.call("PUT /v1/catalog/deregister", { ...options, body: registration });
   }

@@ -4,6 +4,15 @@ import type { Options } from "../request.ts";
 import type { Transport } from "../transport.ts";
 import type { Value } from "./kv.ts";
 
+/**
+ * User events: short messages that gossip carries to all agents, without a guarantee of delivery.
+ *
+ * @example
+ *   ```ts
+ *   await client.event.fire("deploy", "v2");
+ *   const events = await client.event.list({ name: "deploy" });
+ *   ```;
+ */
 export class Events {
   readonly #transport: Transport;
 
@@ -11,6 +20,7 @@ export class Events {
     this.#transport = transport;
   }
 
+  /** Sends an event of at most 512 bytes, and returns it with its ID. Needs `event:write`. */
   async fire(
     name: string,
     payload: Value = "",
@@ -20,7 +30,10 @@ export class Events {
     return (await this.#transport.call("PUT /v1/event/fire/:name", request)).value;
   }
 
-  /** Returns the latest events that the agent received, oldest first. `Payload` is base64. */
+  /**
+   * Returns the latest events that the agent received, oldest first. `Payload` is base64. Omits the
+   * events for which the token lacks `event:read`.
+   */
   async list(options: Options<"GET /v1/event/list"> = {}): Promise<readonly UserEvent[]> {
     return (await this.#transport.call("GET /v1/event/list", options)).value ?? [];
   }

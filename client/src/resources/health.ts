@@ -4,8 +4,20 @@ import type { Options } from "../request.ts";
 import type { Transport } from "../transport.ts";
 import { watch, type Watch, type WatchOptions } from "../watch.ts";
 
+/** The options of a lookup of instances, such as `passing`, `tag` and `dc`. */
 export type InstanceOptions = Omit<Options<"GET /v1/health/service/:service">, "explain">;
 
+/**
+ * The services and nodes of a datacenter, with the results of their checks. A read omits the nodes
+ * for which the token lacks `node:read`, and the services for which it lacks `service:read`. An
+ * unknown name yields an empty list.
+ *
+ * @example
+ *   ```ts
+ *   const instances = await client.health.service("web", { passing: true });
+ *   const ports = instances.map(({ Service }) => Service.Port);
+ *   ```;
+ */
 export class Health {
   readonly #transport: Transport;
 

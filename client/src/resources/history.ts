@@ -11,6 +11,16 @@ type ListOptions = Options<"GET /v1/history">;
 /** Loads at the first use, so that web pages start without it. */
 const loadUndo = () => import("../undo.ts");
 
+/**
+ * The recent changes of a datacenter, with their times and authors. A token sees the changes of the
+ * records that it may read. Consul has no history.
+ *
+ * @example
+ *   ```ts
+ *   const plan = await client.history.planUndo(1234);
+ *   await client.history.undo(plan);
+ *   ```;
+ */
 export class History {
   readonly #transport: Transport;
 
@@ -19,14 +29,14 @@ export class History {
   }
 
   /**
-   * Returns one page, newest change first. It can be empty although more follow: pass its `Next` as
-   * `before`.
+   * Returns one page of changes, with the newest first. A page can be empty although more follow,
+   * so continue while it has a `Next`, and pass that as `before`.
    */
   async list(options: ListOptions = {}): Promise<HistoryPage> {
     return (await this.#transport.call("GET /v1/history", options)).value;
   }
 
-  /** Yields all pages. */
+  /** Yields all pages of {@link list}, with the newest first. */
   async *pages(options: ListOptions = {}): AsyncGenerator<HistoryPage, void> {
     let page = await this.list(options);
     for (yield page; page.Next; yield page) {
@@ -34,7 +44,10 @@ export class History {
     }
   }
 
-  /** Deletes the history on all servers. Those in `Missing` still have theirs. */
+  /**
+   * Deletes the history on all servers. The servers that the result lists in `Missing` still have
+   * theirs. Needs `acl:write`.
+   */
   async purge(options: Options<"DELETE /v1/history"> = {}): Promise<HistoryPurge> {
     return (await this.#transport.call("DELETE /v1/history", options)).value;
   }

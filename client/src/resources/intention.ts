@@ -12,6 +12,16 @@ type PairOptions<M extends "GET" | "PUT" | "DELETE"> = Omit<
   "source" | "destination"
 >;
 
+/**
+ * The intentions of the service mesh. Each allows or denies the connections from a source service
+ * to a destination service.
+ *
+ * @example
+ *   ```ts
+ *   await client.intention.set("web", "db", { Action: "allow" });
+ *   const isAllowed = await client.intention.check("web", "db");
+ *   ```;
+ */
 export class Intentions {
   readonly #transport: Transport;
 
@@ -19,13 +29,17 @@ export class Intentions {
     this.#transport = transport;
   }
 
-  /** Those with the highest precedence come first. */
+  /**
+   * Returns the intentions in the order of their precedence, with the highest first. Omits an
+   * intention unless the token has `intention:read` for its source or its destination.
+   */
   async list(options: Options<"GET /v1/connect/intentions"> = {}): Promise<readonly Intention[]> {
     return (await this.#transport.call("GET /v1/connect/intentions", options)).value ?? [];
   }
 
   /**
    * Returns the intention with exactly these names, which can be `*`; undefined if there is none.
+   * Needs `intention:read` for the source or the destination.
    */
   async get(
     source: string,
@@ -37,7 +51,10 @@ export class Intentions {
       ?.value;
   }
 
-  /** Creates or replaces an intention. It has an `Action`, or `Permissions` for HTTP requests. */
+  /**
+   * Creates or replaces an intention. It has an `Action`, or `Permissions` for HTTP requests. Needs
+   * `intention:write` for the destination.
+   */
   async set(
     source: string,
     destination: string,
@@ -48,6 +65,9 @@ export class Intentions {
     await this.#transport.call("PUT /v1/connect/intentions/exact", request);
   }
 
+  /**
+   * Deletes the intention with exactly these names. Needs `intention:write` for the destination.
+   */
   async delete(
     source: string,
     destination: string,
@@ -57,7 +77,11 @@ export class Intentions {
     await this.#transport.call("DELETE /v1/connect/intentions/exact", request);
   }
 
-  /** Returns whether a connection is allowed. False also if permissions decide for each request. */
+  /**
+   * Returns whether the source may connect to the destination. It is false also if the intention
+   * has `Permissions`, which decide about each HTTP request. Needs `service:read` for the
+   * destination.
+   */
   async check(
     source: string,
     destination: string,

@@ -4,6 +4,7 @@ import type { CallOptions, Options } from "../request.ts";
 import type { Answer, Transport } from "../transport.ts";
 import { watch, type Watch, type WatchOptions } from "../watch.ts";
 
+/** The value to store under a key. A string is stored as UTF-8. */
 export type Value = string | Uint8Array;
 type ReadOptions = Pick<Options<"GET /v1/kv/:key">, "dc" | "index" | "wait"> & CallOptions;
 /** A part of a list. Agents of Consul return the whole list. */
@@ -23,24 +24,43 @@ export function formatFlags(flags: Flags): string {
   throw new RangeError(`the flags ${flags} are not exact: pass a bigint, such as entry.exactFlags`);
 }
 
+/**
+ * A key with its value, and with the state of its lock.
+ *
+ * @example
+ *   ```ts
+ *   const entry = await client.kv.get("app/color");
+ *   const color = entry?.text() ?? "green";
+ *   ```;
+ */
 export class KvEntry {
+  /** The whole name of the key, such as `app/color`. */
   readonly Key: string;
+  /** The bytes of the value. {@link text} and {@link json} decode them. */
   readonly Value: Uint8Array;
-  /** Rounded from 2^53 on, as for locks: see `exactFlags`. */
+  /**
+   * A number that the writer has stored with the key. From 2^53 on it is rounded, and only
+   * {@link exactFlags} is exact.
+   */
   readonly Flags: number;
   /**
    * Number of times that the lock was acquired since the last write without it. Not a fencing
    * token: see `Lock.fence`.
    */
   readonly LockIndex: number;
-  /** ID of the session that holds the lock. */
+  /** The ID of the session that holds the lock, or undefined if the key is not locked. */
   readonly Session: string | undefined;
+  /** The Raft index of the write that created the key. */
   readonly CreateIndex: number;
-  /** Compared by `cas`. */
+  /** The Raft index of the last write of the key, which {@link Kv.cas} compares. */
   readonly ModifyIndex: number;
   readonly #exactFlags: bigint;
 
-  /** @param entry its `ExactFlags` are added by transport.ts */
+  /**
+   * Decodes an entry of the HTTP API.
+   *
+   * @param entry the entry; the client adds `ExactFlags` while it parses the response
+   */
   constructor(entry: DirEntry & { readonly ExactFlags?: string }) {
     this.#exactFlags = BigInt(entry.ExactFlags ?? entry.Flags);
     this.Key = entry.Key;
@@ -52,15 +72,21 @@ export class KvEntry {
     this.ModifyIndex = entry.ModifyIndex;
   }
 
+  /** The number of {@link Flags} with all of its 64 bits. */
   get exactFlags(): bigint {
     return this.#exactFlags;
   }
 
+  /** Returns the value as text, decoded from UTF-8. */
   text(): string {
     return new TextDecoder().decode(this.Value);
   }
 
-  /** @throws {SyntaxError} */
+  /**
+   * Returns the value, parsed as JSON.
+   *
+   * @throws {SyntaxError} if the value is not valid JSON
+   */
   json(): unknown {
     return JSON.parse(this.text());
   }
@@ -68,13 +94,26 @@ export class KvEntry {
 
 /** A value that a key has, or had. */
 export interface KvVersion {
-  /** undefined if the key was deleted. Its indexes are those of the write. */
+  /** The key as this write left it, or undefined if the write deleted the key. */
   readonly entry: KvEntry | undefined;
+  /** The Raft index of the write. */
   readonly index: number;
-  /** Of the write, as in RFC 3339; undefined if the servers do not know it. */
+  /**
+   * The time of the write in the format of RFC 3339, or undefined if the servers do not know it.
+   */
   readonly time: string | undefined;
 }
 
+/**
+ * The key/value store. Reads need `key:read`, and writes need `key:write`. A read of a prefix omits
+ * the keys that the token may not read.
+ *
+ * @example
+ *   ```ts
+ *   await client.kv.put("app/color", "green");
+ *   for await (const entry of client.kv.watch("app/color")) console.log(entry?.text());
+ *   ```;
+ */
 export class Kv {
   readonly #transport: Transport;
 
@@ -82,7 +121,7 @@ export class Kv {
     this.#transport = transport;
   }
 
-  /** Returns undefined if the key does not exist. */
+  /** Returns the entry of a key, or undefined if the key does not exist. */
   async get(key: string, options: ReadOptions = {}): Promise<KvEntry | undefined> {
     return entryOf((await this.#read({ ...options, path: key })).value);
   }
@@ -116,8 +155,8 @@ export class Kv {
   }
 
   /**
-   * Returns the last versions of a key, latest first. Needs the permission to write it. Servers of
-   * Consul keep none, and the list is then empty.
+   * Returns the last versions of a key, with the latest first. Needs `key:write`. Servers of Consul
+   * keep no versions, so they return an empty list.
    */
   async versions(key: string, options: ReadOptions = {}): Promise<readonly KvVersion[]> {
     const { value, status } = await this.#read({ ...options, path: key, versions: true });
@@ -126,8 +165,11 @@ export class Kv {
   }
 
   /**
+   * Creates a key, or replaces its value.
+   *
    * @param options with `ttl`, such as `30s`, the servers delete the key after this time, unless it
    *   is written again
+   * @throws {ApiError} with status 413 if the value is too large
    */
   async put(
     key: string,
@@ -153,8 +195,8 @@ export class Kv {
   }
 
   /**
-   * Writes only while the lock of the key `lock` is held that was acquired with the number `fence`:
-   * see `Lock.put`.
+   * Writes a value only while the lock of the key `lock` is still held under the number `fence`.
+   * {@link Lock.put} passes both for you. Also needs `key:read` for the lock.
    *
    * @returns whether the value was written
    */
@@ -168,9 +210,11 @@ export class Kv {
   }
 
   /**
-   * Writes the value and acquires the lock for a session. `client.lock` also manages the session.
-   * With `wait`, the servers wait for the lock, in the order of the requests; those of Consul do
-   * not wait.
+   * Writes the value and acquires the lock of the key for a session. {@link Client.lock} also
+   * manages the session. With `wait`, Rollcall's servers wait for the lock, in the order of the
+   * requests; Consul's servers do not wait.
+   *
+   * @returns whether the session now holds the lock
    */
   acquire(
     key: string,
@@ -181,7 +225,11 @@ export class Kv {
     return this.#write(key, value, { ...options, acquire: session });
   }
 
-  /** @returns whether the session held the lock */
+  /**
+   * Writes the value and releases the lock of the key, if the session holds that lock.
+   *
+   * @returns whether the session held the lock
+   */
   release(
     key: string,
     value: Value,
@@ -191,11 +239,12 @@ export class Kv {
     return this.#write(key, value, { ...options, release: session });
   }
 
+  /** Deletes a key. Deleting a missing key is no error. */
   async delete(key: string, options: { readonly dc?: string } & CallOptions = {}): Promise<void> {
     await this.#transport.call("DELETE /v1/kv/:key", { ...options, path: key });
   }
 
-  /** Deletes all keys with the prefix. */
+  /** Deletes all keys with the prefix. Needs `key:write` for the whole prefix. */
   async deleteTree(
     prefix: string,
     options: { readonly dc?: string } & CallOptions = {},
@@ -203,12 +252,15 @@ export class Kv {
     await this.#transport.call("DELETE /v1/kv/:key", { ...options, path: prefix, recurse: true });
   }
 
-  /** Watches a key. */
+  /**
+   * Yields the entry of a key at once and after each change; undefined while the key does not
+   * exist.
+   */
   watch(key: string, options: ReadOptions & WatchOptions = {}): Watch<KvEntry | undefined> {
     return watch(this.#transport, "GET /v1/kv/:key", { ...options, path: key }, entryOf);
   }
 
-  /** Watches all keys with the prefix. */
+  /** Yields all entries with the prefix, at once and after each change of one of them. */
   watchTree(prefix: string, options: ReadOptions & WatchOptions = {}): Watch<readonly KvEntry[]> {
     const request = { ...options, path: prefix, recurse: true };
     return watch(this.#transport, "GET /v1/kv/:key", request, entriesOf);

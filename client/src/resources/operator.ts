@@ -14,6 +14,15 @@ import type {
 import type { Options } from "../request.ts";
 import type { Transport } from "../transport.ts";
 
+/**
+ * The operation of the servers. Reads need `operator:read`, and writes need `operator:write`,
+ * unless a method names another permission.
+ *
+ * @example
+ *   ```ts
+ *   const { Healthy, FailureTolerance } = await client.operator.health();
+ *   ```;
+ */
 export class Operator {
   readonly #transport: Transport;
 
@@ -21,7 +30,7 @@ export class Operator {
     this.#transport = transport;
   }
 
-  /** Returns the Raft configuration. */
+  /** Returns the servers of the Raft configuration, with their roles. */
   async raftServers(
     options: Options<"GET /v1/operator/raft/configuration"> = {},
   ): Promise<readonly RaftServer[]> {
@@ -46,13 +55,18 @@ export class Operator {
     await this.#transport.call("DELETE /v1/operator/raft/peer", options);
   }
 
+  /** Returns the settings of autopilot, which adds new servers and removes failed ones. */
   async autopilot(
     options: Options<"GET /v1/operator/autopilot/configuration"> = {},
   ): Promise<AutopilotConfiguration> {
     return (await this.#transport.call("GET /v1/operator/autopilot/configuration", options)).value;
   }
 
-  /** @returns false if `cas` is set and the configuration has changed since */
+  /**
+   * Replaces the settings of autopilot.
+   *
+   * @returns false if `cas` is set, and the settings have changed since that index
+   */
   async configureAutopilot(
     configuration: AutopilotConfigurationInput,
     options: Options<"PUT /v1/operator/autopilot/configuration"> = {},
@@ -80,7 +94,7 @@ export class Operator {
     return (await this.#transport.call("GET /v1/operator/backup", options)).value;
   }
 
-  /** Compares the state of all servers. Rollcall only. */
+  /** Compares the state of all servers. Rollcall only. Needs `acl:write`. */
   async verify(options: Options<"PUT /v1/operator/verify"> = {}): Promise<Verification> {
     return (await this.#transport.call("PUT /v1/operator/verify", options)).value;
   }
@@ -95,7 +109,7 @@ export class Operator {
     return (await this.#transport.call("GET /v1/operator/top", request)).value;
   }
 
-  /** Returns the gossip encryption keys of each pool. */
+  /** Returns the gossip encryption keys of each pool. Needs `keyring:read`. */
   async gossipKeys(
     options: Options<"GET /v1/operator/keyring"> = {},
   ): Promise<readonly KeyringResponse[]> {
@@ -104,7 +118,7 @@ export class Operator {
 
   /**
    * Changes the gossip keys of all members. To rotate them: install a new key, use it, remove the
-   * old one. `key` is base64.
+   * old one. `key` is base64. Needs `keyring:write`.
    */
   async changeGossipKey(
     step: "install" | "use" | "remove",

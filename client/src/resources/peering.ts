@@ -12,6 +12,16 @@ import { unlessMissing } from "../errors.ts";
 import type { Options } from "../request.ts";
 import type { Transport } from "../transport.ts";
 
+/**
+ * The connections to other clusters, over which each cluster shares the services that it exports.
+ * Reads need `peering:read`, and writes need `peering:write`.
+ *
+ * @example
+ *   ```ts
+ *   const PeeringToken = await east.peering.generateToken({ PeerName: "west" });
+ *   await west.peering.establish({ PeerName: "east", PeeringToken });
+ *   ```;
+ */
 export class Peerings {
   readonly #transport: Transport;
 
@@ -19,11 +29,12 @@ export class Peerings {
     this.#transport = transport;
   }
 
+  /** Returns all peerings, with their states. */
   async list(options: Options<"GET /v1/peerings"> = {}): Promise<readonly Peering[]> {
     return (await this.#transport.call("GET /v1/peerings", options)).value ?? [];
   }
 
-  /** Returns undefined for an unknown name. */
+  /** Returns the peering with a name, or undefined if there is none. */
   async get(
     name: string,
     options: Options<"GET /v1/peering/:name"> = {},
@@ -41,6 +52,7 @@ export class Peerings {
     return value.PeeringToken;
   }
 
+  /** Connects this cluster to the cluster that has generated the token. */
   async establish(
     body: PeeringEstablishRequest,
     options: Options<"POST /v1/peering/establish"> = {},
@@ -48,12 +60,12 @@ export class Peerings {
     await this.#transport.call("POST /v1/peering/establish", { ...options, body });
   }
 
-  /** The servers then delete what they have imported from the peer. */
+  /** Ends a peering. The servers then delete what they have imported from the peer. */
   async delete(name: string, options: Options<"DELETE /v1/peering/:name"> = {}): Promise<void> {
     await this.#transport.call("DELETE /v1/peering/:name", { ...options, path: name });
   }
 
-  /** Returns the services that this cluster exports, with their peers. */
+  /** Returns the services that this cluster exports, with their peers. Needs `mesh:read`. */
   async exportedServices(
     options: Options<"GET /v1/exported-services"> = {},
   ): Promise<readonly ResolvedExportedService[]> {

@@ -8,6 +8,19 @@ import type {
 import type { Options } from "../request.ts";
 import type { Transport } from "../transport.ts";
 
+/**
+ * The prepared queries: stored lookups of a service, which can fail over to other datacenters. A
+ * query with a name needs `query:read` to be read, and `query:write` to be written.
+ *
+ * @example
+ *   ```ts
+ *   await client.query.create({
+ *     Name: "web",
+ *     Service: { Service: "web", Failover: { NearestN: 2 } },
+ *   });
+ *   const result = await client.query.execute("web");
+ *   ```;
+ */
 export class Queries {
   readonly #transport: Transport;
 
@@ -15,11 +28,12 @@ export class Queries {
     this.#transport = transport;
   }
 
+  /** Returns the queries that the token may read. */
   async list(options: Options<"GET /v1/query"> = {}): Promise<readonly PreparedQuery[]> {
     return (await this.#transport.call("GET /v1/query", options)).value ?? [];
   }
 
-  /** @returns the ID of the query */
+  /** Creates a query, and returns its ID. */
   async create(
     query: PreparedQueryInput,
     options: Options<"POST /v1/query"> = {},
@@ -27,7 +41,7 @@ export class Queries {
     return (await this.#transport.call("POST /v1/query", { ...options, body: query })).value.ID;
   }
 
-  /** Returns undefined for an unknown ID. */
+  /** Returns the query with an ID, or undefined if there is none. */
   async get(
     id: string,
     options: Options<"GET /v1/query/:query"> = {},
@@ -38,6 +52,11 @@ export class Queries {
       : (answer.value as readonly PreparedQuery[] | null)?.[0];
   }
 
+  /**
+   * Replaces the query with an ID.
+   *
+   * @throws {ApiError} for an unknown ID
+   */
   async update(
     id: string,
     query: PreparedQueryInput,
@@ -46,11 +65,16 @@ export class Queries {
     await this.#transport.call("PUT /v1/query/:query", { ...options, path: id, body: query });
   }
 
+  /** Deletes the query with an ID. */
   async delete(id: string, options: Options<"DELETE /v1/query/:query"> = {}): Promise<void> {
     await this.#transport.call("DELETE /v1/query/:query", { ...options, path: id });
   }
 
-  /** Executes a query by name or ID. Returns undefined if it does not exist. */
+  /**
+   * Returns the instances that the query with a name or an ID finds, or undefined if there is no
+   * such query. The token of the query, or else that of the client, must be allowed to read the
+   * instances.
+   */
   async execute(
     query: string,
     options: Options<"GET /v1/query/:query"> = {},

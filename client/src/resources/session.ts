@@ -3,6 +3,17 @@ import type { Session, SessionInput } from "../endpoints.ts";
 import type { Options } from "../request.ts";
 import type { Transport } from "../transport.ts";
 
+/**
+ * The sessions. A session holds locks, and releases them when its node fails or its time to live
+ * (TTL) ends. Reads omit the sessions of nodes for which the token lacks `session:read`, and writes
+ * need `session:write`.
+ *
+ * @example
+ *   ```ts
+ *   const session = await client.session.create({ TTL: "15s" });
+ *   const isLocked = await client.kv.acquire("jobs/leader", "me", session);
+ *   ```;
+ */
 export class Sessions {
   readonly #transport: Transport;
 
@@ -10,7 +21,7 @@ export class Sessions {
     this.#transport = transport;
   }
 
-  /** @returns the ID of the session */
+  /** Creates a session, by default on the agent's node, and returns its ID. */
   async create(
     session: SessionInput = {},
     options: Options<"PUT /v1/session/create"> = {},
@@ -28,7 +39,7 @@ export class Sessions {
   }
 
   /**
-   * Restarts the TTL.
+   * Restarts the time to live of a session.
    *
    * @throws {ApiError} with status 404 if the session has ended
    */
@@ -36,7 +47,7 @@ export class Sessions {
     await this.#transport.call("PUT /v1/session/renew/:session", { ...options, path: id });
   }
 
-  /** Returns undefined if the session has ended. */
+  /** Returns the session with an ID, or undefined if it has ended. */
   async info(
     id: string,
     options: Options<"GET /v1/session/info/:session"> = {},
@@ -45,6 +56,7 @@ export class Sessions {
     return (await this.#transport.call("GET /v1/session/info/:session", request)).value?.[0];
   }
 
+  /** Returns the sessions of all nodes. */
   async list(options: Options<"GET /v1/session/list"> = {}): Promise<readonly Session[]> {
     return (await this.#transport.call("GET /v1/session/list", options)).value ?? [];
   }

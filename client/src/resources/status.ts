@@ -2,7 +2,15 @@
 import type { Options } from "../request.ts";
 import type { Transport } from "../transport.ts";
 
-export class Status {
+/**
+ * The addresses of the leader and of the other servers. These reads need no permission.
+ *
+ * @example
+ *   ```ts
+ *   const hasLeader = (await client.status.leader()) !== undefined;
+ *   ```;
+ */
+export class RaftStatus {
   readonly #transport: Transport;
 
   constructor(transport: Transport) {

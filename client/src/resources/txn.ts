@@ -4,18 +4,44 @@ import type { Options } from "../request.ts";
 import type { Transport } from "../transport.ts";
 import { formatFlags, KvEntry, type Flags, type Value } from "./kv.ts";
 
+/** One operation of a transaction: on a key, a node, a service or a check. */
 export type Operation =
   | Omit<ApiTxnOp, "KV">
   | {
+      /** An operation on a key. */
       readonly KV: Omit<KVTxnOp, "Value" | "Flags"> &
-        Readonly<{ Verb: string; Value?: Value; Flags?: Flags }>;
+        Readonly<{
+          /** The operation, such as `set`, `cas`, `get` or `delete`. */
+          Verb: string;
+          /** The value to write, without base64. */
+          Value?: Value;
+          /** The number to store with the key. */
+          Flags?: Flags;
+        }>;
     };
-export type OperationResult = Omit<TxnResult, "KV"> & { readonly KV?: KvEntry };
+/** The record that an operation of a transaction has read or written. */
+export type OperationResult = Omit<TxnResult, "KV"> & {
+  /** The entry, if the operation concerns a key. */
+  readonly KV?: KvEntry;
+};
 
-/** If an operation fails, none is applied, and `errors` contains the failed ones. */
+/**
+ * The end of a transaction. If an operation fails, none is applied, and `errors` has the failed
+ * ones.
+ */
 export type TxnOutcome =
-  | Readonly<{ kind: "done"; results: readonly OperationResult[] }>
-  | Readonly<{ kind: "refused"; errors: readonly TxnError[] }>;
+  | Readonly<{
+      /** All operations were applied. */
+      kind: "done";
+      /** The records that the operations have read or written, in their order. */
+      results: readonly OperationResult[];
+    }>
+  | Readonly<{
+      /** No operation was applied. */
+      kind: "refused";
+      /** The position and the error of each operation that has failed. */
+      errors: readonly TxnError[];
+    }>;
 
 export async function runTxn(
   transport: Transport,

@@ -8,7 +8,17 @@ import type { Transport } from "../transport.ts";
 /** `since` is the length of the period, such as `7d`. Default: `30d`. */
 type UsageOptions = Options<"GET /v1/usage/graph">;
 
-export class Usage {
+/**
+ * The record of which nodes and tokens use a service, a key or a token. A report on a service or a
+ * key needs the permission to read it, and a report on a token or a policy needs `acl:read`. Consul
+ * records no usage.
+ *
+ * @example
+ *   ```ts
+ *   const { Uses } = await client.usage.service("web", { since: "7d" });
+ *   ```;
+ */
+export class UsageReports {
   readonly #transport: Transport;
 
   constructor(transport: Transport) {

@@ -11,6 +11,7 @@ import { simRuntime, withVirtualTime } from "./sim-client.ts";
 import { SimNode } from "./sim-node.ts";
 import { VirtualTime } from "./virtual-time.ts";
 
+/** The size and the settings of a simulated cluster. */
 export interface ClusterOptions {
   /** Seed of all random numbers. Default 1. */
   readonly seed?: number | string;
@@ -40,12 +41,23 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
   return cluster;
 }
 
+/**
+ * A cluster of real agents on simulated clocks, networks and disks. The same seed and the same
+ * calls produce the same run.
+ *
+ * @example
+ *   ```ts
+ *   await using cluster = await startCluster({ servers: 3 });
+ *   cluster.kill(await cluster.leader());
+ *   const nextLeader = await cluster.leader();
+ *   ```
+ */
 export class Cluster implements AsyncDisposable {
   readonly #world: SimPlatform;
   readonly #time: VirtualTime;
   readonly #nodes: ReadonlyMap<string, SimNode>;
 
-  /** Use `startCluster`. */
+  /** Creates the nodes without starting them. Programs call {@link startCluster} instead. */
   constructor({ seed = 1, servers = 3, clients = 0, settings = {}, log }: ClusterOptions) {
     this.#world = simPlatform({ seed });
     this.#time = new VirtualTime(this.#world.clock);
@@ -61,12 +73,14 @@ export class Cluster implements AsyncDisposable {
     );
   }
 
+  /** Starts all nodes, and waits for a leader. {@link startCluster} has already called it. */
   async startNodes(): Promise<void> {
     const all = [...this.#nodes.values()];
     await this.#time.until(Promise.all(all.map((node) => node.start())));
     await this.leader();
   }
 
+  /** The names of all nodes, with the servers first. */
   get nodes(): readonly string[] {
     return [...this.#nodes.keys()];
   }
@@ -156,6 +170,7 @@ export class Cluster implements AsyncDisposable {
     return this.#world.network.links.everywhere(conditions);
   }
 
+  /** Stops all nodes at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     for (const node of this.#nodes.values()) if (node.isUp) node.kill();
     await this.#world.clock.settle();

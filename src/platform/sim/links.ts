@@ -12,19 +12,43 @@ import type { Clock } from "../platform.ts";
 import type { SimRandom } from "./random.ts";
 import type { Transmit } from "./stream.ts";
 
-/** Travel time of a packet. `tailed`: `minMs` plus an exponentially distributed time. */
+/** The time that a packet needs to cross a link. */
 export type Latency =
-  | Readonly<{ kind: "fixed"; ms: number }>
-  | Readonly<{ kind: "uniform"; minMs: number; maxMs: number }>
-  | Readonly<{ kind: "tailed"; minMs: number; meanMs: number }>;
+  | Readonly<{
+      /** Each packet needs the same time. */
+      kind: "fixed";
+      /** The time in milliseconds. */
+      ms: number;
+    }>
+  | Readonly<{
+      /** All times in a range are equally likely. */
+      kind: "uniform";
+      /** The shortest time. */
+      minMs: number;
+      /** The longest time. */
+      maxMs: number;
+    }>
+  | Readonly<{
+      /** Most packets are fast, and a few are very slow. */
+      kind: "tailed";
+      /** The shortest time. */
+      minMs: number;
+      /** The mean time. The part above `minMs` is distributed exponentially. */
+      meanMs: number;
+    }>;
 
+/** The properties of a simulated link between two hosts. By default, a link is perfect. */
 export interface LinkConditions {
+  /** The time that a packet needs. */
   readonly latency?: Latency;
-  /** The share of datagrams and stream segments that are lost, from 0 to 1. */
+  /** The share of the datagrams and stream segments that are lost, from 0 to 1. */
   readonly lossRatio?: number;
-  /** The share of datagrams that arrive twice, from 0 to 1. */
+  /** The share of the datagrams that arrive twice, from 0 to 1. */
   readonly duplicateRatio?: number;
-  /** Excess packets are queued. Datagrams that would wait for more than a second are lost. */
+  /**
+   * The bandwidth. Excess packets wait, and datagrams that would wait for more than a second are
+   * lost.
+   */
   readonly bytesPerS?: number;
 }
 export interface Packet {

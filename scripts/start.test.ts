@@ -20,7 +20,24 @@ test("installs and builds only after a change, and runs the command", { tags: "s
   expect(run(`${START} agent -dev`).calls).toEqual(["bundle", "rollcall agent -dev"]);
 
   write("package-lock.json", "{ }");
-  expect(run(START).calls).toEqual([expect.stringMatching(/^npm ci /), "bundle", "rollcall demo"]);
+  expect(run(START).calls).toEqual([
+    expect.stringMatching(/^npm ci --include=dev /),
+    "bundle",
+    "rollcall demo",
+  ]);
+});
+
+test("omits the development packages, until a test needs them", { tags: "slow" }, () => {
+  const { run, remove } = createCheckout();
+  const installsOf = (command: string) =>
+    run(command).calls.flatMap((call) => /^npm ci (\S+)/.exec(call)?.[1] ?? []);
+  remove("node_modules/.package-lock.json");
+
+  expect(installsOf(START)).toEqual(["--omit=dev"]);
+  expect(installsOf(START)).toEqual([]);
+  expect(installsOf("scripts/install.mjs")).toEqual(["--include=dev"]);
+  expect(installsOf("scripts/install.mjs")).toEqual([]);
+  expect(installsOf(START)).toEqual([]);
 });
 
 test("exits with the code of a failed step, and repeats a failed build", { tags: "slow" }, () => {

@@ -92,11 +92,9 @@ const DEFAULT_ATTEMPTS = 4;
  * a cluster with access control (ACLs).
  *
  * @example
- *   ```ts
  *   const client = new Client("http://127.0.0.1:8500");
  *   await client.kv.put("app/color", "green");
  *   const instance = await client.resolve("web");
- *   ```;
  */
 export class Client {
   readonly #transport: Transport;

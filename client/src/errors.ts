@@ -2,14 +2,12 @@
  * The agent has responded with an error. `message` is the text of the response.
  *
  * @example
- *   ```ts
  *   try {
  *     await client.kv.put("app/color", "green");
  *   } catch (error) {
  *     if (error instanceof ApiError && error.status === 403) console.error("ask for a token");
  *     else throw error;
  *   }
- *   ```;
  */
 export class ApiError extends Error {
   /** The name of the class, which also identifies the errors of another copy of this package. */

@@ -39,10 +39,8 @@ export type LiveConfigOptions = CallOptions &
  * {@link Client.liveConfig}.
  *
  * @example
- *   ```ts
  *   await using config = await client.liveConfig("app/", z.object({ color: z.string() }));
  *   console.log(config.value.color);
- *   ```;
  */
 export class LiveConfig<T> implements AsyncDisposable {
   readonly #follower: Follower<Readonly<{ entries: readonly KvEntry[]; isPartial: boolean }>>;

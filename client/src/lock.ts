@@ -70,10 +70,8 @@ const UNKNOWN_NODE_MAX_MS = 60_000;
  * released or lost.
  *
  * @example
- *   ```ts
  *   await using lock = await client.lock("jobs/report");
  *   await writeReport({ signal: lock.signal });
- *   ```;
  */
 export class Lock implements AsyncDisposable {
   /** The key that is locked. */

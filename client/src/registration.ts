@@ -40,9 +40,7 @@ const DEREGISTER_TIMEOUT_MS = 2000;
  * A service instance whose TTL check this program keeps updating, from {@link Client.register}.
  *
  * @example
- *   ```ts
  *   await using registration = await client.register({ Name: "web", Port: 8080 });
- *   ```;
  */
 export class Registration implements AsyncDisposable {
   /** The ID of the instance on its agent. */

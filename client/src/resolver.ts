@@ -40,10 +40,8 @@ const addressOf = ({ host, port }: Instance): string => `${port} ${host}`;
  * no call of the agent. {@link Client.resolver} creates it.
  *
  * @example
- *   ```ts
  *   await using prices = client.resolver("prices");
  *   const instance = await prices.pick();
- *   ```;
  */
 export class Resolver implements AsyncDisposable {
   readonly #transport: Transport;

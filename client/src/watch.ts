@@ -50,9 +50,7 @@ type BlockingQuery<T> = (
  * can pass, such as a restart of the agent. Leaving the loop ends the watch.
  *
  * @example
- *   ```ts
  *   for await (const entry of client.kv.watch("app/color")) console.log(entry?.text());
- *   ```;
  */
 export class Watch<T> implements AsyncIterableIterator<T>, AsyncDisposable {
   readonly #states: AsyncGenerator<T, undefined>;

@@ -10,6 +10,10 @@ const RECORDER = `#!/bin/sh
   call="\${0##*/} $*"; echo "$call" >>"$CALLS"; echo "output of $call"
   case $call in *"\${FAILING:-nothing}"*) exit 3 ;; esac`;
 
+/** Like npm, `ci` replaces the files in which an earlier installation was recorded. */
+const NPM = `${RECORDER}
+  if [ "$1" = ci ]; then /bin/rm -f node_modules/.[!.]*; echo {} >node_modules/.package-lock.json; fi`;
+
 /** Also records some variables, and reports the tests in `TESTS`. */
 const VITEST = `
   import { appendFileSync, writeFileSync } from "node:fs";
@@ -37,7 +41,7 @@ const FILES = {
   LICENSE: "",
   "node_modules/.package-lock.json": "{}",
   "node_modules/vitest/vitest.mjs": VITEST,
-  "path/npm": RECORDER,
+  "path/npm": NPM,
   "bin/rollcall": RECORDER,
   "scripts/test/tools.sh": RECORDER,
   "scripts/test/peers.sh": RECORDER,
@@ -74,5 +78,6 @@ export function createCheckout() {
     const calls = readFileSync(env.CALLS, "utf8").trim().split("\n");
     return { status, stdout: stdout.toString(), calls };
   };
-  return { write, run };
+  const remove = (path: string): void => rmSync(join(root, path));
+  return { write, remove, run };
 }

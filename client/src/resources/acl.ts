@@ -28,13 +28,11 @@ import type { Transport } from "../transport.ts";
  * may do.
  *
  * @example
- *   ```ts
  *   const { ID } = await client.acl.policy.create({
  *     Name: "read-app",
  *     Rules: 'key_prefix "app/" { policy = "read" }',
  *   });
  *   const { SecretID } = await client.acl.token.create({ Policies: [{ ID }] });
- *   ```;
  */
 export class Acl {
   readonly #transport: Transport;
@@ -146,10 +144,8 @@ export class Acl {
  * `acl:read`, and writes need `acl:write`.
  *
  * @example
- *   ```ts
  *   const token = await client.acl.token.create({ Policies: [{ Name: "read-app" }] });
  *   await client.acl.token.delete(token.AccessorID);
- *   ```;
  */
 export class AclTokens {
   readonly #transport: Transport;
@@ -229,9 +225,7 @@ export class AclTokens {
  * need `acl:write`.
  *
  * @example
- *   ```ts
  *   const { Rules } = await client.acl.policy.getByName("global-management");
- *   ```;
  */
 export class AclPolicies {
   readonly #transport: Transport;
@@ -303,9 +297,7 @@ export class AclPolicies {
  * writes need `acl:write`.
  *
  * @example
- *   ```ts
  *   await client.acl.role.create({ Name: "developer", Policies: [{ Name: "read-app" }] });
- *   ```;
  */
 export class AclRoles {
   readonly #transport: Transport;
@@ -368,9 +360,7 @@ export class AclRoles {
  * need `acl:read`, and writes need `acl:write`.
  *
  * @example
- *   ```ts
  *   const names = (await client.acl.authMethod.list()).map(({ Name }) => Name);
- *   ```;
  */
 export class AclAuthMethods {
   readonly #transport: Transport;
@@ -419,13 +409,11 @@ export class AclAuthMethods {
  * `acl:read`, and writes need `acl:write`.
  *
  * @example
- *   ```ts
  *   await client.acl.bindingRule.create({
  *     AuthMethod: "company",
  *     BindType: "role",
  *     BindName: "developer",
  *   });
- *   ```;
  */
 export class AclBindingRules {
   readonly #transport: Transport;

@@ -25,10 +25,8 @@ export type Pool = "lan" | "wan";
  * permissions `agent` and `node` refer to the name of this agent's node.
  *
  * @example
- *   ```ts
  *   await client.agent.register({ Name: "web", Port: 8080, Check: { TTL: "30s" } });
  *   await client.agent.updateCheck("service:web", "passing");
- *   ```;
  */
 export class Agent {
   readonly #transport: Transport;

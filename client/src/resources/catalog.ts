@@ -18,10 +18,8 @@ export type ServiceTags = Readonly<Record<string, readonly string[]>>;
  * which the token lacks `node:read`, and the services for which it lacks `service:read`.
  *
  * @example
- *   ```ts
  *   const services = await client.catalog.services();
  *   const instances = await client.catalog.service("web", { dc: "dc2" });
- *   ```;
  */
 export class Catalog {
   readonly #transport: Transport;

@@ -61,10 +61,8 @@ type ReadOptions = Options<"GET /v1/config/:kindAndName">;
  * service, and usually `mesh` for the rest.
  *
  * @example
- *   ```ts
  *   await client.config.set({ Kind: "service-defaults", Name: "web", Protocol: "http" });
  *   const defaults = await client.config.get("service-defaults", "web");
- *   ```;
  */
 export class Config {
   readonly #transport: Transport;

@@ -8,9 +8,7 @@ import type { Transport } from "../transport.ts";
  * round-trip time between their nodes.
  *
  * @example
- *   ```ts
  *   const [coordinate] = await client.coordinate.node("app-1");
- *   ```;
  */
 export class Coordinates {
   readonly #transport: Transport;

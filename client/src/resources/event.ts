@@ -8,10 +8,8 @@ import type { Value } from "./kv.ts";
  * User events: short messages that gossip carries to all agents, without a guarantee of delivery.
  *
  * @example
- *   ```ts
  *   await client.event.fire("deploy", "v2");
  *   const events = await client.event.list({ name: "deploy" });
- *   ```;
  */
 export class Events {
   readonly #transport: Transport;

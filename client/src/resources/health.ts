@@ -13,10 +13,8 @@ export type InstanceOptions = Omit<Options<"GET /v1/health/service/:service">, "
  * unknown name yields an empty list.
  *
  * @example
- *   ```ts
  *   const instances = await client.health.service("web", { passing: true });
  *   const ports = instances.map(({ Service }) => Service.Port);
- *   ```;
  */
 export class Health {
   readonly #transport: Transport;

@@ -16,10 +16,8 @@ const loadUndo = () => import("../undo.ts");
  * records that it may read. Consul has no history.
  *
  * @example
- *   ```ts
  *   const plan = await client.history.planUndo(1234);
  *   await client.history.undo(plan);
- *   ```;
  */
 export class History {
   readonly #transport: Transport;

@@ -17,10 +17,8 @@ type PairOptions<M extends "GET" | "PUT" | "DELETE"> = Omit<
  * to a destination service.
  *
  * @example
- *   ```ts
  *   await client.intention.set("web", "db", { Action: "allow" });
  *   const isAllowed = await client.intention.check("web", "db");
- *   ```;
  */
 export class Intentions {
   readonly #transport: Transport;

@@ -28,10 +28,8 @@ export function formatFlags(flags: Flags): string {
  * A key with its value, and with the state of its lock.
  *
  * @example
- *   ```ts
  *   const entry = await client.kv.get("app/color");
  *   const color = entry?.text() ?? "green";
- *   ```;
  */
 export class KvEntry {
   /** The whole name of the key, such as `app/color`. */
@@ -109,10 +107,8 @@ export interface KvVersion {
  * the keys that the token may not read.
  *
  * @example
- *   ```ts
  *   await client.kv.put("app/color", "green");
  *   for await (const entry of client.kv.watch("app/color")) console.log(entry?.text());
- *   ```;
  */
 export class Kv {
   readonly #transport: Transport;

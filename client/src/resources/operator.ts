@@ -19,9 +19,7 @@ import type { Transport } from "../transport.ts";
  * unless a method names another permission.
  *
  * @example
- *   ```ts
  *   const { Healthy, FailureTolerance } = await client.operator.health();
- *   ```;
  */
 export class Operator {
   readonly #transport: Transport;

@@ -17,10 +17,8 @@ import type { Transport } from "../transport.ts";
  * Reads need `peering:read`, and writes need `peering:write`.
  *
  * @example
- *   ```ts
  *   const PeeringToken = await east.peering.generateToken({ PeerName: "west" });
  *   await west.peering.establish({ PeerName: "east", PeeringToken });
- *   ```;
  */
 export class Peerings {
   readonly #transport: Transport;

@@ -13,13 +13,11 @@ import type { Transport } from "../transport.ts";
  * query with a name needs `query:read` to be read, and `query:write` to be written.
  *
  * @example
- *   ```ts
  *   await client.query.create({
  *     Name: "web",
  *     Service: { Service: "web", Failover: { NearestN: 2 } },
  *   });
  *   const result = await client.query.execute("web");
- *   ```;
  */
 export class Queries {
   readonly #transport: Transport;

@@ -9,10 +9,8 @@ import type { Transport } from "../transport.ts";
  * need `session:write`.
  *
  * @example
- *   ```ts
  *   const session = await client.session.create({ TTL: "15s" });
  *   const isLocked = await client.kv.acquire("jobs/leader", "me", session);
- *   ```;
  */
 export class Sessions {
   readonly #transport: Transport;

@@ -7,9 +7,7 @@ import type { Transport } from "../transport.ts";
  * methods need a token with `acl:write`.
  *
  * @example
- *   ```ts
  *   await writeFile("backup.snap", await client.snapshot.save());
- *   ```;
  */
 export class Snapshots {
   readonly #transport: Transport;

@@ -6,9 +6,7 @@ import type { Transport } from "../transport.ts";
  * The addresses of the leader and of the other servers. These reads need no permission.
  *
  * @example
- *   ```ts
  *   const hasLeader = (await client.status.leader()) !== undefined;
- *   ```;
  */
 export class RaftStatus {
   readonly #transport: Transport;

@@ -14,9 +14,7 @@ type UsageOptions = Options<"GET /v1/usage/graph">;
  * records no usage.
  *
  * @example
- *   ```ts
  *   const { Uses } = await client.usage.service("web", { since: "7d" });
- *   ```;
  */
 export class UsageReports {
   readonly #transport: Transport;

@@ -46,11 +46,9 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
  * calls produce the same run.
  *
  * @example
- *   ```ts
  *   await using cluster = await startCluster({ servers: 3 });
  *   cluster.kill(await cluster.leader());
  *   const nextLeader = await cluster.leader();
- *   ```
  */
 export class Cluster implements AsyncDisposable {
   readonly #world: SimPlatform;

@@ -105,3 +105,10 @@ test.each([
     expect(requests).toHaveLength(requestCount);
   },
 );
+
+test("a read beyond the 16,384 of a request goes to the leader", async () => {
+  const { clock, reads } = follower();
+  for (let count = 1; count < 16_384; count += 1) void reads.wait("lease");
+  const last = Promise.all([reads.wait("lease"), reads.wait("lease")]);
+  expect(await clock.until(last)).toEqual([true, false]);
+});

@@ -1,11 +1,12 @@
 /** Requests that the server rejects without passing them to the core. */
 import { expect, test } from "vitest";
+import { RollcallError } from "../errors/index.ts";
 import { noLogger } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
-import type { Handler } from "./api.ts";
+import type { Handler, RaftOptions } from "./api.ts";
 import { bootstrap, memorySnapshotStore, startRaft } from "./index.ts";
 import type { VoteRequest } from "./core/messages.ts";
-import { heartbeat } from "./core/scripted-testkit.ts";
+import { configuration, heartbeat } from "./core/scripted-testkit.ts";
 import { memoryWal, type Wal } from "./wal/index.ts";
 import { openWithSmallSegments } from "./wal/testkit.ts";
 
@@ -13,6 +14,7 @@ async function started(
   ids: readonly string[],
   wal: Wal = memoryWal(),
   { clock, scheduler, disk, random } = simPlatform({ seed: 1 }),
+  options: Partial<RaftOptions<string>> = {},
 ) {
   let handle: Handler | undefined;
   await bootstrap(wal, {
@@ -54,6 +56,7 @@ async function started(
     recentBytesMax: 1_000_000,
     uncommittedEntriesMax: 1000,
     trailingLogs: 10,
+    ...options,
   });
   return { clock, raft, handle };
 }
@@ -164,4 +167,48 @@ test("a stopped server refuses requests and calls", async () => {
   await expect(raft.snapshot()).rejects.toMatchObject(shutdown);
   await expect(raft.markDamaged("a test")).rejects.toMatchObject(shutdown);
   expect(await raft.followerRead("round")).toBe(false);
+});
+
+test.each([
+  { cause: "a file", error: new RollcallError("disk/failed", "bad sector"), event: "restart" },
+  { cause: "a bug", error: new TypeError("not a function"), event: "failed" },
+])(
+  "a log that cannot be read because of $cause ends with the event $event",
+  async ({ error, event }) => {
+    const wal = memoryWal();
+    const { clock, raft } = await started(["a"], wal);
+    await clock.run(100);
+    const events: string[] = [];
+    raft.subscribe(({ kind }) => void events.push(kind));
+
+    wal.read = () => Promise.reject(error);
+    await expect(clock.until(raft.barrier())).rejects.toThrow();
+    await clock.run(100);
+    expect(events.at(-1)).toBe(event);
+    await raft[Symbol.asyncDispose]();
+  },
+);
+
+test("a response with an implausible term is logged, and changes no term", async () => {
+  const warnings: string[] = [];
+  const platform = simPlatform({ seed: 1 });
+  await platform.disk.makeDirectory("/raft");
+  const { clock, raft } = await started(["a", "b"], memoryWal(), platform, {
+    logger: { ...noLogger, warn: (message) => void warnings.push(message) },
+    transport: {
+      send: async () => ({ kind: "preVote", term: 2 ** 40, granted: false }),
+      sendSnapshot: () => new Promise(() => {}),
+      serve: () => ({ [Symbol.dispose]: () => {} }),
+    },
+  });
+  await clock.run(300);
+  expect([warnings, raft.status.term]).toEqual([["refused a raft message"], 1]);
+  await raft[Symbol.asyncDispose]();
+});
+
+test("a cluster is bootstrapped only once, and only with a voter", async () => {
+  const wal = memoryWal();
+  await expect(bootstrap(wal, configuration([]))).rejects.toThrow("need at least one voter");
+  await bootstrap(wal, configuration(["a"]));
+  await expect(bootstrap(wal, configuration(["a"]))).rejects.toThrow("only works on new clusters");
 });

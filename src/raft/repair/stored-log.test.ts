@@ -12,7 +12,7 @@ import { NO_DAMAGE, readDamageMark, saveDamageMark } from "./damage-mark.ts";
 import { NO_DATA, toWalEntry, UNKNOWN_INDEX, type Position } from "../core/entry.ts";
 import { saveKnownVoters } from "./known-voters.ts";
 import { memorySnapshotStore, openSnapshotStore } from "../snapshots/snapshot-store.ts";
-import { inspectStoredLog, readEntries, readStoredLog } from "./stored-log.ts";
+import { inspectStoredLog, readEntries, readSkippedEntries, readStoredLog } from "./stored-log.ts";
 import { memoryWal } from "../wal/index.ts";
 
 const configurationOf = (ids: string): Configuration => ({
@@ -193,4 +193,14 @@ describe("an inspection", () => {
     const { faults } = await inspect(storage, snapshotAt(5, 2));
     expect(faults).toEqual([{ text: expect.stringContaining(text), severity: "lossy" }]);
   });
+});
+
+test("the file skipped-entries may contain only indexes", async () => {
+  const storage = await storageWithLog();
+  const read = async (text: string) => {
+    await storage.disk.replace("/raft/skipped-entries", Buffer.from(text));
+    return readSkippedEntries(storage);
+  };
+  expect(await read("7\n9\n")).toEqual(new Set([7, 9]));
+  await expect(read("7-9\n")).rejects.toThrow("must contain only indexes");
 });

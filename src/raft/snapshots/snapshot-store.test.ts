@@ -9,7 +9,7 @@ import {
   type StoredSnapshot,
 } from "../index.ts";
 import type { SnapshotMeta } from "../core/raft-log.ts";
-import { SLICE_BYTES, Slicer } from "./snapshot-stream.ts";
+import { restoreNewestSnapshot, SLICE_BYTES, Slicer } from "./snapshot-stream.ts";
 import { StoppingDisk } from "../wal/testkit.ts";
 
 let platform: SimPlatform;
@@ -314,4 +314,26 @@ test("a store in memory removes only the snapshot that it is asked to", async ()
   expect(store.newest).toEqual(newer);
   await store.remove(newer);
   expect(store.newest).toBeUndefined();
+});
+
+test("an intact snapshot stays in the store if the state machine fails to restore it", async () => {
+  const snapshots = await openOnDisk();
+  const snapshot = await takeSnapshot(snapshots, metaOf(2, 9), state("one"));
+  const stateMachine = { restore: () => Promise.reject(new Error("out of memory")) };
+  const restoring = restoreNewestSnapshot({
+    snapshots,
+    stateMachine,
+    scheduler: platform.scheduler,
+  });
+  await expect(restoring).rejects.toThrow("out of memory");
+  expect(snapshots.newest).toEqual(snapshot);
+});
+
+test("an old snapshot is deleted together with a temporary file in its directory", async () => {
+  const store = await openOnDisk();
+  const { id } = await takeSnapshot(store, metaOf(2, 1), state("one"));
+  await platform.disk.replace(`/raft/snapshots/${id}/meta.json.1.tmp`, state("{"));
+  for (const index of [2, 3, 4]) await takeSnapshot(store, metaOf(2, index), state("one"));
+  await platform.clock.run(100);
+  expect(await platform.disk.list(`/raft/snapshots/${id}`)).toBeUndefined();
 });

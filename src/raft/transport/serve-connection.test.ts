@@ -201,3 +201,46 @@ test.each([
     stream.destroy();
   },
 );
+
+test.each([
+  { what: "a snapshot in two parts", parts: [1500, 500], isRead: true, readBytes: 2000 },
+  { what: "an empty snapshot", parts: [], isRead: true, readBytes: 0 },
+  { what: "a snapshot that is not needed", parts: [1500, 500], isRead: false, readBytes: 0 },
+])("the connection serves the next request after $what", async ({ parts, isRead, readBytes }) => {
+  const { clock, network } = simPlatform({ seed: 1 });
+  const address = { host: "127.0.0.1", port: 8300 };
+  const handled: { kind: string; bytes: number }[] = [];
+  await using _listener = await network.listen(address, (stream) => {
+    serveConnection(stream, {
+      clock,
+      idAt: () => "a",
+      onError: () => {},
+      async handle({ kind }, body) {
+        let bytes = 0;
+        if (isRead) for await (const slice of body ?? []) bytes += slice.byteLength;
+        handled.push({ kind, bytes });
+        return { kind: "installSnapshot", term: 1, success: true };
+      },
+    }).catch(() => {});
+  });
+  const { signal } = new AbortController();
+  const stream = await clock.until(network.connect(address, { signal }));
+  stream.on("error", () => {}).resume();
+
+  const sender = { id: "a", address: "a:8300" };
+  const sizeBytes = parts.reduce((sum, size) => sum + size, 0);
+  const chunks = [
+    encodeRaftRequest(toWireRequest({ ...REQUEST, sizeBytes }, sender)),
+    ...parts.map((size) => new Uint8Array(size)),
+    encodeRaftRequest(toWireRequest({ kind: "timeoutNow", term: 1, leader: "a" }, sender)),
+  ];
+  for (const chunk of chunks) {
+    stream.write(chunk);
+    await clock.run(10);
+  }
+  expect(handled).toEqual([
+    { kind: "installSnapshot", bytes: readBytes },
+    { kind: "timeoutNow", bytes: 0 },
+  ]);
+  stream.destroy();
+});

@@ -312,8 +312,8 @@ export class SegmentChain implements AsyncDisposable {
   }
 
   /**
-   * Returns the size up to which the file should be preallocated for a batch that ends at `end`. The
-   * result is `end` itself if nothing should be preallocated, as after a failed write.
+   * Returns the size up to which the file should be preallocated for a batch that ends at `end`.
+   * The result is `end` itself if nothing should be preallocated, as after a failed write.
    */
   async #preallocatedEnd(end: number, batchBytes: number): Promise<number> {
     const { disk, directory, segmentMaxBytes } = this.#options;

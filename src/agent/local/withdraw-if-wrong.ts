@@ -53,9 +53,9 @@ export async function findOutdated(
 }
 
 /**
- * Deregisters a service from the catalog if its record there hides a failing check. It uses the
- * agent's token, which may deregister everything on its node. It does not write the check with that
- * token: a registration could then change records that its own token may not.
+ * Deregisters a service from the catalog if its record there is outdated or hides a failing check.
+ * It uses the agent's token, which may deregister everything on its node. It does not write the
+ * check with that token: a registration could then change records that its own token may not.
  *
  * @throws an outage
  */

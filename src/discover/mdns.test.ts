@@ -1,8 +1,7 @@
 import { encode } from "dns-packet";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { encodeName } from "../dns/index.ts";
-import { locate } from "./mdns.ts";
+import { ServiceInstances } from "./mdns.ts";
 import { simCloud } from "./testkit.ts";
 
 /** A response as Avahi sends it: the pointer, and the other records as additional ones. */
@@ -23,8 +22,13 @@ function response(id: number, { v6 }: { readonly v6?: string } = {}): Buffer {
     ],
   });
 }
-const SERVICE = encodeName("_consul._tcp.local") ?? new Uint8Array();
 const BOTH = { v4: true, v6: true };
+
+function locate(responses: readonly Uint8Array[], versions = BOTH): readonly string[] {
+  const instances = new ServiceInstances("_consul._tcp.local");
+  for (const bytes of responses) instances.addResponse(bytes);
+  return instances.addresses(versions);
+}
 
 test.each([
   [BOTH, "10.0.0.1:8301 [2001:db8::2]:8301 10.0.0.3:8301"],
@@ -37,7 +41,7 @@ test.each([
     response(3, { v6: "fe80::3" }),
     response(1),
   ];
-  expect(locate(responses, SERVICE, versions).join(" ")).toBe(expected);
+  expect(locate(responses, versions).join(" ")).toBe(expected);
 });
 
 test("ignores malformed responses", () => {
@@ -49,10 +53,17 @@ test("ignores malformed responses", () => {
       (length, changes) => {
         const mangled = Buffer.from(valid);
         for (const [at, byte] of changes) mangled[at] = byte;
-        locate([mangled.subarray(0, length), response(2)], SERVICE, BOTH);
+        locate([mangled.subarray(0, length), response(2)]);
       },
     ),
   );
+});
+
+test("ignores a response that ends within an address, or has more than 9,000 bytes", () => {
+  const longest = Buffer.concat([response(1)], 9000);
+  const tooLong = Buffer.concat([response(2)], 9001);
+  const truncated = response(3).subarray(0, -1);
+  expect(locate([longest, tooLong, truncated])).toEqual(["10.0.0.1:8301"]);
 });
 
 test("asks the group, and waits for responses until the timeout", async () => {

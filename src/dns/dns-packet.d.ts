@@ -1,4 +1,4 @@
-/** Types of the npm package dns-packet, as far as the tests use it. The package has none. */
+/** Types of the npm package dns-packet, as far as Rollcall uses it. The package has none. */
 declare module "dns-packet" {
   export interface DecodedQuestion {
     readonly name: string;
@@ -61,6 +61,12 @@ declare module "dns-packet" {
     readonly answers?: readonly unknown[];
     readonly additionals: readonly unknown[];
   }
+  /** @throws {Error} if any record of the message is malformed */
   export function decode(bytes: Uint8Array): DecodedMessage;
+  export namespace decode {
+    /** The length that the last decoded message claims, which can exceed the bytes that it has. */
+    const bytes: number;
+  }
+  export const RECURSION_DESIRED: number;
   export function encode(message: MessageToEncode): Buffer;
 }

@@ -1,5 +1,5 @@
 export { startDnsServer } from "./server.ts";
 export { dnsSelection } from "./dns-selection.ts";
 export { parseSettings } from "./settings.ts";
-export { encodeName, isWithin, readName, textOf } from "./names.ts";
+export { encodeName } from "./names.ts";
 export { cachingDelegate } from "./catalog-reads.ts";

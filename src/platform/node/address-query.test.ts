@@ -21,7 +21,7 @@ const RESPONSE = Buffer.from(
   }),
 );
 
-test("another library decodes the query", () => {
+test("the query asks for recursion, and accepts responses of 1,232 bytes", () => {
   expect(packet.decode(QUERY)).toMatchObject({
     id: 7,
     flag_rd: true,
@@ -32,6 +32,12 @@ test("another library decodes the query", () => {
 
 test("returns the addresses of the requested type", () => {
   expect(readAnswer(QUERY, RESPONSE)).toEqual({ addresses: ["2001:db8::1"] });
+});
+
+test("ignores malformed records after the answers", () => {
+  const response = Buffer.concat([RESPONSE, Buffer.of(0xff)]);
+  response.writeUInt16BE(1, 10);
+  expect(readAnswer(QUERY, response)).toEqual({ addresses: ["2001:db8::1"] });
 });
 
 test("each part of a response is a failure", () => {

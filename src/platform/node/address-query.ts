@@ -5,23 +5,22 @@
  * Node's resolver, c-ares, cannot do that: it does not tell a referral from an empty answer, limits
  * `timeout` to 5 s, and loses the zone of a link-local server that it is given.
  */
+import { decode, encode, RECURSION_DESIRED, type DecodedMessage } from "dns-packet";
 import { messageOf } from "../../errors/index.ts";
 import { errnoText } from "../go-errors.ts";
 import type { IpAddress } from "../platform.ts";
 import { nodeClock } from "./clock.ts";
 import { dial, exchange } from "./outgoing-sockets.ts";
 
-const TYPES = { A: { code: 1, dataBytes: 4 }, AAAA: { code: 28, dataBytes: 16 } } as const;
-const FLAGS = { QR: 0x8000, AA: 0x0400, TC: 0x0200, RD: 0x0100, RA: 0x0080 };
-const NXDOMAIN = 3;
+const RESPONSE_MAX_BYTES = 1232;
 const HEADER_BYTES = 12;
-/** Announces responses of up to 1,232 bytes. */
-const OPT_RECORD = Buffer.from("00002904d0000000000000", "hex");
+/** The position in the header after the number of records in each section (RFC 1035 §4.1.1). */
+const COUNT_END = { questions: 6, answers: 8, additionals: 12 } as const;
 
 export interface Question {
   /** A valid name in ASCII, without a final dot. */
   readonly name: string;
-  readonly type: keyof typeof TYPES;
+  readonly type: "A" | "AAAA";
 }
 /**
  * The answer of a name server. With neither addresses nor a failure, the name has no such record,
@@ -62,7 +61,7 @@ export async function queryAddresses(
   };
   try {
     const datagram = usesTcp ? undefined : await send(overUdp);
-    const isComplete = datagram !== undefined && (datagram.readUInt16BE(2) & FLAGS.TC) === 0;
+    const isComplete = datagram !== undefined && !isTruncated(datagram);
     return readAnswer(query, isComplete ? datagram : await send(overTcp));
   } catch (error) {
     signal?.throwIfAborted();
@@ -91,24 +90,38 @@ async function overTcp(server: IpAddress, query: Buffer, signal: AbortSignal): P
 }
 
 export function encodeQuery(id: number, { name, type }: Question): Buffer {
-  const words = (...values: number[]): Buffer =>
-    Buffer.from(values.flatMap((value) => [value >> 8, value & 0xff]));
-  const labels = [...name.split("."), ""].map((label) => String.fromCharCode(label.length) + label);
-  return Buffer.concat([
-    words(id, FLAGS.RD, 1, 0, 0, 1),
-    Buffer.from(labels.join(""), "latin1"),
-    words(TYPES[type].code, 1),
-    OPT_RECORD,
-  ]);
+  return encode({
+    type: "query",
+    id,
+    flags: RECURSION_DESIRED,
+    questions: [{ name, type, class: "IN" }],
+    additionals: [{ name: ".", type: "OPT", udpPayloadSize: RESPONSE_MAX_BYTES }],
+  });
 }
+
+/**
+ * Decodes a message up to the end of a section, or returns undefined if that part is malformed.
+ * Like Go's resolver, it ignores the later sections, which a truncated message may lack.
+ */
+function decodeUpTo(section: keyof typeof COUNT_END, message: Buffer): DecodedMessage | undefined {
+  try {
+    const decoded = decode(Buffer.from(message).fill(0, COUNT_END[section], HEADER_BYTES));
+    // The library does not notice that the message ends within the data of its last record.
+    return decode.bytes <= message.length ? decoded : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+const isTruncated = (response: Buffer): boolean =>
+  decodeUpTo("questions", response)?.flag_tc === true;
 
 /** Compares the ID and the question, so that a forged datagram must guess them. */
 function isResponseTo(query: Buffer, response: Buffer): boolean {
-  const end = query.length - OPT_RECORD.length;
-  const keyOf = (message: Buffer): string =>
-    `${message.readUInt16BE(0)} ${message.readUInt16BE(4)} ${message.toString("latin1", HEADER_BYTES, end).toLowerCase()}`;
-  const isResponse = response.length >= end && (response.readUInt16BE(2) & FLAGS.QR) !== 0;
-  return isResponse && keyOf(response) === keyOf(query);
+  const keyOf = ({ id, questions }: DecodedMessage): string =>
+    JSON.stringify([id, questions]).toLowerCase();
+  const head = decodeUpTo("questions", response);
+  return head?.type === "response" && keyOf(head) === keyOf(decode(query));
 }
 
 /**
@@ -118,43 +131,28 @@ function isResponseTo(query: Buffer, response: Buffer): boolean {
 export function readAnswer(query: Buffer, response: Buffer): Answer {
   const failed = (failure: string): Answer => ({ addresses: [], failure });
   if (!isResponseTo(query, response)) return failed("invalid DNS response");
-  const flags = response.readUInt16BE(2);
-  if ((flags & 0xf) === NXDOMAIN) return { addresses: [] };
-  if ((flags & 0xf) !== 0) return failed("server misbehaving");
-  const count = response.readUInt16BE(6);
-  const isReferral = (flags & (FLAGS.AA | FLAGS.RA)) === 0 && count === 0;
-  if (isReferral && response.readUInt16BE(10) === 0) return failed("lame referral");
-  let at = query.length - OPT_RECORD.length;
-  const { code, dataBytes } = query.readUInt16BE(at - 4) === TYPES.A.code ? TYPES.A : TYPES.AAAA;
-  const addresses: string[] = [];
-  for (let i = 0; i < count; i++) {
-    // Name, type (2 bytes), class (2), TTL (4), length of the data (2), data.
-    const typeAt = endOfName(response, at);
-    const dataAt = typeAt + 10;
-    at = dataAt > response.length ? Infinity : dataAt + response.readUInt16BE(dataAt - 2);
-    if (at > response.length) return failed("cannot unmarshal DNS message");
-    if (response.readUInt16BE(typeAt) === code && at - dataAt === dataBytes) {
-      addresses.push(addressText(response.subarray(dataAt, at)));
-    }
+  const rcode = decodeUpTo("questions", response)?.rcode;
+  if (rcode === "NXDOMAIN") return { addresses: [] };
+  if (rcode !== "NOERROR") return failed("server misbehaving");
+
+  const message = decodeUpTo("answers", response);
+  if (message === undefined) return failed("cannot unmarshal DNS message");
+  const isReferral = !message.flag_aa && !message.flag_ra && message.answers.length === 0;
+  if (isReferral && decodeUpTo("additionals", response)?.additionals.length === 0) {
+    return failed("lame referral");
   }
+
+  const wanted = message.questions[0]?.type;
+  const addresses = message.answers.flatMap((record) => {
+    if (record.type !== wanted) return [];
+    if (record.type === "A") return [record.data];
+    return record.type === "AAAA" ? [canonicalIpv6(record.data)] : [];
+  });
   return { addresses };
 }
 
-/**
- * Returns the offset after a name, which ends with an empty label or with a pointer of two bytes.
- */
-function endOfName(message: Buffer, start: number): number {
-  for (let at = start; ;) {
-    const length = message[at] ?? 0;
-    if (length === 0) return at + 1;
-    if (length >= 0xc0) return at + 2;
-    at += length + 1;
-  }
-}
-
-function addressText(bytes: Buffer): string {
-  if (bytes.length === 4) return bytes.join(".");
-  const address = bytes.toString("hex").replace(/(.{4})(?!$)/g, "$1:");
+/** Returns the text of RFC 5952. The library does not always shorten the longest run of zeros. */
+function canonicalIpv6(address: string): string {
   const { SocketAddress } = process.getBuiltinModule("node:net");
   return new SocketAddress({ address, family: "ipv6" }).address;
 }

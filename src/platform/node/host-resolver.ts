@@ -6,7 +6,7 @@
  * few names without a response would delay all others. A query needs only a socket.
  */
 import { errnoError } from "../go-errors.ts";
-import { queryAddresses, type Answer, type Question } from "./address-query.ts";
+import type { Answer, Question } from "./address-query.ts";
 import { sourceAddressFor } from "./outgoing-sockets.ts";
 import {
   hostKey,
@@ -103,6 +103,8 @@ async function askServers(
   settings: ResolverSettings,
   signal?: AbortSignal,
 ): Promise<ServerAnswer> {
+  // Most commands look up no name, so they do not load the library for DNS messages.
+  const { queryAddresses } = await import("./address-query.ts");
   const { servers, attempts, rotates } = settings;
   const first = rotates ? rotation++ : 0;
   for (let tries = 1; ; tries++) {

@@ -1,3 +1,4 @@
+import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { gunzipSync, gzipSync } from "node:zlib";
 import * as fc from "fast-check";
@@ -5,10 +6,30 @@ import { describe, expect, test } from "vitest";
 import { RollcallError } from "../../errors/index.ts";
 import type { SnapshotMetaJson } from "../../raft/wire/index.ts";
 import { readArchive, writeArchive } from "./archive.ts";
-import { encodeTarHeader } from "./tar.ts";
 
 const backup = readFileSync(new URL("testdata/backup.snap", import.meta.url));
 const tar = gunzipSync(backup);
+
+/** The positions of fields in a tar header. */
+const FIELD_AT = { name: 0, size: 124, checksum: 148, type: 156, device: 329, prefix: 345 };
+
+/** Returns a copy of a header with other fields, and with the matching checksum. */
+function withFields(header: Buffer, fields: { [F in keyof typeof FIELD_AT]?: string }): Buffer {
+  const block = Buffer.from(header.subarray(0, 512));
+  for (const [name, text] of Object.entries({ ...fields, checksum: " ".repeat(8) })) {
+    block.write(text, FIELD_AT[name as keyof typeof FIELD_AT], "latin1");
+  }
+  const sum = block.reduce((total, byte) => total + byte, 0);
+  block.write(`${sum.toString(8).padStart(6, "0")}\0`, FIELD_AT.checksum);
+  return block;
+}
+
+const headerOf = (name: string, sizeBytes: number, type = "0"): Buffer =>
+  withFields(tar, {
+    name: name.padEnd(100, "\0"),
+    size: sizeBytes.toString(8).padStart(11, "0"),
+    type,
+  });
 
 async function read(archive: Uint8Array): Promise<{ meta: SnapshotMetaJson; state: Buffer }> {
   const parts: Uint8Array[] = [];
@@ -38,10 +59,34 @@ test("reads an archive from Consul", async () => {
   expect(state).toHaveLength(17_767);
 });
 
-test("writes the same tar as Consul", async () => {
+test("writes the same tar as Consul, but leaves the unused device numbers empty", async () => {
   const { meta, state } = await read(backup);
   const modifiedMs = Number.parseInt(tar.toString("latin1", 136, 147), 8) * 1000;
-  expect(gunzipSync(await archiveOf(meta, state, modifiedMs)).equals(tar)).toBe(true);
+  const expected = Buffer.from(tar);
+  for (const at of [0, 1024, tar.length - 2048]) {
+    expected.set(withFields(tar.subarray(at), { device: "\0".repeat(16) }), at);
+  }
+  expect(gunzipSync(await archiveOf(meta, state, modifiedMs)).equals(expected)).toBe(true);
+});
+
+test("reads a bounded part of the state ahead, and closes it if the reader stops", async () => {
+  const { meta } = await read(backup);
+  const slice = randomBytes(2 ** 20);
+  let sliceCount = 0;
+  let isClosed = false;
+  function* state(): Generator<Uint8Array> {
+    try {
+      for (; sliceCount < 1000; sliceCount += 1) yield slice;
+    } finally {
+      isClosed = true;
+    }
+  }
+  const Size = 1000 * slice.length;
+  const archive = writeArchive({ meta: { ...meta, Size }, state: state(), nowMs: 0 });
+  await archive.next();
+  await archive.return();
+  await expect.poll(() => isClosed, { interval: 1 }).toBe(true);
+  expect(sliceCount).toBeLessThan(30);
 });
 
 test("reads any state that it wrote", { tags: "slow" }, async () => {
@@ -97,9 +142,12 @@ describe("rejects an archive that", () => {
   const file = (name: string, text: string): Buffer => {
     const bytes = Buffer.alloc(Math.ceil(text.length / 512) * 512);
     bytes.write(text);
-    return Buffer.concat([encodeTarHeader({ name, sizeBytes: text.length }, 0), bytes]);
+    return Buffer.concat([headerOf(name, text.length), bytes]);
   };
   const END = Buffer.alloc(1024);
+  const INVALID_HEADER =
+    "failed to read snapshot file: failed reading snapshot: archive/tar: invalid tar header";
+  const before = (header: Buffer): Buffer => gzipSync(Buffer.concat([header, tar]));
   const sumsAt = tar.length - 2 * 512 - 1024;
 
   test.each<readonly [string, Uint8Array, string]>([
@@ -177,8 +225,38 @@ describe("rejects an archive that", () => {
     ],
     [
       "has a metadata file of 4 GiB",
-      gzipSync(encodeTarHeader({ name: "meta.json", sizeBytes: 2 ** 32 }, 0)),
+      gzipSync(headerOf("meta.json", 2 ** 32)),
       'failed to read snapshot file: the file "meta.json" is too large',
+    ],
+    ["has an extended header of 8 MiB", before(headerOf("x", 2 ** 23, "x")), INVALID_HEADER],
+    ["has an empty global header", before(headerOf("g", 0, "g")), INVALID_HEADER],
+    ["has a long name of GNU tar", before(headerOf("l", 512, "L")), INVALID_HEADER],
+    ["has a single block of zeros", before(Buffer.alloc(512)), INVALID_HEADER],
+    [
+      "has a state of 1 TiB, as a binary number",
+      before(withFields(headerOf("state.bin", 0), { size: "\x80\0\0\0\0\0\x01\0\0\0\0\0" })),
+      INVALID_HEADER,
+    ],
+    ["has a negative size", before(withFields(tar, { size: "\xff".repeat(12) })), INVALID_HEADER],
+    [
+      "has a link in place of the state",
+      before(headerOf("state.bin", 0, "2")),
+      'failed to read snapshot file: unexpected file "state.bin" in snapshot',
+    ],
+    [
+      "has a file in a directory",
+      before(withFields(tar, { prefix: "a" })),
+      'failed to read snapshot file: unexpected file "a/meta.json" in snapshot',
+    ],
+    [
+      "lacks the blocks at its end",
+      gzipSync(tar.subarray(0, -1024)),
+      "failed to read snapshot file: failed reading snapshot: unexpected EOF",
+    ],
+    [
+      "has more zeros after its end",
+      gzipSync(Buffer.concat([tar, END])),
+      "failed to read snapshot file: unread uncompressed bytes remain",
     ],
   ])("%s", async (_, archive, text) => {
     expect(await errorOf(archive)).toBe(text);

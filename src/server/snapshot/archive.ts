@@ -16,10 +16,12 @@ import { ByteSource } from "./byte-source.ts";
 import {
   BLOCK_BYTES,
   decodeTarHeader,
-  encodeTarHeader,
+  invalidHeader,
   paddingBytes,
-  tarFile,
+  tarFileOf,
+  writeTar,
   type TarFile,
+  type TarFileWithContent,
 } from "./tar.ts";
 
 const META = "meta.json";
@@ -47,37 +49,43 @@ export interface ArchiveContent {
 export async function* writeArchive(content: ArchiveContent): AsyncGenerator<Uint8Array, void> {
   // `pipeline` forwards an error of any stage to the last one, which throws it here.
   const zipped = pipeline(
-    Readable.from(tarOf(content)),
+    Readable.from(writeTar(filesOf(content), content.nowMs)),
     createGzip({ chunkSize: PART_BYTES }),
     () => {},
   );
   for await (const bytes of zipped) yield bytes as Uint8Array;
 }
 
-async function* tarOf({ meta, state, nowMs }: ArchiveContent): AsyncGenerator<Uint8Array> {
-  const seconds = Math.floor(nowMs / 1000);
+/** Yields the three files. The state must have been read before the last file is taken. */
+function* filesOf({ meta, state }: ArchiveContent): Generator<TarFileWithContent> {
   const encodedMeta = encodeMeta(meta);
-  yield* tarFile(META, encodedMeta, seconds);
+  yield tarFileOf(META, encodedMeta);
 
-  yield encodeTarHeader({ name: STATE, sizeBytes: meta.Size }, seconds);
-  const hash = createHash("sha256");
+  const stateHash = createHash("sha256");
+  yield { name: STATE, sizeBytes: meta.Size, content: hashState(state, meta.Size, stateHash) };
+
+  const sums = [
+    `${createHash("sha256").update(encodedMeta).digest("hex")}  ${META}\n`,
+    `${stateHash.digest("hex")}  ${STATE}\n`,
+  ];
+  yield tarFileOf(SUMS, Buffer.from(sums.join("")));
+}
+
+/** Yields the state, adds it to `hash`, and checks its length. */
+async function* hashState(
+  state: ArchiveContent["state"],
+  expectedBytes: number,
+  hash: Hash,
+): AsyncGenerator<Uint8Array> {
   let sizeBytes = 0;
   for await (const bytes of state) {
     hash.update(bytes);
     sizeBytes += bytes.length;
     yield bytes;
   }
-  if (sizeBytes !== meta.Size) {
-    throw new Error(`the state has ${sizeBytes} bytes, expected ${meta.Size}`);
+  if (sizeBytes !== expectedBytes) {
+    throw new Error(`the state has ${sizeBytes} bytes, expected ${expectedBytes}`);
   }
-  yield Buffer.alloc(paddingBytes(sizeBytes));
-
-  const sums = [
-    `${createHash("sha256").update(encodedMeta).digest("hex")}  ${META}\n`,
-    `${hash.digest("hex")}  ${STATE}\n`,
-  ];
-  yield* tarFile(SUMS, Buffer.from(sums.join("")), seconds);
-  yield Buffer.alloc(2 * BLOCK_BYTES);
 }
 
 /** The size limit for each file of an archive other than the state. */
@@ -249,11 +257,11 @@ async function readFilePart(
 
 async function nextFile(tar: ByteSource): Promise<TarFile | undefined> {
   const block = await tar.readExactly(BLOCK_BYTES, TRUNCATED);
-  const file = decodeTarHeader(block);
+  const file = await decodeTarHeader(block);
   if (file !== undefined) return file;
   const second = await tar.readExactly(BLOCK_BYTES, TRUNCATED);
-  if (decodeTarHeader(second) === undefined) return undefined;
-  throw refused("failed reading snapshot: archive/tar: invalid tar header");
+  if ((await decodeTarHeader(second)) === undefined) return undefined;
+  throw invalidHeader();
 }
 
 const integrityError = (detail: string): RollcallError =>

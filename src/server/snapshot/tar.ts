@@ -1,103 +1,60 @@
 /**
- * Tar files in the ustar format (POSIX.1-1988). Each file has a header of 512 bytes with numbers as
- * octal text, then its bytes, padded with zeros to whole blocks. Two blocks of zeros end the
- * archive.
- *
- *       0 name[100]    100 mode[8]   108 uid[8]    116 gid[8]     124 size[12]   136 mtime[12]
- *     148 sum[8]       156 type[1]   157 link[100] 257 "ustar\0" "00"            265 owner[32]
- *     297 group[32]    329 major[8]  337 minor[8]  345 prefix[155]
+ * Tar files in the ustar format (POSIX.1-1988). Each file has a header of one block, then its
+ * bytes, padded with zeros to whole blocks. Two blocks of zeros end the archive.
  */
+import { buffer } from "node:stream/consumers";
 import { promisify } from "node:util";
 import { gzip } from "node:zlib";
-import { refused } from "../../errors/index.ts";
+import { createTarDecoder, createTarPacker, type TarPackController } from "modern-tar";
+import { refused, type RollcallError } from "../../errors/index.ts";
 
 export const BLOCK_BYTES = 512;
-/** The maximum of 11 octal digits. */
+/** The largest size that fits into a header. A larger file would need an extended header. */
 const SIZE_MAX = 0o77777777777;
-const REGULAR = "0";
 
 export interface TarFile {
   readonly name: string;
   readonly sizeBytes: number;
 }
+export interface TarFileWithContent extends TarFile {
+  readonly content: AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+}
+
+export const tarFileOf = (name: string, bytes: Uint8Array): TarFileWithContent => ({
+  name,
+  sizeBytes: bytes.length,
+  content: [bytes],
+});
 
 /**
- * Encodes the header of a file with mode 0600, owned by root.
+ * Returns a tar of files with mode 0600, owned by root. Takes the next file only after the content
+ * of the previous file has ended, and reads at most 8 MiB ahead of its own reader.
  *
- * @param modifiedSeconds since 1970
+ * @param modifiedMs the modification time of the files, in milliseconds since 1970
  */
-export function encodeTarHeader(file: TarFile, modifiedSeconds: number): Uint8Array {
-  if (file.sizeBytes > SIZE_MAX) throw new RangeError(`too large for a tar: ${file.sizeBytes}`);
-  const block = Buffer.alloc(BLOCK_BYTES);
-  const octal = (value: number, at: number, digits: number): void => {
-    block.write(value.toString(8).padStart(digits, "0"), at, "latin1");
-  };
-  block.write(file.name, 0, 100, "latin1");
-  octal(0o600, 100, 7);
-  octal(0, 108, 7);
-  octal(0, 116, 7);
-  octal(file.sizeBytes, 124, 11);
-  octal(modifiedSeconds, 136, 11);
-  block.write(REGULAR, 156, "latin1");
-  block.write("ustar", 257, "latin1");
-  block.write("00", 263, "latin1");
-  octal(0, 329, 7);
-  octal(0, 337, 7);
-  octal(checksumOf(block), 148, 6);
-  block.write("\0 ", 154, "latin1");
-  return block;
+export function writeTar(
+  files: Iterable<TarFileWithContent>,
+  modifiedMs: number,
+): AsyncIterable<Uint8Array> {
+  const { readable, controller } = createTarPacker();
+  addFiles(controller, files, modifiedMs).catch((error: unknown) => controller.error(error));
+  return readable;
 }
 
-/**
- * Decodes the header block of a file in a tar archive.
- *
- * @returns undefined for a block of zeros
- * @throws {RollcallError} `request/refused`
- */
-export function decodeTarHeader(block: Uint8Array): TarFile | undefined {
-  if (block.every((byte) => byte === 0)) return undefined;
-  const header = Buffer.from(block);
-  const text = (at: number, length: number): string => {
-    const field = header.toString("latin1", at, at + length);
-    const end = field.indexOf("\0");
-    return end === -1 ? field : field.slice(0, end);
-  };
-  const octal = (at: number, length: number): number => {
-    const digits = text(at, length).trim();
-    return /^[0-7]+$/.test(digits) ? Number.parseInt(digits, 8) : Number.NaN;
-  };
-  const sizeBytes = octal(124, 12);
-  const isFile = ["", REGULAR].includes(text(156, 1));
-  if (octal(148, 8) !== checksumOf(header) || Number.isNaN(sizeBytes)) {
-    throw refused("failed reading snapshot: archive/tar: invalid tar header");
+async function addFiles(
+  tar: TarPackController,
+  files: Iterable<TarFileWithContent>,
+  modifiedMs: number,
+): Promise<void> {
+  // oxlint-disable-next-line no-restricted-globals -- This converts a time, and reads no clock.
+  const mtime = new Date(modifiedMs);
+  for (const { name, sizeBytes, content } of files) {
+    if (sizeBytes > SIZE_MAX) throw new RangeError(`too large for a tar: ${sizeBytes}`);
+    const writer = tar.add({ name, size: sizeBytes, mode: 0o600, mtime }).getWriter();
+    for await (const bytes of content) await writer.write(bytes);
+    await writer.close();
   }
-  const name = text(0, 100);
-  if (!isFile || text(345, 155) !== "") throw refused(`unexpected file "${name}" in snapshot`);
-  return { name, sizeBytes };
-}
-
-/** Returns the sum of all bytes, with spaces in place of the checksum field. */
-function checksumOf(block: Uint8Array): number {
-  let sum = 0;
-  for (let at = 0; at < BLOCK_BYTES; at += 1) {
-    sum += at >= 148 && at < 156 ? 0x20 : (block[at] ?? 0);
-  }
-  return sum;
-}
-
-/** Returns the number of zeros after a file. */
-export const paddingBytes = (sizeBytes: number): number =>
-  (BLOCK_BYTES - (sizeBytes % BLOCK_BYTES)) % BLOCK_BYTES;
-
-/** Yields the header, the bytes and the padding of a file. */
-export function* tarFile(
-  name: string,
-  bytes: Uint8Array,
-  modifiedSeconds: number,
-): Generator<Uint8Array> {
-  yield encodeTarHeader({ name, sizeBytes: bytes.length }, modifiedSeconds);
-  yield bytes;
-  yield Buffer.alloc(paddingBytes(bytes.length));
+  tar.finalize();
 }
 
 const gzipInThread = promisify(gzip);
@@ -105,13 +62,46 @@ const gzipInThread = promisify(gzip);
 /**
  * Returns a gzipped tar.
  *
- * @param files by name, which has at most 100 bytes
+ * @param files the content of each file, by its name
  */
-export function packFiles(
+export async function packFiles(
   files: ReadonlyMap<string, Uint8Array>,
   nowMs: number,
 ): Promise<Uint8Array> {
-  const seconds = Math.floor(nowMs / 1000);
-  const blocks = [...files].flatMap(([name, bytes]) => [...tarFile(name, bytes, seconds)]);
-  return gzipInThread(Buffer.concat([...blocks, Buffer.alloc(2 * BLOCK_BYTES)]));
+  const tarFiles = [...files].map(([name, bytes]) => tarFileOf(name, bytes));
+  return gzipInThread(await buffer(writeTar(tarFiles, nowMs)));
 }
+
+/**
+ * Decodes the header of a regular file. Returns undefined for a block of zeros.
+ *
+ * An archive can come from anywhere. Given all of it, the library would parse any number of
+ * extended headers of 8 MiB each, without reporting them. So it gets only this block, and an
+ * extended header counts as invalid.
+ *
+ * @throws {RollcallError} `request/refused`
+ */
+export async function decodeTarHeader(block: Uint8Array): Promise<TarFile | undefined> {
+  if (block.every((byte) => byte === 0)) return undefined;
+
+  const { readable, writable } = createTarDecoder({ strict: true });
+  const writer = writable.getWriter();
+  // Closing always fails, because the archive is incomplete. A valid header is delivered before.
+  const [entry] = await Promise.allSettled([
+    readable.getReader().read(),
+    writer.write(block),
+    writer.close(),
+  ]);
+  const header = entry.status === "fulfilled" ? entry.value.value?.header : undefined;
+
+  if (header === undefined || header.size > SIZE_MAX) throw invalidHeader();
+  if (header.type !== "file") throw refused(`unexpected file "${header.name}" in snapshot`);
+  return { name: header.name, sizeBytes: header.size };
+}
+
+export const invalidHeader = (): RollcallError =>
+  refused("failed reading snapshot: archive/tar: invalid tar header");
+
+/** Returns the number of zeros after a file. */
+export const paddingBytes = (sizeBytes: number): number =>
+  (BLOCK_BYTES - (sizeBytes % BLOCK_BYTES)) % BLOCK_BYTES;

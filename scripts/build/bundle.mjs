@@ -59,7 +59,7 @@ const DEFERRED_CHUNKS = {
   re2js: /node_modules.re2js./,
   protobuf: /src.model.schema.protobuf-wire|node_modules.(protobufjs|long)./,
   hashes: /node_modules.@noble./,
-  raft: /src.raft.(?!transport|wire|snapshots.snapshot-stream)/,
+  raft: /src.raft.(?!transport|wire|snapshots.snapshot-stream)|node_modules.crc-32./,
   checks: /src.checks.(?!timetable|run-limit|reaper)/,
   routes: /src.http.(openapi|routes.(?!(route-finder|catalog|health|kv|status|watch-stream)\.ts))/,
   access: /src.server.access.(?!catalog|usage)/,

@@ -30,8 +30,7 @@ export async function findApiProxy(
   if ("path" in remote || !(host.env(variable) || host.env(variable.toLowerCase()))) {
     return undefined;
   }
-  // Loaded only now, because Node's HTTP client takes as long to load as the rest of a short
-  // command.
+  // Loaded only now, because Node's HTTP client would make each short command a tenth slower.
   const { connectThroughProxy, proxyHeaders, selectProxy, usesTunnel } =
     await import("../../http-client/index.ts");
   const scheme = tls === undefined ? "http" : "https";

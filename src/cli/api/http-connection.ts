@@ -1,6 +1,6 @@
 /**
- * An HTTP/1.1 connection to an agent (RFC 9112). Node's client takes as long to load as the rest of
- * a short command.
+ * An HTTP/1.1 connection to an agent (RFC 9112). Loading Node's client would make each short
+ * command a tenth slower (docs/internals/decisions.md).
  *
  * Errors have the messages of Go's client.
  */

@@ -25,8 +25,8 @@ type Validation<T> =
 type Path = readonly (PropertyKey | Readonly<{ key: PropertyKey }>)[];
 
 /**
- * The settings of a live configuration. `onFailure` also gets an {@link InvalidConfigError} for each
- * invalid update, which by default causes a warning on the console.
+ * The settings of a live configuration. `onFailure` also gets an {@link InvalidConfigError} for
+ * each invalid update, which by default causes a warning on the console.
  */
 export type LiveConfigOptions = CallOptions &
   WatchOptions & {

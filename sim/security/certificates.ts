@@ -241,7 +241,8 @@ class CertificatesRun {
         using _partition = random.chance(0.5) ? this.#isolateClients() : undefined;
         await this.#rotateRoot();
         this.#pass(ISSUED_MS * 2 * random.float());
-        return this.#runFor(60_000);
+        await this.#runFor(60_000);
+        return;
       }
       case "restarts":
         return this.#restart(random.chance(0.5) ? this.#servers : this.#agents);

@@ -240,7 +240,7 @@ describe("rejects an archive that", () => {
     ["has a negative size", before(withFields(tar, { size: "\xff".repeat(12) })), INVALID_HEADER],
     [
       "has a link in place of the state",
-      before(headerOf("state.bin", 0, "2")),
+      gzipSync(headerOf("state.bin", 0, "2")),
       'failed to read snapshot file: unexpected file "state.bin" in snapshot',
     ],
     [

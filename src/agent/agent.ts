@@ -3,10 +3,11 @@
  * create the components of each phase. A phase gets the results of the earlier phases that it
  * needs.
  *
- * Each phase adds its components to one `DisposableScope`, which disposes of them in reverse order.
- * So an agent stops from the outside in: it closes its ports, stops its checks, stops its server or
- * client, closes its gossip pools, and releases its data directory last. A start that fails takes
- * the same steps for the components that exist by then.
+ * Each phase adds its components to one `DisposableScope`, which the later phases get as
+ * `base.scope`. It disposes of them in reverse order. So an agent stops from the outside in: it
+ * closes its ports for clients, stops its checks, stops its server or client, closes its gossip
+ * pools, and releases its data directory last. A start that fails takes the same steps for the
+ * components that exist by then.
  *
  * Disposal alone looks like a failure to the other members. For a graceful stop, the caller first
  * calls `leave`, or `handOver` if the agent will return.
@@ -73,6 +74,7 @@ export interface Agent extends AsyncDisposable {
 export async function startAgent(options: StartAgentOptions): Promise<Agent> {
   const scope = new DisposableScope();
   try {
+    // With deadlines, a call to a hung disk fails instead of blocking the agent forever.
     return await start({ ...options, platform: withDiskDeadlines(options.platform) }, scope);
   } catch (error) {
     await scope[Symbol.asyncDispose]();
@@ -81,8 +83,9 @@ export async function startAgent(options: StartAgentOptions): Promise<Agent> {
 }
 
 async function start(options: StartAgentOptions, scope: DisposableScope): Promise<Agent> {
-  // 1. Check the configuration, and load the code of a server. The checks come first, so that a
-  // start that they refuse leaves no trace on the disk or in the cluster.
+  // 1. Check the configuration first, so that a refused start leaves no trace on the disk or in the
+  // cluster. A server also loads its code, which client agents omit to save memory. Loading blocks
+  // the event loop, so it must end before the agent has to answer gossip probes.
   const prepared = await prepareStart(options);
 
   // 2. Lock the data directory before anything writes to it, and import the data of Consul.
@@ -91,15 +94,18 @@ async function start(options: StartAgentOptions, scope: DisposableScope): Promis
   // 3. Create what all later phases use: metrics, the memory budget, TLS, the node ID and the final
   // configuration. With `auto_config` or `auto_encrypt`, a client agent waits for a server here,
   // because it needs its certificate, and possibly the gossip key, in the next phase.
+  // `config` is a function, because a reload or a new token replaces the configuration.
   const base = await startBase(options, scope);
   const { platform, logger, config, autoTls } = base;
 
   // 4. Start the gossip pools, and then the server or the client, which finds the servers among the
-  // members of the pools.
+  // members of the pools. This opens the gossip ports, and the RPC port of a server.
   const cluster = await startCluster(base, prepared, dataDir);
 
   // 5. Wrap that server or client in the delegates through which the later phases call the servers.
-  // The delegates add tokens, rate limits and the agent cache.
+  // The delegates add tokens, rate limits and the agent cache. From now on, `auto_config` and
+  // `auto_encrypt` renew the certificate through a delegate. A client agent that saves its cache
+  // to disk loads it here.
   const calls = createCalls(base, cluster);
   autoTls.renewThrough(cluster.pools, calls.agentDelegate);
   await restoreCache(base, calls);
@@ -109,28 +115,32 @@ async function start(options: StartAgentOptions, scope: DisposableScope): Promis
   const local = await restoreLocalState(base, cluster, calls);
 
   // 7. Prepare what the HTTP API needs: the audit log, and reloads. A reload updates the configured
-  // `watches`, which are clients of that API, and so connect only after phase 9.
+  // `watches`, which are clients of that API, and so connect only after phase 9. New settings
+  // from `auto_config` cause a reload too.
   const audit = await openAuditLog({ platform, logger, config: config() }, scope);
   const watches = new Watches({ platform, logger, connect: () => http.connect() });
   const changes = createConfigChanges(base, cluster, local, watches);
   autoTls.onNewSettings(changes.reload);
 
   // 8. Pass the events of the gossip pools to the server or client and to anti-entropy, which all
-  // exist now, and announce this agent's faults and coordinate.
+  // exist now. The server or client also gets the members that have joined since phase 4. Start to
+  // send this agent's network coordinate, and to announce its faults, such as a failing catalog
+  // sync, in gossip tags. `departure` does nothing until `leave` or `handOver` is called.
   const membership = startMembership(base, cluster, calls, local);
   const departure = createDeparture(base, cluster, local);
 
   // 9. Open the ports for clients, now that everything behind them exists. DNS comes before gRPC,
-  // which also answers DNS queries.
+  // which also answers DNS queries. `mesh` caches the certificates of the service mesh for HTTP and
+  // gRPC. `agent` is the interface through which the HTTP handlers use the components above.
   const mesh = createMeshCertificates(base, calls);
   const agent = createLocalAgent(base, cluster, local, { membership, mesh, changes, departure });
   const answerDns = await openDnsPorts(base, cluster, calls, membership.dnsAccess);
   const http = await openHttpPorts(base, cluster, calls, { agent, audit });
   await openGrpcPorts(base, cluster, calls, { local, mesh, answerDns });
 
-  // 10. Start the background tasks that use the complete agent: the watchers of its API, its
-  // configuration files and its containers, and `retry_join`. The caller joins the addresses of
-  // `start_join`, with `joinConfigured`.
+  // 10. Start the background tasks that use the complete agent: the configured `watches`,
+  // `auto_reload_config`, the registration of Docker or Podman containers as services, and
+  // `retry_join`. The caller joins the addresses of `start_join`, with `joinConfigured`.
   await startWatchers(base, local, watches, changes);
   membership.joiner.startRetrying();
 

@@ -99,7 +99,10 @@ function rangeError(parser: string, text: string): string {
 }
 
 const SPECIAL = /[^ !#-[\]-~]/;
-/** A function, since V8 needs 1 ms to parse the expression, and most commands do not use it. */
+/**
+ * Whether Go prints a character without an escape. The regular expression is inside the function,
+ * because V8 needs 1 ms to parse it, and most commands do not use it.
+ */
 const isPrintable = (character: string): boolean =>
   /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u.test(character);
 const SHORT_ESCAPES: Readonly<Record<string, string>> = {

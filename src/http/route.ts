@@ -231,7 +231,7 @@ export class Router {
   /**
    * Returns the route for a path: the exact one, or else the one with the longest prefix.
    *
-   * @param path decoded
+   * @param path the path of a request, after percent-decoding
    */
   find(path: string): Route | undefined {
     const exact = this.#exact.get(path);

@@ -155,7 +155,10 @@ export function malformedRequestResponse(code = ""): string {
 
 /** Matches a path without encoded characters, dot segments or empty segments. */
 const CLEAN = /^(?:\/[A-Za-z0-9_~-][A-Za-z0-9_~.-]*)+\/?$/;
-/** A function, since V8 needs 1 ms to parse the expression, and most paths are clean. */
+/**
+ * Whether a path contains an unprintable character. The regular expression is inside the function,
+ * because V8 needs 1 ms to parse it, and most paths are clean.
+ */
 const isUnprintable = (path: string): boolean =>
   /[^\p{L}\p{M}\p{N}\p{P}\p{S} \uDC80-\uDCFF]/u.test(path);
 const ABSOLUTE = /^[A-Za-z][A-Za-z0-9+.-]*:\/\/[^/?]*/;

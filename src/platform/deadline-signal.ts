@@ -45,7 +45,10 @@ export const ioTimeout = (): Error => new RollcallError("net/dial", "i/o timeout
 /** Returns the error of a request that has timed out, with Go's text. */
 export const deadlineExceeded = (): Error => new Error("context deadline exceeded");
 
-/** A class, because remote calls have one each, and V8 is slow to create computed keys. */
+/**
+ * An abort signal that fires after a timeout, or when an outer signal does. It is a class, because
+ * each remote call has one, and V8 is slow to create objects with computed keys.
+ */
 class TimedController implements DeadlineSignal {
   readonly #controller = new AbortController();
   readonly #outer: AbortSignal | undefined;

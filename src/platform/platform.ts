@@ -111,7 +111,8 @@ export interface ConnectOptions {
 export interface ExchangeOptions {
   readonly signal: AbortSignal;
   /**
-   * Selects the first address of `resolve`. Default: the one that `connect` tries first (RFC 6724).
+   * Whether to prefer an IPv4 address of the host name, as `resolve` does. Otherwise the datagram
+   * goes to the address that `connect` tries first (RFC 6724).
    */
   readonly prefersIpv4?: boolean;
 }

@@ -54,7 +54,8 @@ export function afterRunningFor(clock: Clock, durationMs: number, fire: () => vo
 }
 
 /**
- * A class, because each remote call has one, and V8 is slow to create objects with computed keys.
+ * The timer of `afterRunningFor`, which does not count pauses of the process. It is a class,
+ * because each remote call has one, and V8 is slow to create objects with computed keys.
  */
 class RunningTimer implements Disposable {
   readonly #clock: Clock;

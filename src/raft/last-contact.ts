@@ -23,7 +23,10 @@ interface Location {
 
 const pathOf = (directory: string): string => `${directory}/last-contact.json`;
 
-/** Writes two equal lines, so that a flipped bit cannot commit an entry. */
+/**
+ * Stores the record of the last contact with a leader. The file contains it twice, so that a
+ * flipped bit is detected, and cannot commit an entry.
+ */
 export async function saveLastContact(
   { disk, directory }: Location,
   contact: LastContact,

@@ -116,7 +116,10 @@ async function isNeededForQuorum(options: LeaveOptions): Promise<boolean> {
   return replies.some((reply) => reply.status === "rejected" || reply.value.includes(ownAddress));
 }
 
-/** Calls each Raft peer, because gossip needs seconds to notice a failure. */
+/**
+ * Returns the Raft peers, and for each whether it is live or impaired. It calls each peer, because
+ * gossip needs seconds to notice a failure.
+ */
 function observePeers(options: LeaveOptions): Promise<readonly ObservedPeer[]> {
   return Promise.all(
     options.consensus.members.map(async (member) => {

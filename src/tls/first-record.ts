@@ -57,7 +57,8 @@ export function firstRecordType(stream: Duplex, signal: AbortSignal): Promise<nu
     stream.on("readable", read);
     stream.on("close", closed);
     signal.addEventListener("abort", aborted);
-    // Only this requests more data if another "readable" listener was removed just before.
+    // If another "readable" listener was removed just before, the new listener does not make the
+    // stream request more data. An explicit read does.
     read();
   });
 }

@@ -106,7 +106,10 @@ function reportGauges(base: Base, { pools, role }: Cluster, { antiEntropy }: Reg
   ]);
 }
 
-/** Returns the seconds until the agent's certificate expires, under the name of Consul 1.10. */
+/**
+ * Returns a gauge of the seconds until the agent's certificate expires. Consul has had a gauge with
+ * this name since version 1.10.
+ */
 function expiryGauges({ clock }: Platform, { current }: TlsConfigurator): readonly Gauge[] {
   const { hasCertificate, certificates } = current.rpc;
   const [own] = certificates;

@@ -56,7 +56,10 @@ export function createReport(facts: Facts, accepted: readonly string[]): Report 
   };
 }
 
-/** The leader is last, so that there is only one election. */
+/**
+ * Returns the names of the servers that still run Consul, in the order in which to replace them.
+ * The leader is last, so that there is only one election.
+ */
 const remainingServers = ({ servers }: Cluster): readonly string[] =>
   servers
     .filter(({ agent }) => agent?.isRollcall === false)

@@ -71,7 +71,7 @@ function forDestination(intentions: readonly Intention[], name: string): readonl
  * Returns the intentions that replace those of the entry's destination. Intentions for the same
  * sources keep their IDs.
  *
- * @param entry normalized
+ * @param entry a config entry that is already normalized
  */
 export function tableChangeOf(
   entry: ServiceIntentions,

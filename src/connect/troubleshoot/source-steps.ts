@@ -210,7 +210,9 @@ async function checkIngress({ reads, source, destination }: StepContext): Promis
   if (found !== undefined) {
     return passed(`${source} forwards port ${found.Port} to ${destination}.`);
   }
-  // The list lacks the services that the token may not read.
+  // `Catalog.GatewayServices` omits the services that the token may not read, so the destination
+  // may only be hidden. This read throws in that case, and the step reports the missing permission
+  // instead of a missing listener.
   await reads.entry("service-defaults", destination);
   const advice = `Add it to a listener with its protocol in the config entry \`ingress-gateway\` of ${source}.`;
   return failed(`No listener of ${source} has the service ${destination}.`, advice);

@@ -51,7 +51,7 @@ export class RouteFinder {
   /**
    * Returns the route for a path, and loads all routes unless it is a frequent one.
    *
-   * @param path decoded
+   * @param path the path of a request, after percent-decoding
    */
   find(path: string): Route | undefined {
     return this.#findFrequent(path) ?? this.#loadAll().find(path);

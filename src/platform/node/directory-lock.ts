@@ -149,7 +149,8 @@ class Announcement {
       await fs.mkdir(locks).catch((error: unknown) => {
         if (errnoOf(error) !== "EEXIST") throw error;
       });
-      // First, so that a file without a reachable socket belongs to a process that has ended.
+      // Listen before the file is written, so that a file without a reachable socket always belongs
+      // to a process that has ended.
       await own.#listen(socketPath(locks, own.id));
       await own.write(false);
       return own;
@@ -281,7 +282,10 @@ async function answers(path: string, timeoutMs: number): Promise<boolean> {
   }
 }
 
-/** Opens the file, since network file systems return old attributes otherwise. */
+/**
+ * Returns the modification time of a file. It opens the file, because network file systems return
+ * old attributes otherwise.
+ */
 async function modifiedMs(path: string): Promise<number> {
   const file = await fs.open(path, "r");
   try {

@@ -59,7 +59,11 @@ export function hasFinalHello(stream: Duplex): boolean {
   return isFinalHello(received);
 }
 
-/** A job, because an accepted chain can still take tenths of a second. */
+/**
+ * The stream between a connection and its `TLSSocket`, which passes on a handshake record by
+ * record. It is a job of the scheduler, because OpenSSL can need tenths of a second to verify a
+ * certificate chain, even one within the limits.
+ */
 class LimitedStream extends Duplex implements Job {
   /**
    * The kind of job for the scheduler. It has its own, so that a handshake that has started does

@@ -169,7 +169,7 @@ export class SimDisk implements Disk {
     return new SimDiskFile(this, path, content, () => this.#crashCount !== crashCount);
   }
 
-  /** Takes no time, so that it does not change simulated runs. */
+  /** Locks a directory. This takes no simulated time, so that it does not change simulated runs. */
   async lock(directory: string): Promise<AsyncDisposable> {
     const at = resolve("/", directory);
     if (!this.#directories.has(at)) throw diskError("lock", directory, errnoError("ENOENT"));

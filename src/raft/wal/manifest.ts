@@ -16,7 +16,10 @@ import type { HardState } from "./wal.ts";
 export interface Extent {
   /** File names, in order. The first ones may have been deleted since, after a snapshot. */
   readonly segments: readonly string[];
-  /** The last segment has at least this size, and no sector of zeros before it. */
+  /**
+   * The number of bytes of the last segment that are written or preallocated. So its file has at
+   * least this size, and these bytes contain no sector of zeros.
+   */
   readonly filledBytes: number;
 }
 

@@ -46,8 +46,8 @@ export interface ScannedSegment {
   /** The last index before the next segment; undefined for the last segment. */
   readonly lastIndex: number | undefined;
   /**
-   * The filled size of the segment according to the manifest, which records it only for the last
-   * segment. 0 if it is unknown.
+   * The number of bytes at the start of the segment that contain data or the filler of preallocated
+   * space (`FILL`). The manifest records it only for the last segment. 0 if it is unknown.
    */
   readonly filledBytes: number;
 }

@@ -70,7 +70,8 @@ type Send = (
 ) => Promise<Answer<object>>;
 
 /**
- * A job, because one response can answer thousands of callers. It runs when `answer` or `error` is
+ * A caller that waits for the result of a shared blocking query. It is a job of the scheduler,
+ * because one response can answer thousands of callers. The job runs when `answer` or `error` is
  * set.
  */
 interface Caller extends Job {

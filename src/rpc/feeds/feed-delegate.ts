@@ -329,7 +329,10 @@ class Subscription {
   readonly #client: string;
   readonly #onEnd: (end: End) => void;
   readonly #aborting = new AbortController();
-  /** Jobs, because one event can answer thousands of queries. */
+  /**
+   * The blocking queries that wait for the next state. They are jobs of the scheduler, because one
+   * event can answer thousands of them.
+   */
   readonly #waiters = new Set<Job>();
   #idleTimer: Disposable | undefined;
 

@@ -265,7 +265,8 @@ export const OPERATOR = {
       const health = { args: DATACENTER_ARGS, reply: unconvertedReply(operatorHealth) };
       const raft = await call("Operator.RaftGetConfiguration", configuration, args);
       const states = serverStatesOf(raft, await call("Operator.ServerHealth", health, args));
-      // Only this method of Consul 1.9 has the metadata.
+      // The two replies above lack the node metadata of the servers. `Operator.AutopilotState` has
+      // it, but exists only since Consul 1.9. With earlier servers, the metadata stays empty.
       const autopilot = { args: DATACENTER_ARGS, reply: unconvertedReply(autopilotState) };
       const { Servers } = await call("Operator.AutopilotState", autopilot, args).catch(
         (error: unknown) => (isUnknownMethod(error) ? autopilotState.zero : Promise.reject(error)),

@@ -99,8 +99,8 @@ function requireKvOp(caller: ResolvedToken, { Verb, DirEnt }: NonNullable<TxnOp[
   else if (Verb === "check-index" || Verb === "check-session") {
     requireAccess(caller, "key", DirEnt.Key, "read");
   } else if (Verb === "get-tree") {
-    // Has no effect but in a recording, which has to contain the prefix and not only the keys that
-    // exist.
+    // The result is not needed. The call matters only while the token's permissions are recorded
+    // (`ACL.Record`): the recording must contain the prefix, and not only the keys that exist.
     caller.authorizer.allowsPrefix("key", DirEnt.Key, "read");
   }
 }

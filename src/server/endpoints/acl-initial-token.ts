@@ -8,7 +8,7 @@ import type { AclToken } from "../../model/index.ts";
 import { systemMetadataCommand } from "../state/index.ts";
 import { aclOf, valueOf, type EndpointContext } from "./handler.ts";
 
-/** The second is that of Consul 1.8. */
+/** The descriptions of the initial management token: the current one, and that of Consul 1.8. */
 export const INITIAL_TOKEN_DESCRIPTIONS = ["Initial Management Token", "Master Token"] as const;
 
 export const isDescribedAsInitial = ({ Description }: AclToken): boolean =>

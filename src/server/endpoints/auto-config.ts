@@ -34,7 +34,8 @@ export const autoConfigHandlers: Handlers<"AutoConfig"> = {
     if (Partition !== "" && Partition !== "default") {
       throw refused("Partitions are a Consul Enterprise feature");
     }
-    // First, since it is rate limited, and so limits the number of tokens.
+    // Sign the certificate before the token is created. Signing is rate limited, so this order also
+    // limits the number of new tokens.
     const certificate = await signFor(context, Node, CSR);
     const settings = autoConfig.settings();
     const Tokens = settings.ACL.Enabled

@@ -179,7 +179,8 @@ async function requireValidChange(
 function asStored({ gates }: WriteContext, entry: ConfigEntry): ConfigEntry {
   const fault = faultBesideConsul(gates, entry);
   if (fault !== undefined) throw refused(fault);
-  // While the second gate is closed, a server of Consul 1.8 can return.
+  // An entry gets a hash only if both gates are open, because a server of Consul 1.8 can return
+  // while the gate "system metadata" is closed.
   const hasHash = gates.isOpen("config entries of Consul 1.16") && gates.isOpen("system metadata");
   return { ...entry, Hash: hasHash ? configEntryHash(entry) : 0n };
 }

@@ -120,8 +120,8 @@ function* writesFor(
 }
 
 /**
- * Compares the content, since Consul 1.8 has no hashes. The state store sets the status, and the
- * protocol of `proxy-defaults`.
+ * Whether a stored entry equals `entry`. It compares the content, because Consul 1.8 has no hashes.
+ * It ignores the status, and the protocol of `proxy-defaults`, which the state store sets.
  */
 function isCopy(stored: ConfigEntry, entry: ConfigEntry): boolean {
   const own = { Status: null, ...(entry.Kind === "proxy-defaults" && { Protocol: "" }) };

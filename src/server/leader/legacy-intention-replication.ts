@@ -59,7 +59,8 @@ function* writesFor(
   listed: readonly Intention[],
 ): Generator<Write | undefined> {
   for (const one of listed) {
-    // Both results are cached for the conversion of the list.
+    // These two calls only fill caches, one intention in each step. `toLegacyIntentions` below
+    // needs their results, and cannot pause.
     foldedNamesOf(one);
     toLegacyIntention(one);
     yield undefined;

@@ -112,7 +112,10 @@ export const issuerOf = (settings: Settings): { readonly url: string; readonly c
   ca: textOf(settings["OIDCDiscoveryCACert"]),
 });
 
-/** Requests the keys, so that an operator sees a wrong address at once. */
+/**
+ * Returns an error text if the configured JWKS URL or discovery URL cannot be read, so that an
+ * operator sees a wrong address at once.
+ */
 export async function remoteFault(
   settings: Settings,
   platform: LoginPlatform,

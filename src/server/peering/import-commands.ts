@@ -68,7 +68,10 @@ export function keepOnly(view: ReadView, peer: string, names: readonly string[])
 const keyOf = ({ Node, Service }: CheckServiceNode): string =>
   JSON.stringify([foldCase(Node.Node), foldCase(Service.ID)]);
 
-/** Registers first, so that a service whose instances are replaced always has some. */
+/**
+ * Returns the commands that replace the imported instances of a peer's service with `messages`. New
+ * instances are registered before old ones are removed, so that the service always has some.
+ */
 function importInstances(
   view: ReadView,
   peer: string,

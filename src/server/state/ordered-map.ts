@@ -181,7 +181,7 @@ export class OrderedMap<V> {
   }
 }
 
-/** Sorts the records themselves, so that it stores no key for each. */
+/** A sorted set of records. It compares the records themselves, so it stores no key for each. */
 export class OrderedSet<R> {
   readonly #compare: Compare<R>;
   readonly #tree: Tree<undefined, R>;

@@ -27,7 +27,7 @@ export const dependency = {
   /**
    * The same dependency in the catalog that was imported from a peer.
    *
-   * @param peer folded
+   * @param peer the peer's name, after `foldCase`
    */
   ofPeer: (peer: string, name: string): string => `peer\0${peer}\0${name}`,
   nodeSessions: (node: string): string => `sessions of node\0${node}`,

@@ -103,8 +103,9 @@ class ReportBuilder {
   /** The lengths of the names of the subjects `prefix …`. */
   readonly #prefixLengths = new Set<number>();
   /**
-   * The uses or the edges, by their JSON. Rows that differ only in what the caller may not see
-   * become one.
+   * The items of the report, each with its last use. A key is the JSON of a `Use`, or for the
+   * question "graph" of a `UsageEdge` (an edge of the dependency graph). Rows that differ only in
+   * what the caller may not see become one item.
    */
   readonly #shown = new Map<string, LastUse>();
 

@@ -154,8 +154,8 @@ function rulesOf(document: MapValue, block: Block): RawRule[] {
 }
 
 /**
- * Returns the maps of rules by name that the value of a field contains. `key { policy = "read" }`
- * has no name. Consul takes the name of the field, so this is a rule for the key "policy".
+ * Returns the fields of each rule that a block has for one name. `key { policy = "read" }` has no
+ * name. Consul takes the name of the field, so this is a rule for the key "policy".
  */
 function bodiesOf(name: string, body: Value, path: string): readonly MapValue[] {
   if (body.kind !== "list") return [{ kind: "map", entries: new Map([[name, body]]) }];

@@ -33,7 +33,7 @@ export class CatchUp {
   #currentAt: number | undefined;
 
   /**
-   * Starts to follow a server that has just started.
+   * Creates the tracker for a server that has just started.
    *
    * @param stallMs a server that applies none of its missing entries for this time, while it has a
    *   leader, has stopped applying

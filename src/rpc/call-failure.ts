@@ -137,7 +137,7 @@ export function isUnknownMethod(error: unknown): boolean {
 }
 
 /**
- * What became of a call without a reply. "not sent": the server has not received it. "unknown": the
+ * The outcome of a call without a reply. "not sent": the server has not received it. "unknown": the
  * server may have executed it, or may still do so.
  */
 export type Outcome = "not sent" | "unknown";

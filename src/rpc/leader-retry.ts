@@ -53,7 +53,9 @@ export function returningEarly<A>(args: A): A {
 }
 
 /**
- * Makes a call, and repeats it while there is no leader, for at most `rpc_hold_timeout`.
+ * Makes a call, and repeats it for `rpc_hold_timeout` while there is no leader, or after a failure
+ * that allows a retry. That time restarts once after an attempt that blocked or met a silent
+ * server.
  *
  * @throws the error of the last attempt; `noLeader`; the signal's reason
  */

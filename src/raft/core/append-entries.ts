@@ -62,8 +62,8 @@ function reply(core: CoreState, rpc: RpcId, outcome: Outcome): void {
 }
 
 /**
- * Checks whether the entries of a request fit onto this server's log. Returns undefined if the log
- * contains the previous entry or a snapshot covers it.
+ * Compares this server's log with the leader's at the previous index of a request. Returns
+ * undefined if the log contains the previous entry or a snapshot covers it.
  */
 function findConflict(
   core: CoreState,

@@ -63,8 +63,8 @@ export interface RaftTimings {
   readonly commitTimeoutMs: number;
   /**
    * The pause in writes after which followers learn of the next commit at once. In a series of
-   * writes without such a pause, the next entries carry the commit index. By default, no commit is
-   * sent at once.
+   * writes without such a pause, the next entries carry the commit index. By default, no pause has
+   * this effect.
    */
   readonly commitPauseMs?: number;
   /**
@@ -115,8 +115,9 @@ export interface CoreOptions extends RaftTimings, RaftLimits {
 export interface Progress {
   /**
    * The highest index up to which the follower's log is known to match the leader's, or 0. An entry
-   * is committed once a majority has reached it. Unlike in the paper, this index can decrease,
-   * because a follower can lose entries when its disk is damaged.
+   * of the leader's term is committed once a majority has reached it, and earlier entries are
+   * committed with it (paper §5.4.2). Unlike in the paper, this index can decrease, because a
+   * follower can lose entries when its disk is damaged.
    */
   matchIndex: Index;
   /**
@@ -382,7 +383,7 @@ export interface Partner {
   readonly has: Position;
 }
 
-/** What a server has read from its disk, and from which its core starts. */
+/** The state that a server has read from its disk, and from which its core starts. */
 export interface CoreStart {
   /** The stored term and vote. */
   readonly hardState: HardState;
@@ -474,7 +475,7 @@ export class CoreState {
   lastContactAt: Instant | undefined;
   /**
    * When a majority last accepted this server as leader, in the latest of its past terms in which
-   * it committed an entry. No other leader can have accepted a write before this time.
+   * it committed an entry. No leader of a later term can have accepted a write before this time.
    */
   ledUntil = Number.NEGATIVE_INFINITY;
   /** Why this server should not lead, or undefined if it is healthy. */
@@ -489,8 +490,9 @@ export class CoreState {
   /** When the election timeout ends, and this server campaigns. A leader ignores this time. */
   electionAt: number;
   /**
-   * The responses in the current election or pre-vote, by voter: true for a granted vote. Includes
-   * this server's own vote. A voter that has not responded has no entry.
+   * The results of the current election or pre-vote, by voter: true for a granted vote. Includes
+   * this server's own vote. A voter without support for pre-votes counts as granting a pre-vote,
+   * and a failed vote request counts as a refusal. A voter without a result has no entry.
    */
   votes = new Map<ServerId, boolean>();
   /** The state of the leader. Defined exactly while `role` is "leader". */

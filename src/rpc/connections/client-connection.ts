@@ -349,8 +349,8 @@ export class ClientConnection implements Disposable {
 }
 
 /**
- * Returns the error for a call whose connection failed. A timeout becomes a failure that says that
- * nothing was sent. The caller's own abort reason stays as it is.
+ * Returns the error for a call that is aborted while it waits for its connection. A timeout becomes
+ * a failure that says that nothing was sent. The caller's own abort reason stays as it is.
  */
 function connectError(reason: unknown): unknown {
   return outcomeOf(reason) === undefined ? reason : notSent(reason);

@@ -43,7 +43,10 @@ import {
  * method can be larger, and no call of a client without a certificate.
  */
 const UNIDENTIFIED_BYTES_MAX = 65_536;
-/** The size up to which the header of a request is read at once, which takes no noticeable time. */
+/**
+ * The number of bytes that are decoded to look at the header of the next request. Reading a header
+ * of this size takes no noticeable time.
+ */
 const USUAL_HEADER_BYTES = 256;
 /**
  * The number of bytes that are decoded for a first look at a request. They include the arguments of

@@ -40,8 +40,8 @@ export interface SnapshotOptions {
   /** The datacenter whose state is saved or restored. Empty means the server's own. */
   readonly datacenter: string;
   /**
-   * Whose state is saved. With "default", it is the leader's. With "stale", it is that of any
-   * server, and may be outdated.
+   * The consistency mode of a save. "default" saves the leader's state. "stale" saves the state of
+   * any server, which may be outdated.
    */
   readonly consistency: "default" | "stale";
   /** The ACL token; may be empty. */

@@ -81,8 +81,8 @@ export interface TokenListQuery extends QueryOptions {
   readonly IncludeLocal: boolean;
   readonly IncludeGlobal: boolean;
   /**
-   * The policy to which listed tokens must link. This and the next two filters take IDs or names,
-   * and an empty one matches any token.
+   * The ID of a policy to which listed tokens must link. `Role` is an ID too, and `AuthMethod` is a
+   * name. An empty filter matches any token.
    */
   readonly Policy: string;
   readonly Role: string;

@@ -30,10 +30,10 @@ type Routed =
   | {
       readonly routing: "by-consistency";
       /**
-       * What the query reads, which decides who may answer it. `store`: followers answer too.
-       * `leader`: the result contains memory that is not replicated, such as the state of streams.
-       * `ca`: as `store`, after the leader has created the certificate authority at the first such
-       * read.
+       * The source of the result, which decides the servers that may answer. `store`: followers
+       * answer too. `leader`: the result contains memory that is not replicated, such as the state
+       * of streams. `ca`: as `store`, after the leader has created the certificate authority at the
+       * first such read.
        */
       readonly reads: "store" | "leader" | "ca";
       /**

@@ -19,8 +19,8 @@ const OUT_BYTES_MAX = 262_144;
  */
 const CONTROL_BYTES_MAX = 16_384;
 /**
- * The number of waiting frames at which they are encoded early, because as objects they use ten
- * times as much memory.
+ * The number of control frames that may wait as objects while the connection accepts no more data.
+ * They are then encoded early, because as objects they use ten times as much memory.
  */
 const FRAMES_MAX = 256;
 /**

@@ -20,15 +20,16 @@ import type { FilteredValue, FilteredValues } from "./filtered-values.ts";
  */
 export interface PendingRecords {
   /**
-   * Returns the names that a service instance can have once the pending writes are applied.
+   * Returns the names that pending writes can give a service instance. Its stored name is not
+   * added.
    *
    * @throws {RollcallError} `request/refused` if there are too many, as do the other methods that
    *   return a list
    */
   namesOfService(node: string, id: string): readonly string[];
   /**
-   * Returns the IDs of the services to which a check can belong. The list contains "" if the check
-   * can become a node check.
+   * Returns the IDs of the services to which pending writes can assign a check. The list contains
+   * "" if the check can become a node check.
    */
   serviceIdsOfCheck(node: string, id: string): readonly string[];
   namesOfNode(id: string): readonly string[];

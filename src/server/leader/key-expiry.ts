@@ -15,8 +15,8 @@ const INTERVAL_MS = 250;
 /** The number of keys that one transaction deletes. Applying it takes a few milliseconds. */
 const BATCH_SIZE = 128;
 /**
- * The largest number of expired keys that are deleted one by one, in a transaction. More keys are
- * deleted by ranges.
+ * The largest number of expired keys that are deleted by transactions, in batches of `BATCH_SIZE`.
+ * More keys are deleted by ranges, if all servers support that.
  */
 const TRANSACTION_KEYS_MAX = 512;
 /**

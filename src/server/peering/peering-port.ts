@@ -26,8 +26,8 @@ const CALLS_PER_CONNECTION = 8;
 /** The share of its lifetime after which a certificate is renewed. */
 const RENEW_AFTER = 0.5;
 /**
- * The time for which a failure is remembered. Anybody can start handshakes, so not each of them may
- * cause a new attempt.
+ * The least time between a failed attempt to sign this server's certificate and the next attempt.
+ * Anybody can start handshakes, so a handshake must not always cause an attempt.
  */
 const RETRY_MS = 1000;
 

@@ -39,7 +39,7 @@ interface PortOptions {
 }
 
 /**
- * Opens port 8300, and connects it to the handlers of RPC, gRPC, Raft and snapshots.
+ * Opens the RPC port, and connects it to the handlers of RPC, gRPC, Raft and snapshots.
  *
  * @throws {RollcallError} `net/bind`
  */

@@ -103,8 +103,8 @@ export class IndexView {
 }
 
 /**
- * The largest number of dependencies of one result. With more, it depends on the whole catalog
- * instead of single nodes, because each dependency of a blocking query needs memory.
+ * The number of dependencies above which a result depends on the whole catalog instead of single
+ * nodes, because each dependency of a blocking query needs memory.
  */
 const SEPARATE_DEPENDENCIES_MAX = 64;
 

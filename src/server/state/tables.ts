@@ -102,6 +102,7 @@ const NONE: readonly string[] = [];
 const TOMBSTONE_BYTES = 56;
 /** The key of the only record in the table of autopilot. */
 export const AUTOPILOT_KEY = "autopilot";
+/** The key of the only record in the table of the CA's configuration. */
 export const CA_CONFIG_KEY = "";
 
 /**

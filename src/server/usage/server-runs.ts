@@ -25,7 +25,7 @@ export interface Run {
   /** The last time at which this run may have received calls, as far as it was noted. */
   readonly seenMs: number;
   /**
-   * What this server knows about the run:
+   * The state of the run, as far as this server knows it:
    *
    * - `open`: it has been announced, and may not have stopped.
    * - `saved`: it has stopped, and the table has all its rows.

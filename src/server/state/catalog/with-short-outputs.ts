@@ -12,8 +12,8 @@ import { isKnownCoordinate, SHORT_LENGTH } from "../storage-demand.ts";
 import type { Tables } from "../tables.ts";
 
 /**
- * Returns a copy of a command in which the outputs of checks are shortened. Returns undefined if
- * there is nothing to remove. The result can still add data.
+ * Returns a copy of a command with shortened outputs of known checks, and without new coordinates.
+ * Returns undefined if there is nothing to remove. The result can still add data.
  */
 export function withShortOutputs(
   command: Command,

@@ -202,7 +202,8 @@ export class Client {
 
   /**
    * Runs a transaction, which applies all of its operations or none. Each operation needs the same
-   * permission as outside of a transaction.
+   * permission as outside of a transaction, and `check-not-exists` needs `key:write`. A read of a
+   * key that the token may not read returns no result.
    *
    * @returns the results, or the errors of the operations that have failed
    */
@@ -224,7 +225,8 @@ export class Client {
   /**
    * Returns an instance that is not critical, selected at random by weight, or undefined if there
    * is none. If the service is set to fail open and has only critical instances, it returns one of
-   * those. Needs `service:read` for the service, and `node:read` for its nodes.
+   * those, but never one in maintenance mode. Needs `service:read` for the service, and `node:read`
+   * for its nodes.
    */
   resolve(service: string, options: InstanceOptions = {}): Promise<Instance | undefined> {
     return resolveService(this, () => this.#transport.runtime.random(), service, options);

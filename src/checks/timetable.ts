@@ -81,7 +81,10 @@ export class Timetable {
 
 export interface Schedule {
   readonly timetable: Timetable;
-  /** The group within which `RunLimit` limits concurrent runs. The default is "". */
+  /**
+   * The group of the check. `RunLimit` guarantees some runs to each group, even at its limit. The
+   * default is "".
+   */
   readonly group?: string | undefined;
   readonly intervalMs: number;
   readonly firstDelayMs: number;

@@ -30,7 +30,10 @@ const isInAny = (networks: readonly string[], text: string): boolean =>
 
 export const isLoopbackIp = (text: string): boolean => isInAny(["127.0.0.0/8", "::1/128"], text);
 
-/** The networks that Consul counts as private when it selects the default advertise address. */
+/**
+ * The networks that Consul counts as private when it selects the default advertise address. The
+ * next list has the IPv6 networks that it does not count as public.
+ */
 const PRIVATE_IPV4 = [
   "10.0.0.0/8",
   "100.64.0.0/10",

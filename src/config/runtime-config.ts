@@ -47,7 +47,7 @@ export interface PoolConfig {
   /** The members that are tried again and again until one of them responds. */
   readonly retryJoin: readonly string[];
   readonly retryIntervalMs: number;
-  /** The largest number of attempts of `retry_join`. 0 means no limit. */
+  /** The largest number of attempts of `retry_join` after the first one. 0 means no limit. */
   readonly retryMax: number;
   /** Networks (CIDR) that members must be in. Empty: all networks. */
   readonly allowedCidrs: readonly string[];

@@ -345,7 +345,7 @@ export class Http2Stream implements Outgoing {
   }
 
   /**
-   * Queues a part of the response body.
+   * Queues data to send: a part of the response on a server, or of the request on a client.
    *
    * @param bytes must not change afterwards
    */
@@ -394,7 +394,7 @@ export class Http2Stream implements Outgoing {
   }
 
   /**
-   * Handles a DATA frame of the request.
+   * Handles a DATA frame from the other side.
    *
    * @param frameBytes with the padding
    */

@@ -4,7 +4,7 @@ import type { Network } from "../platform/index.ts";
 import type { PermittedAddresses } from "./connect-permitted.ts";
 
 /**
- * The networks of this machine. Connections to the unspecified address (`0.0.0.0`, `::`) reach this
+ * The loopback networks. Connections to the unspecified address (`0.0.0.0`, `::`) reach this
  * machine too.
  */
 const LOOPBACK = ["127.0.0.0/8", "0.0.0.0/8", "::/127"]

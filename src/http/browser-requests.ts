@@ -79,7 +79,7 @@ export class BrowserRequests {
   checkWrite(method: string, headers: IncomingHttpHeaders): RollcallError | undefined {
     const { host, origin } = headers;
     const site = headers["sec-fetch-site"];
-    // Only browsers send these headers, so a request without both comes from another program.
+    // Only browsers send these headers, so a request with neither comes from another program.
     if (origin === undefined && site === undefined) return undefined;
     // As for any request with a preflight, the configuration must allow both the origin and the
     // method.

@@ -206,15 +206,11 @@ export interface LocalAgent {
    */
   join(address: string, pool: "lan" | "wan", signal: AbortSignal): Promise<void>;
   /**
-   * Forces a failed member into the `left` state.
-   *
-   * @throws {RollcallError} `agent: No node found with name 'x'`
-   */
-  /**
    * Forces a failed member into the status `left`, or with `prune` removes it from the list of
    * members.
    *
    * @param options.pools `wan`: only in the WAN pool
+   * @throws {RollcallError} `agent: No node found with name 'x'`
    */
   forceLeave(
     node: string,

@@ -45,8 +45,8 @@ const VALUE_SHARE = 0.35;
  */
 const PINNED_SHARES = { requests: 0.6, replies: 0.5, mesh: 1, local: 1, raft: 1 };
 /**
- * How far a full pool can be overdrawn: all clients but the largest may continue to this multiple
- * of the pool's share.
+ * How far accounts that cannot be evicted may exceed their share of a pool (`PINNED_SHARES`): all
+ * clients but the largest may continue to this multiple of that share.
  */
 const OVERDRAFT = 1.25;
 

@@ -15,8 +15,10 @@ import type { MsgpackReader } from "./msgpack-reader.ts";
 
 export type Schema =
   | Readonly<{ kind: "bool" | "float32" | "float64" | "text" | "time" | "any" }>
-  /** An integer as a number. Values beyond ±2^53 are rejected. */
-  /** An integer from `min` to `max`. With `saturates`, a larger one is read as `max`. */
+  /**
+   * An integer from `min` to `max`, as a number, so both limits lie within ±2^53. Other values are
+   * rejected. With `saturates`, a larger one is read as `max`.
+   */
   | Readonly<{ kind: "integer"; min: number; max: number; saturates?: boolean }>
   /** Any 64-bit integer, as a bigint. */
   | Readonly<{ kind: "wide"; signed: boolean }>

@@ -101,8 +101,8 @@ export class Acl {
   }
 
   /**
-   * Returns the rule that allows or denies an access, such as a write of the key `a`. Needs
-   * `acl:read` to explain another token than that of the client.
+   * Returns the rule that allows or denies an access, such as `{ resource: "key", name: "a",
+   * access: "write" }`. Needs `acl:read` to explain another token than that of the client.
    */
   async explain(options: Options<"GET /v1/acl/explain">): Promise<ACLExplanation> {
     return (await this.#transport.call("GET /v1/acl/explain", options)).value;
@@ -141,7 +141,8 @@ export class Acl {
 
 /**
  * The tokens. Each has a secret, which requests present, and a public ID, its accessor. Reads need
- * `acl:read`, and writes need `acl:write`.
+ * `acl:read`, and writes need `acl:write`. Without `acl:write`, each read except `self` hides the
+ * secrets.
  *
  * @example
  *   const token = await client.acl.token.create({ Policies: [{ Name: "read-app" }] });

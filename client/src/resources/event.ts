@@ -18,7 +18,10 @@ export class Events {
     this.#transport = transport;
   }
 
-  /** Sends an event of at most 512 bytes, and returns it with its ID. Needs `event:write`. */
+  /**
+   * Sends an event, and returns it with its ID. The limit of 512 bytes applies to the encoded
+   * event, which includes its name, its ID and its filters. Needs `event:write`.
+   */
   async fire(
     name: string,
     payload: Value = "",

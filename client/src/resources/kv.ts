@@ -37,8 +37,8 @@ export class KvEntry {
   /** The bytes of the value. {@link text} and {@link json} decode them. */
   readonly Value: Uint8Array;
   /**
-   * A number that the writer has stored with the key. From 2^53 on it is rounded, and only
-   * {@link exactFlags} is exact.
+   * A number that the writer has stored with the key. From 2^53 on it is rounded, as for the keys
+   * of locks, and only {@link exactFlags} is exact.
    */
   readonly Flags: number;
   /**

@@ -9,9 +9,10 @@ import type { Transport } from "../transport.ts";
 type UsageOptions = Options<"GET /v1/usage/graph">;
 
 /**
- * The record of which nodes and tokens use a service, a key or a token. A report on a service or a
- * key needs the permission to read it, and a report on a token or a policy needs `acl:read`. Consul
- * records no usage.
+ * The record of which nodes and tokens use a service, a key or a token. A report on a service needs
+ * `service:read`, and a report on a token or a policy needs `acl:read`. A report on a key needs
+ * `key:read` for all keys with the same first two segments, such as `app/config/`. Consul records
+ * no usage.
  *
  * @example
  *   const { Uses } = await client.usage.service("web", { since: "7d" });

@@ -147,7 +147,10 @@ export class ProxyConfiguration implements Disposable {
   readonly #registration: Disposable;
   /** The memory account for the proxy's encoded resources. */
   readonly #account: Account;
-  /** The generations of the resources in the last configuration. Undefined before the first one. */
+  /**
+   * The generations of the connections to the proxy's services (connect/xds/generations.ts).
+   * Undefined before the first configuration.
+   */
   #generations: Generations | undefined;
   /** When the wait for each unknown target ends, by its ID. */
   #targetWaits: ReadonlyMap<string, number> = new Map();

@@ -56,7 +56,7 @@ interface SharedSourcesOptions {
   readonly memory: MemoryBudget;
 }
 
-/** One user's hold on a shared value. Dispose it to stop following the value. */
+/** A subscription to a shared value. Dispose it to stop following the value. */
 interface Used extends Disposable {
   readonly entry: Readonly<Pick<Entry, "value" | "sizeBytes" | "isDiscarded">>;
 }

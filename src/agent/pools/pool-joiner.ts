@@ -46,7 +46,7 @@ export class PoolJoiner implements Disposable {
   }
 
   /**
-   * Joins the addresses of `start_join`.
+   * Joins the addresses of `start_join`, or for the WAN pool those of `start_join_wan`.
    *
    * @returns the number of joined members; undefined if no addresses are configured
    * @throws {RollcallError} if no member could be joined. As in Consul 1.16, the addresses are then

@@ -380,8 +380,8 @@ async function readDatacenter(api: ApiClient): Promise<string> {
 }
 
 /**
- * Returns the address at which Envoy serves `/ready`, or "" for none. An
- * ingress gateway always has one: its health check needs a listener.
+ * Returns the address at which Envoy serves `/ready`, or "" for none. An ingress gateway always has
+ * one: its health check needs a listener.
  */
 async function readyAddress(context: CommandContext): Promise<string> {
   const { flags } = context;

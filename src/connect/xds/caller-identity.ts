@@ -15,7 +15,7 @@ export const CALLER_IDENTITY = "caller-identity";
 
 /**
  * Returns the Lua script that records the caller's identity. It always sets each key, because Envoy
- * passes a request on if a later script fails, for example at a missing value.
+ * passes a request on if a script fails, for example at a missing value.
  */
 const scriptFor = (trustDomain: string): string => `function envoy_on_request(request)
   local info = request:streamInfo()

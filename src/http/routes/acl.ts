@@ -155,8 +155,8 @@ async function listLegacy(request: HttpRequest): Promise<HttpResponse> {
 }
 
 /**
- * Returns operations that respond with 410, for the endpoints of legacy tokens. The text is that of
- * Consul since version 1.11.
+ * Returns operations that respond with 410, for the endpoints that write legacy tokens. Such tokens
+ * can only be read. The text is that of Consul since version 1.11.
  */
 const removed = (...methods: readonly Method[]): Readonly<Partial<Record<Method, Operation>>> =>
   Object.fromEntries(

@@ -12,8 +12,9 @@ import { defineRoute } from "../route.ts";
 
 const FETCH_LIMITS = { timeoutMs: 120_000, bodyMaxBytes: 16 * 1024 * 1024 };
 /**
- * The header that makes browsers treat each response as JSON. A page of the backend must not run
- * with the origin of the web UI, which has the user's token.
+ * The header that keeps browsers from guessing a content type. Each response is sent as JSON,
+ * because a page of the backend must not run with the origin of the web UI, which has the user's
+ * token.
  */
 const NO_SNIFFING = ["X-Content-Type-Options", "nosniff"];
 

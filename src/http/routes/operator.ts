@@ -70,8 +70,8 @@ const RaftConfiguration = struct("RaftConfiguration", {
   Index: int({ description: "The index of the log entry that contains this configuration." }),
 });
 /**
- * The fields that report what is wrong with a server. A healthy server omits them, and Consul does
- * not have them.
+ * The fields that report what is wrong with a server. A server in the condition `current` omits
+ * them, and Consul does not have them.
  */
 const CONDITION = {
   Condition: omitEmpty(

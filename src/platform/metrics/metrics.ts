@@ -108,7 +108,7 @@ export interface MetricsNaming {
   /** Host name after the prefix of gauges; can be empty. */
   readonly gaugeHost: string;
   /**
-   * Reports whether a metric is reported.
+   * Whether the filters let a metric be published.
    *
    * @param name including the prefixes
    */

@@ -20,7 +20,7 @@ const OCTET_STRING = 4;
 
 const RECORDS_MAX = 256;
 /**
- * The number of bytes of a ClientHello that are parsed. OpenSSL needs 30 times the size of a
+ * The size of the longest ClientHello that is accepted. OpenSSL needs 30 times the size of a
  * ClientHello for its list of authorities. Usual ones have up to 2 KB and a session ticket.
  */
 const CLIENT_HELLO_MAX_BYTES = 8192;

@@ -24,8 +24,8 @@ channel.sendmsg([b"%d\\n" % os.fstat(peer.fileno()).st_ino], [rights])
 os.read(0, 1)`;
 
 /**
- * The Perl script that sends the notification. Perl has no sendmsg. The numbers and the layouts of
- * iovec, cmsghdr and msghdr are those of Linux on x64 and arm64.
+ * The Perl script that connects the socket, and passes it to this process. Perl has no sendmsg. The
+ * numbers and the layouts of iovec, cmsghdr and msghdr are those of Linux on x64 and arm64.
  */
 const PERL = `use Socket;
 socket(PEER, AF_UNIX, SOCK_DGRAM | 04000, 0) && connect(PEER, pack("S a*", AF_UNIX, $ARGV[0] =~ s/^@/\\0/r)) or die;
@@ -37,8 +37,9 @@ syscall(${process.arch === "arm64" ? 211 : 46}, 3, $message, 0) > 0 or die;
 <STDIN>`;
 
 /**
- * The commands that can send the notification, in the order in which they are tried. Debian, Ubuntu
- * and SUSE always have Perl. Fedora and RHEL have Python, which RHEL 8 keeps outside of PATH.
+ * The commands that can create the socket for the notification, in the order in which they are
+ * tried. Debian, Ubuntu and SUSE always have Perl. Fedora and RHEL have Python, which RHEL 8 keeps
+ * outside of PATH.
  */
 const HELPERS = [
   ["perl", "-e", PERL, "--"],

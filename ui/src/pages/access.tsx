@@ -163,7 +163,7 @@ const questionOfUrl = (): AccessQuestion => {
 
 interface Answers {
   readonly explanation: ACLExplanation;
-  /** The answer for each token. Undefined without the permission `acl:read`. */
+  /** The tokens that allow the access. Undefined without the permission `acl:read`. */
   readonly tokens: readonly ACLExplanation[] | undefined;
 }
 

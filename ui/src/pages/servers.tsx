@@ -25,8 +25,8 @@ import {
 import { duration } from "../time.ts";
 
 /**
- * The time for which unhealthy servers are not shown after an election. The new leader reports all
- * servers as unhealthy until it has asked them.
+ * The longest time for which the page shows a notice of the election in place of the servers. The
+ * new leader reports all servers as unhealthy until it has asked them.
  */
 const ELECTION_MS = 10_000;
 

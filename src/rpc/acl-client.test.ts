@@ -1,16 +1,17 @@
 /** Client agents resolve tokens with a server, from their cache, and without a server. */
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { AccessRecorder, type AclAccess, type ResolvedToken } from "../acl/index.ts";
 import { loadConfig, type AclConfig } from "../config/index.ts";
 import { RollcallError } from "../errors/index.ts";
+import { timeAt } from "../go/index.ts";
 import { testMemory } from "../limits/testkit.ts";
-import { AclRole, ZERO_POLICY, ZERO_TOKEN } from "../model/index.ts";
+import { AclRole, ANONYMOUS_ACCESSOR_ID, ZERO_POLICY, ZERO_TOKEN } from "../model/index.ts";
 import { zeroValue } from "../model/schema/zero-value.ts";
 import { noLogger } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import type { Delegate } from "../rpc/index.ts";
 import { ACL_CONFIG, aclUnderTest } from "../server/access/testkit.ts";
-import { AclClient } from "./acl-client.ts";
+import { AclClient, type AclClientOptions } from "./acl-client.ts";
 
 const TTL_MS = ACL_CONFIG.tokenTtlMs;
 
@@ -266,4 +267,96 @@ test("the down policy does not apply to a token whose rules are too long", async
   const ACLToken = { ...ZERO_TOKEN, Policies };
   const { SecretID } = await acl.call("ACL.TokenSet", { ACLToken, Create: true });
   expect(await allows(SecretID)).toContain("(limit: acl_rules_size)");
+});
+
+/** Returns a client whose server replies to each call with the result of `respond`. */
+function clientOf(respond: () => unknown, options: Partial<AclClientOptions> = {}) {
+  const { clock, scheduler } = simPlatform({ seed: 1 });
+  const methods: string[] = [];
+  const call = async (method: string) => (methods.push(method), { value: respond() });
+  const client = new AclClient({
+    memory: testMemory(),
+    clock,
+    scheduler,
+    logger: noLogger,
+    config: () => ({ acl: ACL_CONFIG, datacenter: "dc1" }),
+    delegate: { call } as Delegate,
+    recorder: new AccessRecorder(() => clock.now()),
+    ...options,
+  });
+  const resolve = (secret = "secret") =>
+    client
+      .resolve(secret)
+      .then(
+        ({ accessor, isUnresolved }) =>
+          isUnresolved === true ? `unresolved ${accessor}` : accessor,
+        String,
+      );
+  return { clock, methods, resolve };
+}
+
+const PLAIN_TOKEN = { ...ZERO_TOKEN, AccessorID: "accessor" };
+const fail = (error: Error) => (): never => {
+  throw error;
+};
+
+test.each<[title: string, respond: () => unknown, outcome: RegExp]>([
+  ["a global token", () => ({ Token: PLAIN_TOKEN, SourceDatacenter: "dc2" }), /^accessor$/],
+  [
+    "a local token",
+    () => ({ Token: { ...PLAIN_TOKEN, Local: true }, SourceDatacenter: "dc1" }),
+    /^accessor$/,
+  ],
+  [
+    "a local token of another datacenter",
+    () => ({ Token: { ...PLAIN_TOKEN, Local: true }, SourceDatacenter: "dc2" }),
+    /ACL not found/,
+  ],
+  [
+    "an expired token",
+    () => ({ Token: { ...PLAIN_TOKEN, ExpirationTime: timeAt(1000) } }),
+    /ACL not found/,
+  ],
+  ["no token", () => ({ Token: null }), /ACL not found/],
+  ["no leader", fail(new RollcallError("raft/no-leader")), /^unresolved $/],
+  ["a bug", fail(new TypeError("bug")), /bug/],
+])("resolves the reply: %s", async (_, respond, outcome) => {
+  const { methods, resolve } = clientOf(respond);
+  expect(await resolve()).toMatch(outcome);
+  expect(new Set(methods)).toEqual(new Set(["ACL.TokenRead"]));
+});
+
+test("without servers, the anonymous token keeps its accessor, unless there is no down policy", async () => {
+  using logError = vi.spyOn(noLogger, "error");
+  const respond = fail(new RollcallError("raft/no-leader"));
+  const { methods, resolve } = clientOf(respond);
+  expect([await resolve(""), methods.length]).toEqual([ANONYMOUS_ACCESSOR_ID, 1]);
+  expect(await clientOf(respond, { hasDownPolicy: false }).resolve("")).toContain(
+    "No cluster leader",
+  );
+  expect(logError).toHaveBeenCalledTimes(1);
+});
+
+test.each([
+  [1024, 1],
+  [1025, 2],
+])("two requests with a secret of %i characters need %i calls", async (length, callCount) => {
+  const { methods, resolve } = clientOf(() => ({ Token: PLAIN_TOKEN }));
+  for (let count = 0; count < 2; count += 1) await resolve("s".repeat(length));
+  expect(methods).toHaveLength(callCount);
+});
+
+test("counts the memory of each waiting request, except for the first one that renews a valid token", async () => {
+  const memory = testMemory();
+  const { clock, resolve } = clientOf(() => ({ Token: PLAIN_TOKEN }), { memory });
+  const bytesOfTwoRequests = async (): Promise<number> => {
+    const both = Promise.all([resolve(), resolve()]);
+    const usedBytes = memory.usedBytes("requests");
+    await clock.until(both);
+    return usedBytes;
+  };
+  const requestBytes = 8192 + 2 * "secret".length;
+  expect(await bytesOfTwoRequests()).toBe(2 * requestBytes);
+  await clock.run(TTL_MS);
+  expect(await bytesOfTwoRequests()).toBe(requestBytes);
 });

@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { heapFull, LimitError } from "../limits/index.ts";
 import { noLogger } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
@@ -139,4 +139,37 @@ test("a client without servers fails at once, unless its first join is running",
   using _joining = servers.markAsJoining();
   clock.after(1000, () => servers.add(server("s1")));
   expect(await call("KVS.Get")).toBe("reply");
+});
+
+test("logs a repeated failure of a server once", async () => {
+  using logError = vi.spyOn(noLogger, "error");
+  const { call } = startClient(() => Promise.reject(notSent("EOF")), [server("s1")]);
+  await expect(call("KVS.Get")).rejects.toThrow("EOF");
+  expect(logError.mock.calls).toMatchObject([
+    ["RPC failed to server", { method: "KVS.Get", server: "s1:8300" }],
+  ]);
+});
+
+test.each([
+  [{ Consistency: "stale" }, 2000, ["s1"]],
+  [{ Consistency: "stale" }, 1999, []],
+  [{ Consistency: "default" }, 2000, []],
+  [{ Consistency: "stale", Datacenter: "dc2" }, 2000, []],
+])(
+  "after a query with %j whose result is %i ms old, it probes %j",
+  async (args, LastContactMs, expected) => {
+    const { clock, current, probed, call } = startClient(() => ({
+      meta: { Index: 1, KnownLeader: true, LastContactMs },
+    }));
+    current.add("s1");
+    await call("KVS.Get", args);
+    await clock.run(10_000);
+    expect(probed).toEqual(expected);
+  },
+);
+
+test("says that it knows no server if its first join takes too long", async () => {
+  const { servers, call } = startClient(() => "reply", []);
+  using _joining = servers.markAsJoining();
+  await expect(call("KVS.Get")).rejects.toThrow("No known Consul servers");
 });

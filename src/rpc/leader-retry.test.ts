@@ -1,3 +1,4 @@
+import { getEventListeners } from "node:events";
 import { expect, test } from "vitest";
 import type { Clock } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
@@ -9,7 +10,7 @@ import {
   plainErrorOfText,
   unknownOutcome,
 } from "./call-failure.ts";
-import { callWithLeaderRetry } from "./leader-retry.ts";
+import { callWithLeaderRetry, type LeaderRetryOptions } from "./leader-retry.ts";
 import { DEFAULT_QUERY, type QueryOptions } from "./methods/query.ts";
 import type { MethodName } from "./methods/table.ts";
 
@@ -147,5 +148,83 @@ test.each([
     };
     expect(await resultOf("KVS.Get", attempt, waitedMs)).toContain("No cluster leader");
     expect((times.at(-1) ?? 0) - (times[0] ?? 0)).toBeCloseTo(expectedMs);
+  },
+);
+
+/** Starts a call whose attempts fail with these errors, and then find no server. */
+function startRetries(method: MethodName, errors: Error[] = [], args = {}) {
+  const { clock, random } = simPlatform({ seed: 1 });
+  random.float = () => 0.5;
+  const agent = { isLeaving: false, listeners: new Set<() => void>() };
+  const caller = new AbortController();
+  const attempts: { readonly atMs: number; readonly args: unknown }[] = [];
+  const startedAt = clock.now();
+  const options: LeaderRetryOptions = {
+    clock,
+    random,
+    holdTimeoutMs: 1600,
+    faultOf: interruptionOf,
+    isOverloaded: () => false,
+    isLeaving: () => agent.isLeaving,
+    onChange: (listener) => {
+      agent.listeners.add(listener);
+      return { [Symbol.dispose]: () => void agent.listeners.delete(listener) };
+    },
+    noLeader: () => errorOfText("No cluster leader"),
+  };
+  const outcome = callWithLeaderRetry(options, {
+    method,
+    args: args as never,
+    signal: caller.signal,
+    attempt: (given) => {
+      attempts.push({ atMs: clock.now() - startedAt, args: given });
+      return errors.length > 0 ? Promise.reject(errors.shift()) : undefined;
+    },
+  }).catch(String);
+  return { clock, agent, caller, attempts, outcome };
+}
+
+test("pauses for up to a sixteenth of the timeout, and leaves no listener", async () => {
+  const { clock, agent, caller, attempts, outcome } = startRetries("KVS.Get", [notSent("EOF")]);
+  await clock.run(10);
+  for (const listener of agent.listeners) listener();
+  expect(await clock.until(outcome)).toContain("No cluster leader");
+  const times = attempts.map(({ atMs }) => atMs);
+  expect([...times.slice(0, 4), ...times.slice(-2)]).toEqual([0, 10, 60, 110, 1560, 1600]);
+  expect([agent.listeners.size, getEventListeners(caller.signal, "abort")]).toEqual([0, []]);
+});
+
+test("ends a pause at once when the caller aborts", async () => {
+  const { clock, caller, outcome } = startRetries("KVS.Get");
+  caller.abort("canceled");
+  expect([await outcome, clock.timerCount]).toEqual(["canceled", 0]);
+});
+
+test("stops when the agent leaves, and says that an earlier attempt may have had an effect", async () => {
+  const { clock, agent, attempts, outcome } = startRetries("Session.Renew", [
+    unknownOutcome("EOF"),
+  ]);
+  await clock.run(10);
+  agent.isLeaving = true;
+  expect([await clock.until(outcome), attempts.length]).toEqual([
+    expect.stringContaining("may have taken effect"),
+    2,
+  ]);
+});
+
+test.each([
+  [5, unknownOutcome("EOF"), 1],
+  [5, notSent("EOF"), 9000],
+  [0, unknownOutcome("EOF"), 9000],
+  [0, unknownOutcome("keepalive timeout"), 9000],
+])(
+  "repeats a query with the index %i after '%s' with a wait of %i ms",
+  async (MinQueryIndex, error, MaxQueryTimeMs) => {
+    const { clock, attempts, outcome } = startRetries("KVS.Get", [error], {
+      MinQueryIndex,
+      MaxQueryTimeMs: 9000,
+    });
+    await clock.until(outcome);
+    expect(attempts[1]?.args).toEqual({ MinQueryIndex, MaxQueryTimeMs });
   },
 );

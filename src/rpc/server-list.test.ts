@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { simPlatform } from "../platform/sim/index.ts";
-import { ServerList } from "./server-list.ts";
+import { ServerList, type ServerListOptions } from "./server-list.ts";
 
 const CLIENT_COUNT = 300;
 /** Each client has rebalanced its list by then. */
@@ -159,3 +159,70 @@ describe("a server that has returned an outdated state", () => {
     expect(cluster.asked).toEqual([]);
   });
 });
+
+/** Returns the list of one client, whose random numbers are 0.5. */
+function createList(options: Partial<ServerListOptions> = {}) {
+  const { clock, random } = simPlatform({ seed: 1 });
+  random.float = () => 0.5;
+  const asked: string[] = [];
+  const list = new ServerList({
+    clock,
+    random,
+    holdTimeoutMs: 7000,
+    memberCount: () => 3,
+    isCurrent: async () => true,
+    findLeader: async ({ name }) => (asked.push(name), ""),
+    interrupt: () => {},
+    ...options,
+  });
+  const add = (names: string, port = 8300): void => {
+    for (const name of names) list.add({ name, address: `${name}:${port}` });
+  };
+  return { clock, list, asked, add, order: () => list.all.map(({ name }) => name).join("") };
+}
+
+test("changes the address of a known server in place, and demotes only the one in use", () => {
+  const { list, add, order } = createList();
+  add("abc");
+  add("a", 8400);
+  list.demote({ name: "c", address: "" });
+  expect([order(), list.current?.address]).toEqual(["acb", "a:8400"]);
+});
+
+test.each([
+  [3, 150_000],
+  [64_000, 1_250_000],
+])(
+  "a client among %i members rebalances every %i ms, until it is disposed",
+  async (memberCount, intervalMs) => {
+    const { clock, list, asked, add } = createList({ memberCount: () => memberCount });
+    await clock.run(intervalMs);
+    add("a");
+    await clock.run(intervalMs - 1);
+    expect(asked).toEqual([]);
+    await clock.run(1);
+    list[Symbol.dispose]();
+    expect([asked, clock.timerCount]).toEqual([["a"], 0]);
+  },
+);
+
+test("does not select a server that is removed while it is checked", async () => {
+  const { list, add, order } = createList({ isCurrent: async () => (list.remove("a"), true) });
+  add("abc");
+  await list.rebalance();
+  expect(order()).toBe("cb");
+});
+
+test.each(["finds a server", "ends"])(
+  "tells the waiting calls once when the first join %s",
+  (event) => {
+    const { list, add } = createList();
+    const joining = list.markAsJoining();
+    const told: string[] = [];
+    list.onJoinProgress(() => told.push("waiting"));
+    list.onJoinProgress(() => told.push("gone"))[Symbol.dispose]();
+    if (event === "ends") joining[Symbol.dispose]();
+    else add("ab");
+    expect([told, list.isJoining]).toEqual([["waiting"], false]);
+  },
+);

@@ -1,12 +1,19 @@
-import { describe, expect, test } from "vitest";
-import { AccessRecorder, createAuthorizer, DENY_ALL, type ResolvedToken } from "../../acl/index.ts";
-import { loadConfig } from "../../config/index.ts";
+import { describe, expect, test, vi } from "vitest";
+import {
+  AccessRecorder,
+  ALLOW_ALL,
+  createAuthorizer,
+  DENY_ALL,
+  type ResolvedToken,
+} from "../../acl/index.ts";
+import { loadConfig, type AclConfig } from "../../config/index.ts";
 import { testConfig } from "../../config/testkit.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { testMemory } from "../../limits/testkit.ts";
 import { pause } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
-import { AgentCache, ANY_AGE, type CacheControl } from "./agent-cache.ts";
+import { noServers, unknownOutcome } from "../call-failure.ts";
+import { AgentCache, ANY_AGE, type CacheControl, type SavedResults } from "./agent-cache.ts";
 import { DEFAULT_QUERY, type QueryOptions } from "../methods/query.ts";
 import type { Delegate } from "../methods/table.ts";
 
@@ -15,12 +22,18 @@ const NEVER = new AbortController().signal;
 const READER: ResolvedToken = { accessor: "a", authorizer: createAuthorizer([], "allow") };
 
 /** A cache in front of servers whose only state is their index. */
-function startCache(settings = testConfig.cache, createReply = (reply: object): object => reply) {
+function startCache(
+  settings = testConfig.cache,
+  createReply = (reply: object): object => reply,
+  acl: Partial<AclConfig> = {},
+) {
   const { clock, scheduler } = simPlatform({ seed: 1 });
   const servers = {
     index: 1,
     error: undefined as Error | undefined,
     ageMs: 0,
+    /** Whether tokens are never resolved. */
+    isSilent: false,
     callCount: 0,
     blockedCount: 0,
     /** Undefined if it was deleted. */
@@ -29,6 +42,7 @@ function startCache(settings = testConfig.cache, createReply = (reply: object): 
   let lastToken = READER;
   /** In an outage, a token keeps its last known permissions. */
   const resolve = async (): Promise<ResolvedToken> => {
+    if (servers.isSilent) await new Promise(() => {});
     if (servers.error !== undefined) return lastToken;
     if (servers.token === undefined) throw new RollcallError("request/forbidden", "ACL not found");
     return (lastToken = servers.token);
@@ -46,11 +60,13 @@ function startCache(settings = testConfig.cache, createReply = (reply: object): 
     return createReply({ value: {}, meta });
   };
   const memory = testMemory(25_000_000);
+  const outdatedAges: number[] = [];
   const cache = new AgentCache({
     memory,
     clock,
     scheduler,
-    config: () => ({ ...testConfig, cache: settings }),
+    config: () => ({ acl: { ...testConfig.acl, ...acl }, cache: settings }),
+    onOutdated: (ageMs) => outdatedAges.push(ageMs),
     delegate: { call } as Delegate,
     permissions: { resolve, recorder: new AccessRecorder(() => clock.now()) },
   });
@@ -70,6 +86,8 @@ function startCache(settings = testConfig.cache, createReply = (reply: object): 
     clock,
     servers,
     memory,
+    inner: cache,
+    outdatedAges,
     resultCount: () => [...cache.results()].length,
     execute: reader("PreparedQuery.Execute"),
     read: reader("Catalog.NodeServices"),
@@ -316,4 +334,201 @@ test("keeps fewer results if they are large", async () => {
   using cache = startCache(undefined, (reply) => ({ ...reply, Notes }));
   for (let i = 0; i < 40; i += 1) await cache.execute(`k${i}`);
   expect([await cache.execute("k39"), await cache.execute("k0")]).toEqual(["1 age 0", "1 miss"]);
+});
+
+test("returns at once from a wait for an older index, or for a result that cannot block", async () => {
+  using cache = startCache();
+  const args = { ...DEFAULT_QUERY, MinQueryIndex: 1, MaxQueryTimeMs: 60_000 } as never;
+  expect(await cache.wait(0)).toBe("1 miss");
+  expect(
+    (await cache.inner.wait("PreparedQuery.Execute", args, ANY_AGE, NEVER)).ageMs,
+  ).toBeUndefined();
+});
+
+test("passes a wait on to the servers if the result is too large for the cache", async () => {
+  const Notes = "x".repeat(2_000_000);
+  using cache = startCache(undefined, (reply) => ({ ...reply, Notes }));
+  const waiting = cache.wait(1);
+  await cache.change({ index: 2 });
+  expect(await waiting).toBe("2 miss");
+});
+
+test("discards a result that is older than one that a client has seen", async () => {
+  using cache = startCache();
+  const discardOlder = (index: number): number => {
+    cache.inner.discardOlder("Catalog.NodeServices", { ...DEFAULT_QUERY, Node: "a" }, index);
+    return cache.resultCount();
+  };
+  await cache.read("a");
+  expect([1, 2, 3].map(discardOlder)).toEqual([1, 0, 0]);
+});
+
+test("stores no result that arrives after it was closed", async () => {
+  const cache = startCache();
+  const reading = cache.read("a");
+  cache[Symbol.dispose]();
+  expect([await reading, cache.resultCount(), cache.clock.timerCount]).toEqual(["1 miss", 0, 0]);
+});
+
+test("reports only the results that no blocking query keeps current as outdated", async () => {
+  using cache = startCache();
+  for (const read of [cache.read, cache.read, cache.execute, cache.execute]) await read("a");
+  await cache.change({ error: noLeader });
+  await cache.clock.run(1000);
+  await cache.read("a");
+  expect(cache.outdatedAges).toEqual([1000]);
+});
+
+test("does not return the result of a prepared query three days after its last request", async () => {
+  using cache = startCache();
+  await cache.execute("a");
+  cache.clock.advance(72 * HOUR_MS);
+  expect(await cache.execute("a")).toBe("1 miss");
+});
+
+test.each([
+  ["other permissions", DENY_ALL, "1 miss"],
+  ["all permissions of acl.down_policy", ALLOW_ALL, "1 age 0"],
+])("a token that now has %s gets: %s", async (_, authorizer, expected) => {
+  using cache = startCache();
+  await cache.read("a");
+  await cache.change({ token: { ...READER, authorizer } });
+  expect(await cache.read("a")).toBe(expected);
+});
+
+test.each([
+  ["extend-cache", "1 age 0"],
+  ["deny", "pending"],
+] as const)(
+  "with the down policy %s, a token that no server resolves gets after 500 ms: %s",
+  async (downPolicy, expected) => {
+    using cache = startCache(undefined, undefined, { downPolicy });
+    await cache.read("a");
+    await cache.change({ isSilent: true });
+    const read = (node: string) => cache.clock.until(cache.read(node), 500).catch(() => "pending");
+    expect([await read("a"), await read("not cached")]).toEqual([expected, "pending"]);
+  },
+);
+
+test.each([
+  [true, 30_000, "1 age 30000"],
+  [true, 30_001, "2 miss"],
+  [false, 30_001, "1 age 30001"],
+])(
+  "with ACLs: %s, a prepared query with its own token gives after %i ms: %s",
+  async (enabled, ageMs, expected) => {
+    using cache = startCache(undefined, undefined, { enabled, tokenTtlMs: 30_000 });
+    await cache.execute("a");
+    await cache.change({ index: 2 });
+    await cache.clock.run(ageMs);
+    expect(await cache.execute("a")).toBe(expected);
+  },
+);
+
+describe("a result from before a restart", () => {
+  const SAVED = "0 age 5000";
+
+  function startWithSaved() {
+    const cache = startCache();
+    const reply = { value: {}, meta: { Index: 0 } };
+    const saved = {
+      find: vi.fn<SavedResults["find"]>(() => ({ reply, ageMs: 5000 })),
+      discard: vi.fn<SavedResults["discard"]>(),
+      discardToken: vi.fn<SavedResults["discardToken"]>(),
+    };
+    cache.inner.saved = saved;
+    return Object.assign(cache, { saved });
+  }
+
+  test("is not used while the servers respond, also with an error", async () => {
+    using cache = startWithSaved();
+    expect(await cache.read("a")).toBe("1 miss");
+    await cache.change({ error: new RollcallError("request/not-found", "gone") });
+    await expect(cache.read("b")).rejects.toThrow("gone");
+    expect(cache.saved.discard).toHaveBeenLastCalledWith(
+      expect.objectContaining({ args: expect.objectContaining({ Node: "b" }) }),
+    );
+    expect(cache.saved.discardToken).not.toHaveBeenCalled();
+  });
+
+  test.each([noServers(), unknownOutcome("EOF")])(
+    "is used without further calls after '%s', until a server responds",
+    async (error) => {
+      using cache = startWithSaved();
+      await cache.change({ error });
+      expect(await Promise.all([cache.read("a"), cache.read("a")])).toEqual([SAVED, SAVED]);
+      await cache.clock.run(0);
+      expect([await cache.read("b"), cache.servers.callCount]).toEqual([SAVED, 2]);
+      // The pauses last 1, 2 and 4 s.
+      await cache.clock.run(3000);
+      expect([cache.servers.callCount, cache.outdatedAges]).toEqual([4, [5000, 5000, 5000]]);
+
+      const waiting = cache.wait(0);
+      await cache.change({ error: undefined });
+      expect(await cache.clock.until(waiting, 4000)).toBe("1 miss");
+      expect(await cache.read("b")).toBe("1 miss");
+    },
+  );
+
+  test("is used after 1.8 s without a response", async () => {
+    using cache = startWithSaved();
+    await cache.change({ isSilent: true });
+    expect(await cache.clock.until(cache.read("a"), 1800)).toBe(SAVED);
+  });
+
+  test("is no reason for further attempts once the cache is closed", async () => {
+    const cache = startWithSaved();
+    await cache.change({ error: noLeader });
+    await cache.read("a");
+    cache[Symbol.dispose]();
+    await cache.clock.run(0);
+    expect(cache.clock.timerCount).toBe(0);
+  });
+
+  test.each([
+    [{ maxAgeMs: 5001 }, SAVED],
+    [{ maxAgeMs: 5000 }, "No cluster leader"],
+    [{ maxAgeMs: 0, staleIfErrorMs: 5001 }, SAVED],
+  ])("that is 5 s old gives a caller with %j: %s", async (control, expected) => {
+    using cache = startWithSaved();
+    await cache.change({ error: noLeader });
+    expect(await cache.read("a", control).catch(String)).toContain(expected);
+  });
+
+  test("is discarded with the other results of its token when the permissions change", async () => {
+    using cache = startWithSaved();
+    await cache.change({ token: { ...READER, fingerprint: "first" } });
+    await cache.read("a");
+    await cache.inner.read(
+      "Catalog.NodeServices",
+      { ...DEFAULT_QUERY, Node: "a", Token: "t" },
+      ANY_AGE,
+    );
+    await cache.change({ token: { ...READER, fingerprint: "first" } });
+    await cache.read("b");
+    expect(cache.resultCount()).toBe(3);
+    await cache.change({ token: { ...READER, fingerprint: "second" } });
+    await cache.read("c");
+    expect([...cache.inner.results()].map(({ args }) => args)).toMatchObject([
+      { Token: "t" },
+      { Node: "c" },
+    ]);
+    expect(cache.saved.discardToken.mock.calls).toEqual([
+      ["", "first"],
+      ["", "first"],
+      ["", "second"],
+    ]);
+  });
+
+  test.each<[by: string, change: object]>([
+    ["the check every 30 s", { token: undefined }],
+    ["a blocking query", { error: new RollcallError("request/forbidden", "ACL not found") }],
+  ])("is discarded when %s finds that its token was deleted", async (_, change) => {
+    using cache = startWithSaved();
+    await Promise.all([cache.read("a"), cache.execute("q")]);
+    await cache.change(change);
+    await cache.clock.run(30_000);
+    expect(cache.resultCount()).toBe(0);
+    expect(cache.saved.discardToken).toHaveBeenCalledWith("", "revoked");
+  });
 });

@@ -1,3 +1,4 @@
+import { getEventListeners } from "node:events";
 import { expect, test } from "vitest";
 import { simPlatform } from "../../platform/sim/index.ts";
 import type { KeyQuery } from "../methods/kv.ts";
@@ -214,4 +215,64 @@ test("notifies thousands of callers in portions", async () => {
   expect(count).toBe(10);
   await clock.run(100);
   expect(count).toBe(2000);
+});
+
+test("a caller leaves no listener and no timer, and the last one ends the blocking query", async () => {
+  const { clock, scheduler, random } = simPlatform({ seed: 1 });
+  const signals: (AbortSignal | undefined)[] = [];
+  const server: Delegate = {
+    call: (_method, _args, options) => (signals.push(options?.signal), new Promise(() => {})),
+  };
+  const delegate = sharingDelegate(server, {
+    clock,
+    scheduler,
+    random,
+    maxQueryTimeMs: MAX_QUERY_TIME_MS,
+  });
+  const call = (signal: AbortSignal) =>
+    delegate
+      .call("KVS.Get", { ...DEFAULT_QUERY, Key: "k", MinQueryIndex: 5 }, { signal })
+      .catch(String);
+  const callers = [new AbortController(), new AbortController()];
+  const outcomes = Promise.all(callers.map(({ signal }) => call(signal)));
+  const abortedAfter = callers.map((caller) => (caller.abort("canceled"), signals[0]?.aborted));
+  expect([abortedAfter, await outcomes]).toEqual([
+    [false, true],
+    ["canceled", "canceled"],
+  ]);
+  await clock.run(0);
+  expect(callers.flatMap(({ signal }) => getEventListeners(signal, "abort"))).toEqual([]);
+  expect([clock.timerCount, signals.length]).toEqual([0, 1]);
+
+  expect(await call(AbortSignal.abort("too late"))).toBe("too late");
+  void call(new AbortController().signal);
+  expect(signals.map((signal) => signal?.aborted)).toEqual([true, false]);
+});
+
+test("does not combine queries that do not block", () => {
+  const { sent, call } = startSharing();
+  for (const name of ["a", "b"]) call(name, { MinQueryIndex: 0 });
+  expect(sent).toEqual(["now", "now"]);
+});
+
+test("after the timeout of the first caller, sends one query with the remaining time of the next", async () => {
+  const { clock, sent, call } = startSharing();
+  call("a", { MaxQueryTimeMs: 1000 });
+  for (const name of ["b", "c"]) call(name);
+  await clock.run(1002);
+  expect(sent).toEqual(["k 1000", "now", "k 298998"]);
+});
+
+test("a caller that joins during the last moment of a query blocks only after its check", async () => {
+  const { clock, sent, call } = startSharing();
+  call("a", { MaxQueryTimeMs: 1000 });
+  await clock.run(1001);
+  call("b", { MaxQueryTimeMs: 1000 });
+  await clock.run(0);
+  // Its check waits for the one that is in progress.
+  call("c", { MaxQueryTimeMs: 1000 });
+  await clock.run(1);
+  expect(sent).toEqual(["k 1000", "now"]);
+  await clock.run(1);
+  expect(sent).toEqual(["k 1000", "now", "k 998", "now"]);
 });

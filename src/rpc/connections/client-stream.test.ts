@@ -3,11 +3,11 @@
  * has received.
  */
 import { getEventListeners } from "node:events";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { testMemoryWith } from "../../limits/testkit.ts";
 import { MsgpackWriter } from "../../msgpack/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
-import { ClientStream } from "./client-stream.ts";
+import { ClientStream, type OnPush } from "./client-stream.ts";
 import { IncompleteReplies } from "./incomplete-replies.ts";
 import { SMALL_REPLY_BYTES } from "./reply-queue.ts";
 import { writeRpcResponseHeader } from "../wire/index.ts";
@@ -21,7 +21,7 @@ function replyOf({ Seq = 1n, error = "", body = "ok" } = {}): Uint8Array {
   return writer.finish();
 }
 
-function startCall(read = (): string => "the reply") {
+function startCall(read = (): string => "the reply", onPush?: OnPush) {
   const { clock, scheduler } = simPlatform({ seed: 1 });
   const incomplete = new IncompleteReplies({
     clock,
@@ -38,7 +38,7 @@ function startCall(read = (): string => "the reply") {
   const stream = new ClientStream({ open }, incomplete, () => wire.events.push("onClose"));
   const caller = new AbortController();
   const outcome = stream
-    .call(1n, Uint8Array.of(0), caller.signal, read)
+    .call(1n, Uint8Array.of(0), caller.signal, read, false, onPush)
     .catch(({ message }: Error) => message);
   return { clock, incomplete, stream, wire, caller, outcome };
 }
@@ -128,3 +128,76 @@ test.each([
     expect(wire.releasedBytes).toBe(reply.length);
   },
 );
+
+test("passes pushed messages on, releases each byte once, and can be interrupted within one", async () => {
+  const pushed: string[] = [];
+  const { stream, wire, outcome } = startCall(undefined, (from) => pushed.push(from.text()));
+  const pushes = Buffer.concat(["a", "b", "c"].map((body) => replyOf({ Seq: 0n, body })));
+  expect(stream.receivesPushes).toBe(false);
+  stream.data(pushes.subarray(0, 5));
+  stream.data(pushes.subarray(5));
+  expect([pushed, wire.releasedBytes, stream.receivesPushes]).toEqual([
+    ["a", "b", "c"],
+    pushes.length,
+    true,
+  ]);
+  stream.data(pushes.subarray(0, 5));
+  stream.interrupt(new Error("has left"));
+  expect([await outcome, stream.receivesPushes]).toEqual([
+    expect.stringContaining("has left"),
+    false,
+  ]);
+});
+
+test.each([
+  [true, "the reply"],
+  [false, "unexpected reply"],
+])(
+  "a call that expects pushes: %s, and gets one with its reply, ends with %s",
+  async (expectsPushes, expected) => {
+    const { stream, wire, outcome } = startCall(undefined, expectsPushes ? () => {} : undefined);
+    const bytes = Buffer.concat([replyOf({ Seq: 0n }), replyOf()]);
+    stream.data(bytes);
+    expect([await outcome, wire.releasedBytes]).toEqual([
+      expect.stringContaining(expected),
+      bytes.length,
+    ]);
+  },
+);
+
+test.each([
+  [SMALL_REPLY_BYTES, true],
+  [SMALL_REPLY_BYTES + 1, false],
+])(
+  "a reply of %i bytes is decoded at once: %s, and leaves the stream usable",
+  async (sizeBytes, isAtOnce) => {
+    const read = vi.fn<() => string>(() => "the reply");
+    const { clock, stream, outcome } = startCall(read);
+    const overheadBytes = replyOf({ body: "x".repeat(1000) }).length - 1000;
+    const reply = replyOf({ body: "x".repeat(sizeBytes - overheadBytes) });
+    stream.data(reply.subarray(0, 5));
+    stream.data(reply.subarray(5));
+    expect(read.mock.calls.length > 0).toBe(isAtOnce);
+    await clock.until(outcome);
+
+    const next = stream.call(2n, Uint8Array.of(0), undefined, read);
+    stream.data(replyOf({ Seq: 2n }));
+    expect(await next).toBe("the reply");
+  },
+);
+
+test("data after a large reply that waits to be decoded fails the call", async () => {
+  const read = vi.fn<() => string>();
+  const { clock, stream, outcome, wire } = startCall(read);
+  stream.data(replyOf({ body: "x".repeat(SMALL_REPLY_BYTES) }));
+  stream.data(Uint8Array.of(0x80));
+  expect(await outcome).toContain("unexpected reply");
+  await clock.run(1);
+  expect([wire.events, wire.releasedBytes > 0, read.mock.calls]).toEqual([DESTROYED, true, []]);
+});
+
+test("a reply that is too large is no failure of the server", async () => {
+  const { stream, outcome } = startCall();
+  stream.data(Buffer.from("db40000000", "hex"));
+  expect(await outcome).toMatch(/^the response is too large/);
+});

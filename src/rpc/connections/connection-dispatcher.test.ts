@@ -1,8 +1,14 @@
-import type { Duplex } from "node:stream";
+import { PassThrough, type Duplex } from "node:stream";
 import { expect, test } from "vitest";
 import type { Logger } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
-import { ConnectionDispatcher, type ConnectionDispatcherOptions } from "./connection-dispatcher.ts";
+import {
+  CONNECTION_TYPE,
+  ConnectionDispatcher,
+  negotiateType,
+  prefaceOf,
+  type ConnectionDispatcherOptions,
+} from "./connection-dispatcher.ts";
 import { plaintextRpc } from "./rpc-tls.ts";
 
 const PORT = { host: "10.0.0.1", port: 8300 };
@@ -261,4 +267,13 @@ test("replaces connections in groups, and gives each 30 s for its calls in progr
   expect(old.every(isOpen)).toBe(true);
   await clock.run(300);
   expect([old.some(isOpen), isOpen(later)]).toEqual([false, true]);
+});
+
+test("a connection whose type was negotiated in its handshake has no first byte", async () => {
+  const protocols: string[] = [];
+  const stream = await negotiateType(
+    CONNECTION_TYPE.raft,
+    async (protocol) => (protocols.push(protocol), new PassThrough()),
+  );
+  expect([protocols, [...prefaceOf(stream, CONNECTION_TYPE.raft)]]).toEqual([["consul/raft"], []]);
 });

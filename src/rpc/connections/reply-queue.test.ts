@@ -4,7 +4,7 @@ import { MsgpackWriter } from "../../msgpack/index.ts";
 import { noLogger } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import type { ByteStream, StreamEvents } from "./byte-stream.ts";
-import { ReplyQueue } from "./reply-queue.ts";
+import { ReplyQueue, SMALL_REPLY_BYTES } from "./reply-queue.ts";
 import { DEFAULT_QUERY } from "../methods/query.ts";
 import { METHODS, type RpcHandlers } from "../methods/table.ts";
 import { RpcServer } from "./rpc-server.ts";
@@ -110,4 +110,43 @@ test("continues with a delayed reply when other clients read", async () => {
   others[Symbol.dispose]();
   await clock.run(100);
   expect(isEncoded).toBe(true);
+});
+
+test("has room below 4 MiB of unsent replies, and for small ones below 512 KiB of these", () => {
+  const queue = new ReplyQueue(simPlatform({ seed: 1 }).clock, testMemory());
+  for (let count = 0; count < 16; count += 1) queue.update(0, SMALL_REPLY_BYTES);
+  queue.update(0, 3.5 * MEBIBYTE);
+  expect([queue.hasRoom, queue.hasRoomForSmall]).toEqual([false, false]);
+  queue.update(SMALL_REPLY_BYTES, SMALL_REPLY_BYTES - 1);
+  expect([queue.hasRoom, queue.hasRoomForSmall]).toEqual([true, true]);
+});
+
+test("calls the waiting replies in order once there is room, except for removed ones", () => {
+  const { clock } = simPlatform({ seed: 1 });
+  const queue = new ReplyQueue(clock, testMemory());
+  const called: string[] = [];
+  const replies = ["a", "b", "c"].map((name) => () => void called.push(name));
+  queue.update(0, 4 * MEBIBYTE);
+  for (const reply of replies) queue.wait(reply);
+  queue.remove(replies[1] ?? expect.fail());
+  expect(clock.timerCount).toBe(0);
+  queue.update(4 * MEBIBYTE, 1);
+  queue.update(1, 0);
+  expect(clock.timerCount).toBe(1);
+  clock.advance(0);
+  expect([called, clock.timerCount]).toEqual([["a", "c"], 0]);
+
+  const unneeded = (): void => expect.fail("it was removed");
+  queue.wait(unneeded);
+  queue.remove(unneeded);
+  expect(clock.timerCount).toBe(0);
+});
+
+test("while the server's pool is busy, only a connection without unsent replies has room", () => {
+  const memory = testMemory();
+  const queue = new ReplyQueue(simPlatform({ seed: 1 }).clock, memory);
+  memory.open("replies", "others").grow(memory.poolBytes("replies") / 3);
+  expect(queue.hasRoom).toBe(true);
+  queue.update(0, 1);
+  expect(queue.hasRoom).toBe(false);
 });

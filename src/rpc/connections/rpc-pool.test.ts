@@ -682,3 +682,28 @@ test("logs why it has lost a connection", async () => {
   await clock.until(errorOf(call()));
   expect(debug).toHaveBeenCalledWith("RPC connection closed", { error: "keepalive timeout" });
 });
+
+test("a server that stops does not wait once its last client has disconnected", async () => {
+  const { clock, call, server } = await startPool();
+  await clock.until(call());
+  await expect(clock.until(server.drain(), 500)).resolves.toBeUndefined();
+});
+
+test("uses another connection for bulk replies, and for a server with a new address", async () => {
+  const { clock, pool, call, arrived } = await startPool();
+  await clock.until(call());
+  const bulk = pool.call(SERVER, "KVS.List", query("k"));
+  await clock.until(bulk.catch(() => {}));
+  await clock.until(call());
+  expect(arrived).toHaveLength(2);
+  await clock.until(pool.call({ ...SERVER, address: "10.0.0.9:8300" }, "KVS.Get", query("k")));
+  expect(arrived).toHaveLength(3);
+});
+
+test("fails the calls to a suspected server that does not respond within 2 s", async () => {
+  const { clock, pool, call } = await startPool(undefined, (_, connection) => connection.resume());
+  const failure = errorOf(call());
+  await clock.run(100);
+  pool.closeIfSilent(SERVER, "suspected");
+  expect((await clock.until(failure, 2000)).message).toContain("suspected");
+});

@@ -2,7 +2,7 @@
 import { PassThrough } from "node:stream";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { expect, test, vi } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { RollcallError } from "../../errors/index.ts";
 import { LimitLog, StreamMemory } from "../../limits/index.ts";
 import { testMemory, testMemoryWith } from "../../limits/testkit.ts";
@@ -11,6 +11,7 @@ import { MsgpackWriter } from "../../msgpack/index.ts";
 import { noLogger, noMeter, type Logger } from "../../platform/index.ts";
 import { yieldToEventLoop } from "../../platform/node/event-loop.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
+import type { UsageSink } from "../../top/index.ts";
 import type { ByteStream } from "./byte-stream.ts";
 import type { KeyQuery } from "../methods/kv.ts";
 import { DEFAULT_QUERY } from "../methods/query.ts";
@@ -18,7 +19,12 @@ import type { MethodScope } from "../methods/server-codecs.ts";
 import { METHODS, type RpcHandlers } from "../methods/table.ts";
 import { ReplyQueue } from "./reply-queue.ts";
 import { ServerStream, STREAM_BYTES } from "./server-stream.ts";
-import { rpcResponseReader, writeRpcRequestHeader } from "../wire/index.ts";
+import {
+  PUSH_HEADER,
+  rpcResponseReader,
+  writeRpcRequestHeader,
+  writeRpcResponseHeader,
+} from "../wire/index.ts";
 
 const nothing = { value: { Entries: [] }, meta: { Index: 7, KnownLeader: true, LastContactMs: 0 } };
 
@@ -530,3 +536,238 @@ test.each([
     expect(refusalOf.mock.calls.map(([, , caller]) => caller)).toEqual([{ token: "t", source }]);
   },
 );
+
+describe("a feed", () => {
+  const MESSAGE = (() => {
+    const writer = new MsgpackWriter();
+    writeRpcResponseHeader(writer, PUSH_HEADER);
+    writer.text("event");
+    return writer.finish();
+  })();
+
+  /** Starts a call that replies after `finish`. */
+  function startFeed() {
+    let finish = (): void => {};
+    const started = startStream(() => new Promise((resolve) => (finish = () => resolve(nothing))));
+    started.stream.data(requests("a"));
+    return { ...started, retry: vi.fn<() => void>(), finish: () => finish() };
+  }
+
+  test("waits with its next message and its reply until the last message is sent", async () => {
+    const { clock, peer, stream, usedBytes, retry, finish } = startFeed();
+    expect(stream.hasRoom(retry)).toBe(true);
+    peer.isReading = false;
+    stream.push(MESSAGE);
+    expect([stream.hasRoom(retry), usedBytes()]).toEqual([false, 4096 + MESSAGE.buffer.byteLength]);
+    stream.drained();
+    stream.drained();
+    expect(retry).toHaveBeenCalledTimes(1);
+
+    stream.push(MESSAGE);
+    finish();
+    await clock.run(1);
+    expect(peer.replies()).toEqual(["0", "0"]);
+    stream.drained();
+    expect(peer.replies()).toEqual(["0", "0", "1"]);
+  });
+
+  test("waits once for the unsent replies of other streams", async () => {
+    const { clock, stream, replies, retry } = startFeed();
+    replies.update(0, 10_000_000);
+    expect([stream.hasRoom(retry), stream.hasRoom(retry)]).toEqual([false, false]);
+    replies.update(10_000_000, 0);
+    await clock.run(1);
+    expect([retry.mock.calls.length, stream.hasRoom(retry)]).toEqual([1, true]);
+  });
+
+  test.each(["replies", "is closed"])("that %s no longer waits for room", async (end) => {
+    const { clock, stream, replies, retry, finish } = startFeed();
+    replies.update(0, 10_000_000);
+    stream.hasRoom(retry);
+    if (end === "replies") finish();
+    else stream.closed();
+    await clock.run(1);
+    replies.update(10_000_000, 0);
+    await clock.run(1);
+    expect([retry.mock.calls, stream.hasRoom(retry)]).toEqual([[], end === "replies"]);
+  });
+});
+
+test("counts each call for top and for the record of usage", async () => {
+  const { clock, stream, handlers } = startStream(async ({ Key }) => {
+    if (Key === "denied") throw new RollcallError("request/forbidden");
+    if (Key === "failed") throw new RollcallError("raft/no-leader");
+    return nothing;
+  });
+  const [count, start, end] = [
+    vi.fn<(call: object) => void>(),
+    vi.fn<UsageSink["start"]>(),
+    vi.fn<UsageSink["end"]>(),
+  ];
+  Object.assign(handlers, { recorder: { isRecording: true, count, usage: { start, end } } });
+  stream.data(request("a", "KVS.Get", { Token: "t", MinQueryIndex: 5 }));
+  stream.push(new Uint8Array(3));
+  stream.data(Buffer.concat([request("denied"), request("failed")]));
+  await clock.run(1);
+  expect(count.mock.calls.flat()).toMatchObject([
+    { method: "Health.Feed", token: "t", isBlocking: true, hasFailed: false, sizeBytes: 3 },
+    { method: "KVS.Get", token: "t", isBlocking: true, hasFailed: false, via: "agent" },
+    { method: "KVS.Get", token: "", isBlocking: false, hasFailed: true },
+    { hasFailed: true },
+  ]);
+  expect(start.mock.calls[0]).toMatchObject([
+    { source: "10.0.0.2", token: "t", subjects: ["key a"] },
+  ]);
+  expect(end.mock.calls.map(([, isDenied]) => isDenied)).toEqual([undefined, true, false]);
+});
+
+test("replies with the error of a rate limit, without calling the handler", async () => {
+  const { clock, peer, stream, handlers } = startStream(() => expect.fail("it is limited"));
+  Object.assign(handlers, {
+    refusalOf: () => new RollcallError("request/rate-limited", "slow down"),
+  });
+  stream.data(requests("a"));
+  await clock.run(1);
+  expect(peer.replies()).toEqual(["1 slow down"]);
+});
+
+test.each<[title: string, error: Error, end: "ended" | "closed" | undefined, isLogged: boolean]>([
+  ["a failure of the disk", new RollcallError("disk/failed"), undefined, true],
+  ["an error after the client has ended its side", new Error("aborted"), "ended", false],
+  ["an error after the stream was closed", new Error("aborted"), "closed", false],
+])(
+  "logs only unexpected failures of a call that someone awaits: %s",
+  async (_, error, end, isLogged) => {
+    using logError = vi.spyOn(noLogger, "error");
+    const { clock, stream } = startStream(() => Promise.reject(error));
+    stream.data(requests("a"));
+    if (end !== undefined) stream[end]();
+    await clock.run(1);
+    expect(logError).toHaveBeenCalledTimes(Number(isLogged));
+  },
+);
+
+describe("a large reply", () => {
+  const largeReply = async () => ({
+    ...nothing,
+    value: { Entries: [{ ...ZERO_KV_ENTRY, Value: new Uint8Array(100_000) }] },
+  });
+
+  test.each(["is sent at once", "drained", "closed"] as const)(
+    "counts in the pool of replies until: %s",
+    async (end) => {
+      const budget = testMemory();
+      const { clock, peer, stream, replies, usedBytes } = startStream(
+        largeReply,
+        noLogger,
+        "all",
+        undefined,
+        budget,
+      );
+      const update = vi.spyOn(replies, "update");
+      peer.isReading = end === "is sent at once";
+      stream.data(requests("a"));
+      await clock.run(1);
+      expect([budget.usedBytes("replies") > 100_000, usedBytes()]).toEqual([!peer.isReading, 0]);
+      if (end !== "is sent at once") stream[end]();
+      const unsentBytes = update.mock.calls.reduce((sum, [before, now]) => sum + now - before, 0);
+      expect([budget.usedBytes("replies"), unsentBytes]).toEqual([0, 0]);
+    },
+  );
+
+  test.each([0, 10_000_000])(
+    "is refused if the pool is full, behind %i unsent bytes",
+    async (unsentBytes) => {
+      const { clock, peer, stream, replies, memory } = startStream(largeReply);
+      memory.replies.hold = () => false;
+      replies.update(0, unsentBytes);
+      stream.data(requests("a", "b"));
+      await clock.run(1);
+      expect(peer.replies()).toEqual(
+        [1, 2].map((seq) => `${seq} ${memory.replies.exceeded().message}`),
+      );
+    },
+  );
+
+  test("that has waited for room leaves no memory, and the next call follows", async () => {
+    const budget = testMemory();
+    const { clock, peer, stream, replies } = startStream(
+      largeReply,
+      noLogger,
+      "all",
+      undefined,
+      budget,
+    );
+    replies.update(0, 10_000_000);
+    stream.data(requests("a", "b"));
+    await clock.run(1);
+    replies.update(10_000_000, 0);
+    await clock.run(1);
+    expect([peer.replies(), budget.usedBytes("replies")]).toEqual([["1", "2"], 0]);
+  });
+});
+
+test.each([
+  [100, 0, 0],
+  [2000, 4 * (2000 - 1024), 0],
+  [20_000, 0, 20_000 - 1024 + 3 * 16_384],
+])(
+  "a request of %i bytes counts %i more for its connection, and %i on its own",
+  (sizeBytes, shared, own) => {
+    const { stream, memory, usedBytes } = startStream(() => new Promise(() => {}));
+    const overheadBytes = requests("k".repeat(1000)).length - 1000;
+    stream.data(requests("k".repeat(Math.max(0, sizeBytes - overheadBytes))));
+    expect([memory.requests.sizeBytes - STREAM_BYTES, usedBytes()]).toEqual([
+      4096 + shared,
+      4096 + shared + own,
+    ]);
+  },
+);
+
+test.each([
+  ["KVS.Get", { MinQueryIndex: 5 }, "watch"],
+  ["KVS.Get", { MaxQueryTimeMs: 1 }, "watch"],
+  ["KVS.Get", { MaxQueryTimeMs: 2 }, "normal"],
+  ["KVS.Apply", { MinQueryIndex: 5 }, "normal"],
+  ["Operator.Usage", { MinQueryIndex: 5 }, "liveness"],
+])("%s with %j waits with the priority %s", (method, wait, priority) => {
+  const { stream, block, scheduler } = startStream();
+  scheduler.mayStart("normal");
+  block(300);
+  const add = vi.spyOn(scheduler, "add");
+  stream.data(request("a", method, wait));
+  expect(add.mock.calls).toMatchObject([[{ priority }]]);
+});
+
+test("aborts a call that has waited for the scheduler while its client ended its side", async () => {
+  const { clock, peer, stream, block, scheduler } = startStream(
+    (_, signal) =>
+      new Promise((resolve) => signal.addEventListener("abort", () => resolve(nothing))),
+  );
+  scheduler.mayStart("normal");
+  block(300);
+  stream.data(requests("a"));
+  stream.ended();
+  await clock.run(10);
+  expect([peer.replies(), peer.hasEnded]).toEqual([["1"], true]);
+});
+
+test("releases the data of a stopped stream, so that its client is not blocked", () => {
+  const { peer, stream } = startStream();
+  const bytes = Buffer.concat([request("a", "KVS.Unknown"), request("b")]);
+  stream.data(bytes);
+  stream.data(bytes);
+  expect(peer.releasedBytes).toBe(2 * bytes.length);
+});
+
+test.each([
+  ["an unknown method", "82a353657101ad536572766963654d6574686f64a3412e42c600100000"],
+  ["a long header", "81db00100000"],
+])("closes the stream after 64 KiB of a request with %s", (_, start) => {
+  const { peer, stream } = startStream();
+  const bytes = Buffer.concat([Buffer.from(start, "hex")], 65_536);
+  stream.data(bytes);
+  expect([peer.isDestroyed, peer.releasedBytes]).toEqual([false, bytes.length]);
+  stream.data(Uint8Array.of(0));
+  expect([peer.isDestroyed, peer.written]).toEqual([true, []]);
+});

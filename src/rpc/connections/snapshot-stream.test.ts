@@ -280,3 +280,36 @@ test("closes a transfer after ten minutes of silence on either side, and not a s
   const saving = requestSnapshot(await network.connect(silent, { signal }), DEFAULT, clock);
   await expect(clock.until(saving, 700_000)).rejects.toThrow("rpc error making call");
 });
+
+test.each([
+  ["ends early", "81", "EOF"],
+  ["is no map", "05", "expected a map"],
+  ["is longer than 64 KiB", `81db00100000${"00".repeat(65_530)}`, ""],
+])(
+  "the server logs a request that %s, and closes the connection at once",
+  async (_, hex, error) => {
+    using logError = vi.spyOn(noLogger, "error");
+    const { platform, connect } = await startTransfer(new Uint8Array());
+    const stream = await platform.clock.until(connect());
+    stream
+      .on("error", () => {})
+      .resume()
+      .write(Buffer.from(`05${hex}`, "hex"));
+    if (error === "EOF") stream.end();
+    await platform.clock.run(1000);
+    expect(logError.mock.calls).toMatchObject([
+      [expect.any(String), { error: expect.stringContaining(error) }],
+    ]);
+    expect(stream.readableEnded || stream.destroyed).toBe(true);
+  },
+);
+
+test("the client closes the connection after an invalid response", async () => {
+  const stream = new Duplex({ write: (_chunk, _encoding, done) => done(), read: () => {} });
+  stream.push(Uint8Array.of(5));
+  const { clock } = simPlatform({ seed: 1 });
+  await expect(clock.until(requestSnapshot(stream, DEFAULT, clock), 0)).rejects.toThrow(
+    "expected a map",
+  );
+  expect(stream.destroyed).toBe(true);
+});

@@ -130,3 +130,30 @@ test("uses defaults for missing optional tags", () => {
     Features: {},
   });
 });
+
+test.each<Partial<ServerTags>>([
+  { GrpcPort: 8502 },
+  { GrpcTlsPort: 8503 },
+  { NonVoter: true },
+  { UseTLS: true },
+])("the tags of a server carry %j", (fields) => {
+  expect(serverOf(serverTags({ ...SERVER, ...fields }, "lan"))).toMatchObject(fields);
+});
+
+test("only the LAN pool gets the WAN port, if there is one, and no pool an unknown mode of ACLs", () => {
+  expect(serverTags(SERVER, "wan")).not.toHaveProperty("wan_join_port");
+  expect(serverTags({ ...SERVER, WanJoinPort: 0 }, "lan")).not.toHaveProperty("wan_join_port");
+  expect(clientTags({ ...AGENT, Acls: "unknown" })).not.toHaveProperty("acls");
+});
+
+test("reads the release and the cluster of a Rollcall server, and refuses a port beyond all integers", () => {
+  const tags = serverTags(SERVER, "lan");
+  expect(serverOf({ ...tags, rollcall: "1.2.0", cluster: "c" })).toMatchObject({
+    RollcallVersion: "1.2.0",
+    ClusterID: "c",
+  });
+  expect(
+    Object.keys(serverOf(tags) ?? {}).filter((key) => /Rollcall|Cluster|Grpc/.test(key)),
+  ).toEqual([]);
+  expect(serverOf({ ...tags, port: "9".repeat(20) })).toBeUndefined();
+});

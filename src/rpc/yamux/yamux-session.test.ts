@@ -559,3 +559,86 @@ test("stops reading pings while the peer does not read the replies", async () =>
   expect(end?.writableLength).toBeLessThan(500_000);
   session[Symbol.dispose]();
 });
+
+test("sends one go-away, closes its connection when it is disposed, and opens no stream after either", async () => {
+  for (const goAwayCount of [0, 2]) {
+    const { clock, session, peerEnd } = startWithManualPeer("acceptor");
+    const write = vi.spyOn(peerEnd.peer ?? peerEnd, "write");
+    for (let count = 0; count < goAwayCount; count += 1) session.goAway();
+    expect(session.canOpen).toBe(goAwayCount === 0);
+    await clock.run(100);
+    session[Symbol.dispose]();
+    session.ping(1000, "too late");
+    await clock.run(100);
+    expect(write.mock.calls.map(([chunk]) => chunk as Buffer)).toEqual([
+      frame({ type: goAway, flags: 0, streamId: 0, length: 0 }),
+    ]);
+    expect([peerEnd.peer?.destroyed, session.canOpen, clock.timerCount]).toEqual([true, false, 0]);
+  }
+});
+
+test("a queued stream that is destroyed is never opened, and each acknowledgement opens one other", () => {
+  const { session, peerEnd } = startWithManualPeer("acceptor");
+  const streams = Array.from({ length: 260 }, () => session.open(new Listener()));
+  const idsOfLast = () => streams.slice(255).map(({ id }) => id);
+  streams[256]?.destroy();
+  expect([idsOfLast(), session.streamCount]).toEqual([[512, 0, 0, 0, 0], 259]);
+  const acknowledgement = frame({ type: windowUpdate, flags: ack, streamId: 2, length: 0 });
+  peerEnd.peer?.emit("data", Buffer.concat([acknowledgement, acknowledgement]));
+  streams[0]?.destroy();
+  expect(idsOfLast()).toEqual([512, 0, 514, 0, 0]);
+  streams[1]?.destroy();
+  expect(idsOfLast()).toEqual([512, 0, 514, 516, 0]);
+});
+
+test("queues at most 16,384 streams", () => {
+  const { session } = startWithManualPeer("dialer");
+  const listener = new Listener();
+  for (let count = 0; count < 256 + 16_384; count += 1) session.open(listener);
+  expect(() => session.open(listener)).toThrow("streams exhausted");
+});
+
+test("ends a stream only after the last byte of its last frame, which may be empty", () => {
+  const { session, peerEnd } = startWithManualPeer("dialer");
+  const [first, second] = [open(session), open(session)];
+  const last = frame({ type: data, flags: fin, streamId: 1, length: 2 }, "ab");
+  peerEnd.peer?.emit("data", last.subarray(0, -1));
+  expect(first.hasEnded).toBe(false);
+  peerEnd.peer?.emit("data", last.subarray(-1));
+  peerEnd.peer?.emit("data", frame({ type: data, flags: fin, streamId: 3, length: 0 }));
+  expect([first.hasEnded, second.hasEnded]).toEqual([true, true]);
+});
+
+test.each([
+  ["dialer", true, "no answer"],
+  ["dialer", false, undefined],
+  ["acceptor", true, undefined],
+] as const)(
+  "if the %s gets only data after a ping, and that is pushed: %s, it closes with %s",
+  async (role, receivesPushes, why) => {
+    const { clock, session, send, whyClosed } = startWithManualPeer(role);
+    const { id } = session.open(Object.assign(new Listener(), { receivesPushes }));
+    await send(windowUpdate, ack, id, 0);
+    session.ping(1000, "no answer");
+    await send(data, 0, id, 1, "x");
+    await clock.run(1000);
+    expect(whyClosed()).toBe(why);
+  },
+);
+
+test("pushed data ends a silence while nothing is unanswered", async () => {
+  const { clock, session, frames, send } = startWithManualPeer("dialer");
+  session.open(Object.assign(new Listener(), { receivesPushes: true }));
+  await send(windowUpdate, ack, 1, 0);
+  await clock.run(3000);
+  await send(data, 0, 1, 1, "x");
+  await clock.run(3000);
+  expect(frames.filter(({ type }) => type === ping)).toEqual([]);
+});
+
+test("closes with the error of its connection", async () => {
+  const { clock, peerEnd, whyClosed } = startWithManualPeer("dialer");
+  peerEnd.peer?.destroy(new Error("connection reset"));
+  await clock.settle();
+  expect(whyClosed()).toBe("connection reset");
+});

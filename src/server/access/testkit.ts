@@ -1,10 +1,16 @@
 /** The handlers of a server with access control, whose leader has created the initial records. */
-import { AccessRecorder } from "../../acl/index.ts";
+import {
+  AccessRecorder,
+  createAuthorizer,
+  parsePolicy,
+  type ResolvedToken,
+} from "../../acl/index.ts";
 import { testConfig } from "../../config/testkit.ts";
 import type { AclConfig } from "../../config/index.ts";
 import { testMemory } from "../../limits/testkit.ts";
-import { ZERO_REPLICATION_STATUS } from "../../model/index.ts";
+import { ZERO_REPLICATION_STATUS, type Command } from "../../model/index.ts";
 import { noLogger, type Platform } from "../../platform/index.ts";
+import { simPlatform } from "../../platform/sim/index.ts";
 import type { MethodName, Methods } from "../../rpc/index.ts";
 import { loadLogins } from "../start/acl-context.ts";
 import { recordToken } from "../monitoring/token-recording.ts";
@@ -13,6 +19,7 @@ import type { AclContext, AutoConfigContext } from "../endpoints/index.ts";
 import { endpointsUnderTest, type EndpointsUnderTest } from "../endpoints/testkit.ts";
 import { createInitialAcls } from "../leader/initial-acls.ts";
 import { Store } from "../state/index.ts";
+import type { AccessContext } from "./access-rule.ts";
 import { FilteredValues } from "./filtered-values.ts";
 import { PendingOwners } from "./pending-owners.ts";
 import { TokenResolver } from "./token-resolver.ts";
@@ -116,5 +123,37 @@ export async function aclUnderTest(
     reset,
     call: (method, args) =>
       delegate.call(method, { Datacenter: "", ...args, Token: MANAGEMENT_SECRET }),
+  };
+}
+
+/**
+ * Returns a token with only these permissions. Each has the form `service:web:read`, `key:a/*:list`
+ * for a prefix, or `acl:read` for a resource without names.
+ */
+export function callerWith(permissions: string): ResolvedToken {
+  const rules = permissions.split(" ").map((permission) => {
+    const [resource, name = "", level] = permission.split(":");
+    if (level === undefined) return name === "" ? "" : `${resource} = "${name}"`;
+    const [keyword, body] =
+      resource === "intention"
+        ? ["service", `policy = "deny" intentions = "${level}"`]
+        : [resource, `policy = "${level}"`];
+    return name.endsWith("*")
+      ? `${keyword}_prefix "${name.slice(0, -1)}" { ${body} }`
+      : `${keyword} "${name}" { ${body} }`;
+  });
+  const policy = { id: "p", name: "p", rules: parsePolicy(rules.join("\n")) };
+  return { accessor: "caller", authorizer: createAuthorizer([policy], "deny") };
+}
+
+/** Returns the context of access rules on a server that has applied these commands. */
+export function contextAfter(...commands: readonly Command[]): AccessContext {
+  const store = new Store();
+  for (const command of commands) store.apply(store.lastIndex + 1, command);
+  return {
+    view: store.view(),
+    pending: new PendingOwners(store),
+    scheduler: simPlatform({ seed: 1 }).scheduler,
+    requiresKeyList: false,
   };
 }

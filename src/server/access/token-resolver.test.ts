@@ -1,14 +1,21 @@
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
+import { AccessRecorder } from "../../acl/index.ts";
+import { timeAt } from "../../go/index.ts";
+import { testMemory } from "../../limits/testkit.ts";
 import {
   AclRole,
+  ANONYMOUS_ACCESSOR_ID,
   SYSTEM_METADATA,
   ZERO_POLICY,
   ZERO_TOKEN,
   type AclToken,
+  type Command,
 } from "../../model/index.ts";
 import { zeroValue } from "../../model/schema/zero-value.ts";
-import { systemMetadataCommand } from "../state/index.ts";
-import { aclUnderTest, type AclUnderTest } from "./testkit.ts";
+import { simPlatform } from "../../platform/sim/index.ts";
+import { aclCommand, Store, systemMetadataCommand } from "../state/index.ts";
+import { aclUnderTest, callerWith, type AclUnderTest } from "./testkit.ts";
+import { TokenResolver, type TokenResolverOptions } from "./token-resolver.ts";
 
 const READ_A = 'key "a" { policy = "read" }';
 
@@ -173,4 +180,166 @@ test("reports the deletion of each watched token once, also after other changes 
   await create();
   for (const { AccessorID } of tokens) await call("ACL.TokenDelete", { TokenID: AccessorID });
   expect(revoked).toEqual([0, 2]);
+});
+
+const TOKEN = {
+  ...ZERO_TOKEN,
+  AccessorID: "aaaaaaaa-0000-4000-8000-000000000001",
+  SecretID: "secret",
+};
+
+/** Returns a resolver whose store is empty. */
+function startResolver(options: Partial<TokenResolverOptions> = {}) {
+  const { clock } = simPlatform({ seed: 1 });
+  const store = new Store();
+  const tokens = new TokenResolver({
+    clock,
+    store,
+    memory: testMemory(),
+    datacenter: "dc1",
+    config: { enableTokenReplication: false },
+    defaultPolicy: () => "deny",
+    recorder: new AccessRecorder(() => clock.now()),
+    ...options,
+  });
+  const apply = (command: Command): void => void store.apply(store.lastIndex + 1, command);
+  return { clock, tokens, apply };
+}
+
+test.each(["allow", "deny"] as const)(
+  "before the bootstrap, the policy %s decides for the anonymous token",
+  async (policy) => {
+    const { tokens } = startResolver({ defaultPolicy: () => policy });
+    const { accessor, authorizer } = await tokens.resolve("");
+    expect(accessor).toBe(ANONYMOUS_ACCESSOR_ID);
+    expect([authorizer.allows("key", "a", "read"), tokens.allowsByDefault]).toEqual([
+      policy === "allow",
+      policy === "allow",
+    ]);
+  },
+);
+
+test("says that the ACL system needs a bootstrap, until it has had one", () => {
+  const { tokens, apply } = startResolver();
+  expect(() => tokens.resolve("other")).toThrow(/^ACL system must be bootstrapped/);
+  apply(aclCommand.bootstrap({ Token: TOKEN, ResetIndex: 0 }));
+  expect(() => tokens.resolve("other")).toThrow(/^ACL not found$/);
+});
+
+test("refuses a token from the instant at which it expires", () => {
+  const { clock, tokens, apply } = startResolver();
+  apply(aclCommand.setToken({ ...TOKEN, ExpirationTime: timeAt(clock.wallMs() + 1000) }));
+  clock.advance(999);
+  expect(tokens.find("secret")?.accessor).toBe(TOKEN.AccessorID);
+  clock.advance(1);
+  expect(() => tokens.resolve("secret")).toThrow("ACL not found");
+  expect([tokens.find("secret"), tokens.peek("secret")?.accessor]).toEqual([
+    undefined,
+    TOKEN.AccessorID,
+  ]);
+  // A change of any token empties the cache, from which `peek` has returned the expired token.
+  apply(
+    aclCommand.setToken({
+      ...ZERO_TOKEN,
+      AccessorID: ANONYMOUS_ACCESSOR_ID,
+      SecretID: "anonymous",
+    }),
+  );
+  expect(tokens.peek("secret")).toBeUndefined();
+});
+
+test("peeks at stored tokens and the anonymous one, and tells them from unknown ones", () => {
+  const { tokens, apply } = startResolver();
+  apply(aclCommand.setToken(TOKEN));
+  const secrets = ["secret", "", "other"];
+  expect(secrets.map((secret) => tokens.peek(secret)?.accessor)).toEqual([
+    TOKEN.AccessorID,
+    ANONYMOUS_ACCESSOR_ID,
+    undefined,
+  ]);
+  expect(secrets.map((secret) => tokens.isUnknown(secret))).toEqual([false, false, true]);
+});
+
+test.each([
+  [false, "secret"],
+  [true, ""],
+])("sends a token that is local: %s to another datacenter as %j", (Local, sent) => {
+  const { tokens, apply } = startResolver();
+  apply(aclCommand.setToken({ ...TOKEN, Local }));
+  expect(tokens.tokenForOtherDatacenter("secret")).toBe(sent);
+});
+
+test("waits for an unknown token while the store may be behind, and needs the state afterward", async () => {
+  let hasState = true;
+  const { tokens, apply } = startResolver({ hasState: () => hasState, catchUp: async () => {} });
+  const resolving = tokens.resolve("secret");
+  apply(aclCommand.setToken(TOKEN));
+  expect((await resolving).accessor).toBe(TOKEN.AccessorID);
+  expect(tokens.waitForReplication("secret")).toBeUndefined();
+
+  const interrupted = tokens.resolve("other");
+  hasState = false;
+  await expect(interrupted).rejects.toThrow("No cluster leader");
+  expect(() => tokens.resolve("secret")).toThrow("No cluster leader");
+  expect(tokens.find("secret")).toBeUndefined();
+});
+
+describe("a secondary datacenter", () => {
+  const FROM_PRIMARY = callerWith("");
+  const startSecondary = (enableTokenReplication: boolean) =>
+    startResolver({
+      config: { enableTokenReplication },
+      primary: { resolve: () => FROM_PRIMARY, recorder: new AccessRecorder(() => 0) },
+    });
+
+  test("without replication asks the primary one, except for the token of its servers", async () => {
+    const { tokens, apply } = startSecondary(false);
+    apply(aclCommand.setToken(TOKEN));
+    apply(systemMetadataCommand(SYSTEM_METADATA.managementToken, "of servers"));
+    expect(tokens.resolve("secret")).toBe(FROM_PRIMARY);
+    expect((await tokens.resolve("of servers")).accessor).toBe(SYSTEM_METADATA.managementToken);
+    expect([tokens.isPrimary, tokens.find("secret"), tokens.isUnknown("other")]).toEqual([
+      false,
+      undefined,
+      false,
+    ]);
+
+    using _watch = tokens.onRevoked("secret", () => expect.fail("the token is not watched"));
+    apply(aclCommand.deleteTokens(TOKEN.AccessorID));
+  });
+
+  test("with replication asks the primary one until its store has a token", async () => {
+    const { tokens, apply } = startSecondary(true);
+    expect(tokens.resolve("")).toBe(FROM_PRIMARY);
+    apply(aclCommand.setToken(TOKEN));
+    expect((await tokens.resolve("secret")).accessor).toBe(TOKEN.AccessorID);
+    expect(() => tokens.resolve("other")).toThrow(/^ACL not found$/);
+  });
+});
+
+test("tokens with the same policies share an authorizer, until the rules of all fill the cache", () => {
+  const memory = testMemory();
+  // A service identity has four rules, which count as 64 bytes each.
+  memory.cache = () => 2 * 4 * 64;
+  const { tokens, apply } = startResolver({ memory });
+  for (const [at, name] of ["a", "a", "b", "c"].entries()) {
+    const ids = { AccessorID: TOKEN.AccessorID.replace(/.$/, `${at}`), SecretID: `${at}` };
+    apply(aclCommand.setToken({ ...TOKEN, ...ids, ServiceIdentities: identities(1, name) }));
+  }
+  const authorizerOf = (secret: string) => tokens.find(secret)?.authorizer;
+  const first = authorizerOf("0");
+  authorizerOf("2");
+  expect(authorizerOf("1")).toBe(first);
+  const afterFull = authorizerOf("3");
+  expect([authorizerOf("0") === first, authorizerOf("3") === afterFull]).toEqual([false, true]);
+});
+
+test("one watch of a token can end without the other", () => {
+  const { tokens, apply } = startResolver();
+  apply(aclCommand.setToken(TOKEN));
+  const revoked: string[] = [];
+  using _staying = tokens.onRevoked("secret", () => revoked.push("staying"));
+  tokens.onRevoked("secret", () => revoked.push("ended"))[Symbol.dispose]();
+  apply(aclCommand.deleteTokens(TOKEN.AccessorID));
+  expect(revoked).toEqual(["staying"]);
 });

@@ -1,0 +1,242 @@
+/** The content of reports. hidden-usage.test.ts tests what they hide. */
+import { expect, test } from "vitest";
+import {
+  AclRole,
+  DAY_MS,
+  ZERO_POLICY,
+  ZERO_TOKEN,
+  zeroValue,
+  type AclToken,
+  type Command,
+  type UsageReport,
+  type UsageRequest,
+} from "../../model/index.ts";
+import { callerWith } from "../access/testkit.ts";
+import { kvs, registration, session } from "../endpoints/testkit.ts";
+import { aclCommand, configEntryCommand, Store } from "../state/index.ts";
+import { buildReport, concerns } from "./build-report.ts";
+import type { Run } from "./server-runs.ts";
+import { MANY, UsageTable, type Row } from "./usage-table.ts";
+
+/** 2023-11-14 22:13 UTC */
+const NOW_MS = 1_700_000_000_000;
+const idOf = (digit: number): string => `aaaaaaaa-0000-4000-8000-00000000000${digit}`;
+const [TOKEN, POLICY, ROLE, SESSION, UNKNOWN] = [idOf(1), idOf(2), idOf(3), idOf(4), idOf(5)];
+
+const setToken = (fields: Partial<AclToken> = {}): Command =>
+  aclCommand.setToken({
+    ...ZERO_TOKEN,
+    AccessorID: TOKEN,
+    SecretID: "secret",
+    Description: "deploys",
+    Policies: [{ ID: POLICY, Name: "p" }],
+    ...fields,
+  });
+const register = (service: object): Command => ({
+  type: "Register",
+  body: registration("n1", { service }),
+});
+const exportService = (Name: string): Command =>
+  configEntryCommand("upsert", {
+    Kind: "exported-services",
+    Name: "default",
+    Meta: null,
+    Hash: 0n,
+    CreateIndex: 0,
+    ModifyIndex: 0,
+    Services: [{ Name, Namespace: "", Consumers: null }],
+  } as never);
+
+const STATE = [
+  register({ ID: "web", Service: "web" }),
+  kvs("set", "app/config/port"),
+  aclCommand.setPolicy({ ...ZERO_POLICY, ID: POLICY, Name: "p" }),
+  setToken(),
+];
+const lock = (key: string) => [
+  session("create", { ID: SESSION, Node: "n1" }),
+  kvs("lock", key, { Session: SESSION }),
+];
+
+type Sources = Parameters<typeof buildReport>[1];
+interface Cluster extends Partial<Sources> {
+  /** Applied after `STATE`. */
+  readonly commands?: readonly Command[];
+  /** By default, a row is a call of `TOKEN` from `n1` at `NOW_MS`. */
+  readonly rows?: readonly Partial<Row>[];
+  /** Those of the caller. Default: ACLs are disabled. */
+  readonly permissions?: string;
+}
+
+/** Returns the report on the last day. */
+function reportOn(
+  Question: UsageRequest["Question"],
+  Name: string,
+  cluster: Cluster = {},
+): UsageReport {
+  const { commands = [], rows = [], permissions, ...sources } = cluster;
+  const store = new Store();
+  for (const command of [...STATE, ...commands]) {
+    expect(store.apply(store.lastIndex + 1, command).kind).not.toBe("refused");
+  }
+
+  const query = { Datacenter: "", Question, Name, Kinds: null, PeriodMs: DAY_MS };
+  const table = new UsageTable();
+  for (const fields of rows) {
+    const use = { lastMs: NOW_MS, days: 1n, isDns: false, watchRound: 0 };
+    const row = { accessor: TOKEN, agent: "node n1", subject: "", ...use, ...fields };
+    if (concerns(query, row)) table.add(row);
+  }
+
+  const defaults: Sources = {
+    table,
+    view: () => store.view(),
+    servers: [{ name: "s1", problem: "" }],
+    gaps: [],
+    recordedSinceMs: 0,
+    nowMs: NOW_MS,
+    hasOtherDatacenters: false,
+    requiresKeyList: false,
+    authorizerOf: () => undefined,
+  };
+  const authorizer = permissions === undefined ? undefined : callerWith(permissions).authorizer;
+  const steps = buildReport(query, { ...defaults, ...sources }, authorizer);
+  for (;;) {
+    const step = steps.next();
+    if (step.done === true) return step.value;
+  }
+}
+
+const mayWrite = (permission: string): Cluster => ({
+  authorizerOf: () => callerWith(permission).authorizer,
+});
+const FEDERATED = { hasOtherDatacenters: true };
+
+test.each<[question: UsageRequest["Question"], name: string, verdict: string, cluster: Cluster]>([
+  ["service", "web", "unused", { rows: [{ subject: "other key" }] }],
+  ["service", "WEB", "used", { rows: [{ subject: "service web" }] }],
+  ["service", "db", "unknown: It does not exist", {}],
+  ["service", "web", "unknown: A server has merged rows", { rows: [{ subject: "other service" }] }],
+  ["service", "web", "unknown: Proxies", { commands: [exportService("*")] }],
+  ["service", "web", "unknown: Proxies", { commands: [exportService("Web")] }],
+  ["service", "web", "unused", { commands: [exportService("db")] }],
+  ["key", "app/config/port", "used", { rows: [{ subject: "prefix app/" }] }],
+  ["key", "app/config/port", "unused", { rows: [{ subject: "prefix web/" }] }],
+  [
+    "key",
+    "app/config/port",
+    "unknown: A server has merged rows",
+    { rows: [{ subject: "other key" }] },
+  ],
+  ["key", "app/config/port", "unknown: A session holds", { commands: lock("app/config/leader") }],
+  ["token", TOKEN, "used", { rows: [{ subject: "other key" }] }],
+  ["token", UNKNOWN, "unknown: It does not exist", {}],
+  ["token", TOKEN, "unknown: Other datacenters", FEDERATED],
+  [
+    "token",
+    TOKEN,
+    "unused",
+    { ...FEDERATED, commands: [aclCommand.deleteTokens(TOKEN), setToken({ Local: true })] },
+  ],
+  ["token", TOKEN, "unknown: A token may write", mayWrite("node:n1:write")],
+  ["token", TOKEN, "unused", mayWrite("service:db:write")],
+  [
+    "token",
+    TOKEN,
+    "unknown: A token may write",
+    { ...mayWrite("service:db:write"), permissions: "acl:read" },
+  ],
+  ["policy", POLICY, "used", { rows: [{ subject: "other key" }] }],
+  ["policy", POLICY, "unused", {}],
+  ["policy", UNKNOWN, "unknown: It does not exist", {}],
+  ["policy", POLICY, "unknown: A token was used", { rows: [{ accessor: UNKNOWN }] }],
+  ["policy", POLICY, "unknown: A token may write", mayWrite("service:web:write")],
+  ["policy", POLICY, "unknown: Tokens of other datacenters", FEDERATED],
+])("the verdict on the %s %s is %s (case %#)", (question, name, verdict, cluster) => {
+  const verdicts = reportOn(question, name, cluster).Verdicts ?? [];
+  expect(verdicts.map(({ Verdict, Reason }) => `${Verdict}: ${Reason}`).join()).toMatch(
+    new RegExp(`^${verdict}`),
+  );
+});
+
+test("a list counts the read of a prefix for its keys, and notes a locked key", () => {
+  const { Verdicts } = reportOn("list", "", {
+    rows: [{ subject: "prefix app/" }],
+    commands: lock("leader"),
+  });
+  expect(Verdicts?.map(({ Kind, Name, Verdict }) => `${Kind} ${Name} ${Verdict}`)).toEqual([
+    `token ${TOKEN} used`,
+    "service web unused",
+    "key app/config/ used",
+    "key leader unknown",
+  ]);
+});
+
+test("names each gap of the period, the latest one first", () => {
+  const gap = (name: string, state: Run["state"], endMs: number) => ({
+    id: name,
+    serverId: name,
+    name,
+    state,
+    startMs: 0,
+    seenMs: 0,
+    endMs,
+  });
+  const { Gaps } = reportOn("graph", "", {
+    servers: [{ name: "s1", problem: "does not answer" }],
+    gaps: [
+      gap("s2", "open", NOW_MS - 3_600_000),
+      gap("s3", "silent", Infinity),
+      gap("s4", "open", 0),
+    ],
+    recordedSinceMs: NOW_MS - 7_200_000,
+    rows: [{ subject: "other service" }],
+  });
+  expect(Gaps).toEqual([
+    "The server s1 does not answer.",
+    "The server s3 has recorded nothing up to 2023-11-14 22:13 UTC.",
+    "The server s2 has lost records up to 2023-11-14 21:13 UTC.",
+    "The record begins only at 2023-11-14 20:13 UTC.",
+    "A server has merged rows to save memory, so edges may be missing.",
+  ]);
+});
+
+test.each<[row: Partial<Row>, use: object]>([
+  [
+    { subject: "service web", isDns: true },
+    { Kind: "service", Name: "web", Via: "DNS", TokenDescription: "deploys" },
+  ],
+  [{ subject: "visit prefix app/" }, { Kind: "key", Name: "app/", IsPrefix: true, Via: "API" }],
+  [
+    { subject: "other query", agent: MANY },
+    { Kind: "query", Name: "(others)", Node: "(many)" },
+  ],
+  [
+    { accessor: UNKNOWN, agent: "" },
+    { Node: "(unknown)", TokenDescription: "(deleted)" },
+  ],
+  [{ accessor: MANY }, { AccessorID: "(many)", TokenDescription: "" }],
+])("shows the row %j as %j", (row, use) => {
+  expect(reportOn("token", row.accessor ?? TOKEN, { rows: [row] }).Uses).toMatchObject([use]);
+});
+
+test.each([
+  [60_000, ["n1"]],
+  [60_001, ["(unknown)", "n1"]],
+])("a forwarded call %i ms after the call of an agent gives the nodes %j", (laterMs, nodes) => {
+  const rows = [{ agent: "" }, { lastMs: NOW_MS - laterMs }];
+  expect(reportOn("token", TOKEN, { rows }).Uses?.map(({ Node }) => Node)).toEqual(nodes);
+});
+
+test("an edge starts at the service of the token's role, or else at the only one of the node", () => {
+  const ServiceIdentities = [{ ServiceName: "api", Datacenters: null }];
+  const commands = [
+    aclCommand.setRole({ ...zeroValue(AclRole), ID: ROLE, Name: "r", ServiceIdentities }),
+    setToken({ Roles: [{ ID: ROLE, Name: "r" }] }),
+  ];
+  const rows = [{ subject: "service db" }, { subject: "service db", accessor: "" }];
+  expect(reportOn("graph", "", { commands, rows }).Edges).toMatchObject([
+    { FromKind: "service", From: "api", To: "db" },
+    { FromKind: "service", From: "web", To: "db" },
+  ]);
+});

@@ -42,7 +42,7 @@ async function startFollower() {
   await clock.run(1500);
   const block = (changed = {}) =>
     reads.blockUnprepared("KVS.Get", { ...WATCH, ...changed }, {}, async () => "replaced" as never);
-  return { clock, leader, block, end: (result: number | Error) => ends.at(-1)?.(result) };
+  return { clock, leader, reads, block, end: (result: number | Error) => ends.at(-1)?.(result) };
 }
 
 test.each([
@@ -101,3 +101,18 @@ test.each([
 ])("prepares a query with %j", async (changed) => {
   expect((await startFollower()).block(changed)).toBeUndefined();
 });
+
+test.each([
+  ["consistent", true, "answers"],
+  ["consistent", false, "does not receive the leader's log"],
+  ["default", false, "answers"],
+] as const)(
+  "after a %s query has blocked, and the leader confirms the follower: %s, the follower %s",
+  async (Consistency, responds, expected) => {
+    const { leader, reads, end } = await startFollower();
+    const reply = reads.call("KVS.Get", { ...WATCH, Consistency }, {});
+    leader.responds = responds;
+    end(11);
+    expect(await reply.then(() => "answers", String)).toContain(expected);
+  },
+);

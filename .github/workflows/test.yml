@@ -153,6 +153,18 @@ jobs:
       - uses: ./.github/actions/download-consul
       - run: npm run test:part ${{ matrix.part }}
 
+  # scripts/test/coverage.ts has the minimum of each folder.
+  coverage:
+    if: github.event_name == 'schedule' || inputs.all-parts
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
+      - uses: actions/setup-node@49933ea5288caeca8642d1e84afbd3f7d6820020 # v4.4.0
+        with:
+          node-version: 24
+      - run: npm run coverage
+
   # The seed is the date. The tests detect about 73 % of such a sample, so the minimum only notices a clear decline.
   mutation:
     if: github.event_name == 'schedule' || inputs.all-parts

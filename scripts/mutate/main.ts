@@ -14,6 +14,8 @@ import { TestRunner } from "./test-runner.ts";
 
 const USAGE = `usage: npm run mutate -- [options] [FOLDER | FILE | FILE:LINE | FILE:FROM-TO]…
 
+Each path has a sample of its own. Paths that are joined by commas share one.
+
   --diff REVISION    draws from the lines of src/ that have changed since the revision
   --seed TEXT        selects the changes; default: today's date
   --count N          changes for each path, and for the diff; default: 20
@@ -43,7 +45,10 @@ const { values: options, positionals: paths } = parseArgs({
 const [count, minimum] = [Number(options.count), Number(options.minimum)];
 if ((paths.length === 0 && options.diff === undefined) || !(count > 0 && minimum >= 0)) fail(USAGE);
 
-const samples = paths.map((path) => ({ name: path, possible: changesIn(linesOfPath(path)) }));
+const samples = paths.map((path) => ({
+  name: path,
+  possible: changesIn(path.split(",").flatMap(linesOfPath)),
+}));
 for (const { name, possible } of samples) {
   if (possible.length === 0) fail(`${name} has no code that can be changed`);
 }

@@ -165,7 +165,7 @@ jobs:
           node-version: 24
       - run: npm run coverage
 
-  # The seed is the date. The tests detect about 73 % of such a sample, so the minimum only notices a clear decline.
+  # The seed is the date. A sample is small, so the minimum only notices a clear decline.
   mutation:
     if: github.event_name == 'schedule' || inputs.all-parts
     runs-on: ubuntu-24.04

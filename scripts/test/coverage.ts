@@ -17,8 +17,8 @@ import { startVitest } from "vitest/node";
 const MINIMUM_PERCENT: Readonly<Record<string, number>> = {
   "src/raft": 90,
   "src/raft/core": 95,
-  "src/server/access": 95,
-  "src/server/usage": 90,
+  "src/server/access": 97,
+  "src/server/usage": 96,
 };
 
 const TEST_CODE = ["**/*.{test,sim,d}.ts", "**/*{testkit,-suite}.ts", "**/testdata/**"];

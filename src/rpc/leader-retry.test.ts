@@ -174,7 +174,7 @@ function startRetries(method: MethodName, errors: Error[] = [], args = {}) {
   };
   const outcome = callWithLeaderRetry(options, {
     method,
-    args: args as never,
+    args,
     signal: caller.signal,
     attempt: (given) => {
       attempts.push({ atMs: clock.now() - startedAt, args: given });

@@ -86,7 +86,7 @@ function connect() {
   });
   /** Resolves to "reply", or to the outcome of the failure, or else to the error as text. */
   const call = (options: CallOptions = {}, isConsul = false): Promise<string> =>
-    connection.call("Status.Leader", { Datacenter: "" } as never, options, isConsul).then(
+    connection.call("Status.Leader", { Datacenter: "" }, options, isConsul).then(
       () => "reply",
       (error: unknown) => outcomeOf(error) ?? String(error),
     );

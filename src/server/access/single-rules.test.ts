@@ -53,7 +53,7 @@ const CONTEXT = contextAfter(
 /** Applies a rule to arguments that have only the fields that the rule reads. */
 function authorize(method: Method, permissions: string, args: object, requiresKeyList = false) {
   const rule = RULES[method] as Exclude<AccessRule<Method>, string>;
-  return rule(callerWith(permissions), args as never, { ...CONTEXT, requiresKeyList });
+  return rule(callerWith(permissions), args, { ...CONTEXT, requiresKeyList });
 }
 
 const FENCED = { Op: "set", DirEnt: { Key: "a" }, Lock: "lock" };

@@ -45,7 +45,7 @@ const exportService = (Name: string): Command =>
     CreateIndex: 0,
     ModifyIndex: 0,
     Services: [{ Name, Namespace: "", Consumers: null }],
-  } as never);
+  });
 
 const STATE = [
   register({ ID: "web", Service: "web" }),

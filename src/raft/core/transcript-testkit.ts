@@ -182,7 +182,14 @@ function describeInput({ pendingRpcs }: TestServer, input: Input): string {
       return `has taken snapshot ${formatPosition(input.snapshot)}`;
     case "snapshotReceived":
       return "has stored the snapshot";
-    default:
+    case "change":
+    case "followerRead":
+    case "impairment":
+    case "propose":
+    case "read":
+    case "restore":
+    case "restoreStored":
+    case "transfer":
       return "receives a call";
   }
 }

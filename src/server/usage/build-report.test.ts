@@ -240,3 +240,12 @@ test("an edge starts at the service of the token's role, or else at the only one
     { FromKind: "service", From: "web", To: "db" },
   ]);
 });
+
+test("lists tokens of the same command by their accessors, and not by their secrets", () => {
+  const tokens = [
+    { ...ZERO_TOKEN, AccessorID: idOf(7), SecretID: "a" },
+    { ...ZERO_TOKEN, AccessorID: idOf(6), SecretID: "b" },
+  ];
+  const { Verdicts } = reportOn("list", "", { commands: [aclCommand.replicateTokens(tokens)] });
+  expect(Verdicts?.slice(0, 3).map(({ Name }) => Name)).toEqual([TOKEN, idOf(6), idOf(7)]);
+});

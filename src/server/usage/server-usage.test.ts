@@ -202,3 +202,12 @@ test.each([-61_000, 61_000])("reports a server whose clock differs by %i ms", as
     "The server s2 has a clock that differs by more than a minute",
   );
 });
+
+test("a server that had left before this one saw it is no gap, but one that has failed is", async () => {
+  const { clock, start, gossip } = createCluster();
+  const { report } = await start("s1");
+  gossip("s2", "left");
+  gossip("s3", "failed");
+  await clock.run(1);
+  expect(await report()).toEqual(["unknown", "The server s3 does not answer"]);
+});

@@ -97,3 +97,20 @@ test("decodes what it has encoded, and refuses a text that lacks its end", () =>
   expect([...decodeTable(lines.join("\n")).lines].flat()).toEqual(rows);
   expect(() => decodeTable(lines.slice(0, -1).join("\n"))).toThrow("incomplete");
 });
+
+test("merges only the expired rows of a token, and keeps visits apart from uses", () => {
+  const table = new UsageTable();
+  table.add(row("t", "node a", "service web"));
+  for (const subject of ["prefix app/", "visit key k"]) table.add(row("t", "node a", subject, 92));
+  Array.from(table.expire(NOW_MS, () => false));
+  expect(namesOf(table, "t")).toEqual([
+    "node a: service web",
+    "*: other key",
+    "*: visit other key",
+  ]);
+});
+
+test("refuses a text with an incomplete row", () => {
+  const summary = encodeSummary({ runs: [], floorMs: 0, runId: "", nowMs: 0 });
+  expect(() => [...decodeTable(`[["t"]]\n${summary}`).lines]).toThrow("invalid row");
+});

@@ -19,6 +19,12 @@ import { nonEmpty } from "../required.mjs";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 
+/**
+ * The dependencies that exist only as ES modules, so the CommonJS files must contain their code.
+ * They also contain each file that is imported by a path within a package, such as `jose/errors`.
+ */
+const ES_MODULES_ONLY = ["modern-tar"];
+
 for (const folder of [join(root, "client"), root]) {
   /** @type {Manifest} */
   const { exports, dependencies = {} } = JSON.parse(
@@ -31,7 +37,7 @@ for (const folder of [join(root, "client"), root]) {
     input: Object.fromEntries(
       conditions.map((entry) => [nameOf(entry.require), join(folder, entry.default)]),
     ),
-    external: Object.keys(dependencies),
+    external: Object.keys(dependencies).filter((name) => !ES_MODULES_ONLY.includes(name)),
     platform: "node",
     logLevel: "warn",
   });

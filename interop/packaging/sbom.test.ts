@@ -42,5 +42,5 @@ test("lists all that has a license in the bundle, all dependencies, Node and Ope
     `openssl ${openssl}`,
   ];
   expect(expected.filter((part) => !listed.includes(part))).toEqual([]);
-  expect(listed.filter((part) => /^(vitest|yargs) /.test(part))).toEqual([]);
+  expect(listed.filter((part) => /^(lightningcss|vitest|yargs) /.test(part))).toEqual([]);
 });

@@ -10,6 +10,7 @@
  */
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
+import { posix } from "node:path";
 import { listLicensedParts } from "../build/licenses.mjs";
 import { HOST, nodeProgram, packageOf, pinnedHash } from "../build/node-programs.mjs";
 import { nonEmpty } from "../required.mjs";
@@ -26,8 +27,8 @@ interface Library {
 interface LockedPackage extends Omit<Library, "name"> {
   readonly name?: string;
   readonly integrity?: string;
-  readonly dev?: boolean;
-  readonly devOptional?: boolean;
+  readonly dependencies?: Readonly<Record<string, string>>;
+  readonly optionalDependencies?: Readonly<Record<string, string>>;
 }
 
 const lockFile: { packages: Record<string, LockedPackage> } = JSON.parse(read("package-lock.json"));
@@ -35,7 +36,29 @@ const lockFile: { packages: Record<string, LockedPackage> } = JSON.parse(read("p
 /** The packages of the lock file that come from the registry. */
 const locked = Object.entries(lockFile.packages)
   .filter(([, { integrity }]) => integrity !== undefined)
-  .map(([path, entry]) => ({ name: path.replace(/.*node_modules\//, ""), ...entry }));
+  .map(([path, entry]) => ({ name: path.replace(/.*node_modules\//, ""), path, ...entry }));
+
+/** Returns the path of the package that the package at `importer` imports by this name. */
+function resolvePackage(name: string, importer: string): string {
+  const path = posix.join(importer, "node_modules", name);
+  if (path in lockFile.packages || importer === ".") return path;
+  return resolvePackage(name, posix.dirname(importer));
+}
+
+/**
+ * Returns the packages that npm installs with Rollcall. The marks `dev` of the lock file do not
+ * identify them, because the tools of the workspace scripts/build have no such mark.
+ */
+function listInstalledPackages() {
+  const paths = new Set([""]);
+  for (const path of paths) {
+    const entry = lockFile.packages[path];
+    for (const name of Object.keys({ ...entry?.dependencies, ...entry?.optionalDependencies })) {
+      paths.add(resolvePackage(name, path));
+    }
+  }
+  return locked.filter(({ path }) => paths.has(path));
+}
 
 /** Describes a package, or a part without a version that is no package. */
 function describeLibrary({ name, version, license }: Library) {
@@ -80,9 +103,7 @@ function describeRuntime(target: string) {
 
 const [rollcall, ...bundled] = nonEmpty(listLicensedParts(read("dist/bin/licenses.txt")));
 const client: Library = JSON.parse(read("client/package.json"));
-// `devOptional` marks the optional peers of the client, which npm does not install.
-const installed = locked.filter(({ dev, devOptional }) => !dev && !devOptional);
-const libraries = [client, ...bundled, ...installed].map(describeLibrary);
+const libraries = [client, ...bundled, ...listInstalledPackages()].map(describeLibrary);
 const sbom = {
   bomFormat: "CycloneDX",
   specVersion: "1.5",

@@ -113,11 +113,17 @@ function decodeUpTo(section: keyof typeof COUNT_END, message: Buffer): DecodedMe
   }
 }
 
+const questionCountOf = (message: Buffer): number => message.readUInt16BE(COUNT_END.questions - 2);
+
 const isTruncated = (response: Buffer): boolean =>
   decodeUpTo("questions", response)?.flag_tc === true;
 
 /** Compares the ID and the question, so that a forged datagram must guess them. */
 function isResponseTo(query: Buffer, response: Buffer): boolean {
+  // Thousands of questions with compressed names would take long to decode, so a message with
+  // another number of questions is refused by its header alone.
+  if (response.length < HEADER_BYTES || questionCountOf(response) !== 1) return false;
+
   const keyOf = ({ id, questions }: DecodedMessage): string =>
     JSON.stringify([id, questions]).toLowerCase();
   const head = decodeUpTo("questions", response);

@@ -84,7 +84,8 @@ function buildSite(repository: string, base: string) {
 function createRepository(page: string): string {
   const repository = createDirectory();
   const filter = (path: string) => !/\/site\/(node_modules|\.cache)$/.test(path);
-  for (const path of ["site", "package.json", "ui/rollcall.svg"]) {
+  const scripts = ["scripts/build/install-packages.mjs", "scripts/run-program.mjs"];
+  for (const path of ["site", "package.json", "ui/rollcall.svg", ...scripts]) {
     cpSync(join(root, path), join(repository, path), {
       recursive: true,
       preserveTimestamps: true,

@@ -102,11 +102,14 @@ export interface Raft<Result> extends AsyncDisposable {
   lastResponseMs(id: ServerId): number;
   subscribe(listener: (event: RaftEvent) => void): Disposable;
   /**
-   * Reports that a majority has another state. Takes effect at once, and resolves once it is
-   * durable.
+   * Marks this server as damaged, because its state differs from that of a majority. The mark takes
+   * effect at once. Resolves once the mark is on disk.
    */
   markDamaged(reason: string): Promise<void>;
-  /** Reports a cause of a stall outside of Raft, or its end. */
+  /**
+   * Reports why this server cannot keep up with the log, if the cause is outside of Raft, such as a
+   * full heap. Undefined reports that the stall has ended.
+   */
   setStall(reason: string | undefined): void;
 
   /**

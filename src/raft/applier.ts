@@ -101,7 +101,10 @@ export class Applier<Result> {
     return this.#idle;
   }
 
-  /** Ends when the entry is applied, or a snapshot replaces it. */
+  /**
+   * The entry that has thrown an exception, if any. It is cleared when that entry is applied, or
+   * when a snapshot replaces the entry.
+   */
   get failure(): ApplyFailure | undefined {
     return this.#failure;
   }

@@ -6,7 +6,10 @@
 import type { Instant } from "../platform/index.ts";
 import type { Index } from "./core/entry.ts";
 
-/** Reports that wait to be applied. Further ones replace the last, which overstates the age. */
+/**
+ * The maximum length of `#pending`. A further commit index replaces the last one in the list, which
+ * makes the state appear older than it is.
+ */
 const PENDING_MAX = 64;
 /**
  * The time after a silence in which messages are not trusted to show the leader's present state,

@@ -121,7 +121,8 @@ export class FollowerReads {
       );
       this.#settleWhenApplied(batch, index, term);
     } catch {
-      // The caller falls back to the leader, and gets the error there.
+      // The error is ignored, because each read then goes to the leader, which reports its own
+      // error.
       batch.settle(false);
     } finally {
       if (this.#next === batch) this.#next = undefined;

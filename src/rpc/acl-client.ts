@@ -133,8 +133,8 @@ export class AclClient implements PermissionSource {
   constructor(options: AclClientOptions) {
     this.#options = options;
     this.recorder = options.recorder;
-    // A full heap does not clear it: without servers, only the cached tokens keep their
-    // permissions.
+    // The token cache is not cleared when the heap is full, because only cached tokens keep their
+    // permissions while no server responds.
     this.#cached = new SizedCache(options.memory.cache("acl"));
     this.#waiting = options.memory.open("requests", "tokens");
   }
@@ -213,7 +213,8 @@ export class AclClient implements PermissionSource {
       known !== undefined &&
       found !== undefined &&
       sameRecord(known, { ...found, resolved: known.resolved });
-    // Tokens keep their authorizer while their records are the same: it identifies them.
+    // If the records of a token are unchanged, keep the earlier result with its authorizer, because
+    // the identity of an authorizer stands for its permissions.
     const current = isUnchanged ? known : found;
     const cached = { found: current, refreshAt: (clock.now() + ttlMs) as Instant };
     const sizeBytes = TOKEN_BYTES + (current?.ruleBytes ?? 0);
@@ -222,7 +223,8 @@ export class AclClient implements PermissionSource {
   }
 
   #withoutServers(id: string): ResolvedToken {
-    // Healthy servers refuse the request for a huge secret too.
+    // A huge secret is never cached. It counts as unknown whatever the down policy is, because
+    // working servers would refuse it too.
     if (id.length > CACHED_SECRET_MAX) throw tokenNotFound();
     const { downPolicy, defaultPolicy } = this.#options.config().acl;
     const cached = this.#cached.get(id);

@@ -59,7 +59,7 @@ export function errorOfText(text: string): RollcallError {
   return new RollcallError(codeOf(text), `${PREFIX}${text}`);
 }
 
-/** Returns the same without the prefix. */
+/** Returns the same error as `errorOfText`, but with the server's text alone as its message. */
 export function plainErrorOfText(text: string): RollcallError {
   return new RollcallError(codeOf(text), text);
 }

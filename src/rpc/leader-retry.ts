@@ -32,7 +32,10 @@ export interface LeaderRetryOptions {
   readonly isLeaving: () => boolean;
   /** Returns the outcome of a failed attempt, if another one may succeed. */
   readonly faultOf: (error: unknown, args: { readonly Datacenter?: string }) => Outcome | undefined;
-  /** Whether the pauses double after this error. They do on only one agent on the way of a call. */
+  /**
+   * Whether the pauses between attempts double after this error. Of the agents that a call passes,
+   * only one doubles its pauses.
+   */
   readonly isOverloaded: (error: unknown) => boolean;
   /**
    * Returns for how long a blocking query that fails with this error has waited for a leader

@@ -9,8 +9,8 @@ import type { Delegate } from "./methods/table.ts";
 
 const PING_AFTER_MS = 700;
 /**
- * The other servers get a ping only after this time, so that a slow server does not cause new
- * connections from all clients.
+ * The time in which only the current server gets a ping. The other servers get theirs afterwards,
+ * so that a slow server does not cause new connections from all clients.
  */
 const CURRENT_SERVER_MS = 300;
 /**

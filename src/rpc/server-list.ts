@@ -11,8 +11,8 @@ import { isConsul, type RemoteServer } from "./known-server.ts";
 const REBALANCE_MIN_MS = 120_000;
 const NEW_CONNECTIONS_PER_S_MAX = 64;
 /**
- * Spreads the checks of all clients of a server with an outdated state. It doubles while no other
- * server is current.
+ * The longest random delay before a client checks a server whose state is outdated, so that its
+ * clients do not all check at once. The delay doubles while no other server is current.
  */
 const CHECK_SPREAD_MS = 2000;
 /**
@@ -124,7 +124,8 @@ export class ServerList implements Disposable {
     if (removed === undefined) return;
     this.#servers = this.#servers.filter((server) => server !== removed);
     this.#ranking = this.#ranking.filter((other) => other !== name);
-    // Gossip can be wrong, and no other server could take the calls.
+    // Calls to the last known server continue, because gossip can be wrong, and no other server
+    // could take them.
     if (this.count > 0) this.#options.interrupt(removed, "the server has failed or left");
   }
 

@@ -134,11 +134,13 @@ function warningCollector(warnings: string[]): Logger {
   const logger: Logger = {
     ...noLogger,
     warn: (message, { bytes }: { readonly bytes?: unknown } = {}) => {
-      // Only a torn write has `bytes`. It was never acknowledged.
+      // Only the warning about a torn write has the field `bytes`. Such a write was never
+      // acknowledged.
       warnings.push(typeof bytes === "number" ? `${message}: the last ${bytes} bytes` : message);
     },
     error: (message, { id }: { readonly id?: unknown } = {}) => {
-      // Only a snapshot has `id`. The faults of the inspection describe the log.
+      // Only an error about a snapshot has the field `id`. Errors about the log are ignored here,
+      // because the `faults` of the inspection describe them.
       if (typeof id === "string") warnings.push(`snapshot ${id} is corrupt`);
     },
     named: () => logger,
@@ -229,7 +231,8 @@ export async function recoverAsSingleServer(
   if (fatal !== undefined) throw new RollcallError("disk/failed", fatal.text);
   // Entries after an unreadable one cannot be applied.
   await wal.truncateFrom(last.index + 1);
-  // The server has stored such records only if its configuration skips them.
+  // Skip the record types of later Consul versions. The log can contain them only if the server's
+  // configuration has skipped them too.
   const { stateMachine } = createFsm({ store: new Store(), random, skipsType: isLaterRecordType });
   return await recoverCluster({
     ...storage,

@@ -74,7 +74,10 @@ const GATES = {
     usedBy: hasKey(SYSTEM_METADATA.intentionFormat),
     staysOpen: true,
   },
-  /** The migration of a Consul leader would replace them by `deny`. */
+  /**
+   * `Permissions` of intentions in the table of Consul 1.8. A leader that runs Consul 1.9 or later
+   * would replace them by `deny` when it migrates the table.
+   */
   "permissions in the intentions table": {
     isMetBy: (tags) => !since("1.9.0")(tags),
     usedBy: ({ intentions }) =>
@@ -97,7 +100,8 @@ const GATES = {
    */
   "ID of the CA's key": {
     isMetBy: since("1.11.0"),
-    // Leaders write this mark beside the same versions.
+    // The state uses this ID if it has the mark for virtual IPs, because leaders write that mark
+    // once all servers meet the same minimum version.
     usedBy: hasKey(SYSTEM_METADATA.virtualIps),
   },
   /**
@@ -137,8 +141,8 @@ const GATES = {
     usedBy: queriesWithExpressions,
   },
   /**
-   * Tests show that these versions ignore the bytes after the body of a command. See
-   * `state/command-stamp.ts`.
+   * Stamps: the time and the author after the body of a command. Tests show that these versions of
+   * Consul ignore those bytes. See `state/command-stamp.ts`.
    */
   stamps: {
     isMetBy: (tags) => isRollcall(tags) || tags.Version === "1.16.4" || tags.Version === "1.8.7",
@@ -201,7 +205,8 @@ export class FeatureGates implements Gates {
     { id, tags }: KnownServer,
     view = this.#options.store.view(),
   ): MissingFeature | undefined {
-    // The tags of a development agent are those of Consul.
+    // This server is recognized by its ID, because a development agent advertises the tags of
+    // Consul.
     if (id === this.#options.ownId || isRollcall(tags)) return undefined;
     for (const [feature, gate] of Object.entries(GATES) as [GateName, Gate][]) {
       const [record] = gate.isMetBy(tags) ? [] : gate.usedBy(view);
@@ -254,7 +259,10 @@ export function trackUnprovenServers(
 export const runsConsul = (server: KnownServer | undefined): boolean =>
   server !== undefined && !isRollcall(server.tags);
 
-/** The snapshots of Consul 1.8.7 have only the first auth method. */
+/**
+ * Returns whether the snapshots of a server may lack auth methods. The snapshots of Consul 1.8.7
+ * have only the first one.
+ */
 export const omitsAuthMethods = (server: KnownServer | undefined): boolean =>
   server !== undefined && !isRollcall(server.tags) && !since("1.16.0")(server.tags);
 

@@ -49,8 +49,9 @@ export class ServerPermissions implements PermissionSource {
     if (usesOwnState(consensus)) return tokens.resolve(secret);
     const isAnonymous = secret === "" || secret === ANONYMOUS_SECRET;
     if (!isAnonymous || consensus.leader !== undefined) return this.#leader.resolve(secret);
-    // As on a client agent without servers. A new server must accept a join; a damaged one has
-    // known the rules.
+    // Without a leader, the anonymous token gets the default policy, as on a client agent without
+    // servers, because a new server must accept a join. A damaged server refuses instead, because
+    // it has had the token's real rules before.
     if (consensus.condition.kind === "damaged") throw new RollcallError("raft/no-leader");
     const authorizer = createAuthorizer([], config().acl.defaultPolicy);
     return { accessor: ANONYMOUS_ACCESSOR_ID, authorizer };

@@ -69,8 +69,8 @@ export interface Server extends AsyncDisposable {
   /** Resolves tokens, if possible from the state store; undefined if access control is disabled. */
   readonly permissions: PermissionSource | undefined;
   /**
-   * Returns the token with all permissions that each leader creates for the servers; "" before, and
-   * beside Consul 1.8.
+   * Returns the token with all permissions that each leader creates for the servers. It is "" until
+   * a leader has created it, and in a cluster with servers of Consul 1.8.
    */
   readonly serverToken: () => string;
   readonly gauges: readonly Gauge[];
@@ -133,7 +133,8 @@ export async function startServer(options: ServerOptions): Promise<Server> {
 
 /** Creates the parts of a server, each from earlier ones. None of them runs yet. */
 function createParts(setup: ServerSetup, isLeaving: () => boolean) {
-  // These four lead back to parts that are created below. Nothing calls them before Raft starts.
+  // These four callbacks refer to parts that are created further below. That is safe, because
+  // nothing calls them before Raft starts.
   const onApplied: OnApplied = (index, effects) => leader.loop.onApplied(index, effects);
   const capture = () => snapshots.capture();
   const delegate: Delegate = { call: (method, args, options) => path.call(method, args, options) };

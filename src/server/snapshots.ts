@@ -260,7 +260,10 @@ function metaOf(
   };
 }
 
-/** The state is on disk twice until it is restored: in the spool, and as a Raft snapshot. */
+/**
+ * The number of copies of the state that are on disk until it is restored: a temporary file (the
+ * spool), and a Raft snapshot.
+ */
 const COPIES = 2;
 
 export interface StateSpool extends AsyncDisposable {

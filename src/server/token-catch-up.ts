@@ -14,7 +14,10 @@ import {
 import type { Consensus } from "./consensus/consensus.ts";
 import type { Store } from "./state/index.ts";
 
-/** Followers need up to 50 ms, secondary datacenters about a second. */
+/**
+ * The longest wait for a new token. Followers need up to 50 ms to get it, secondary datacenters
+ * about a second.
+ */
 const WAIT_MS = 3000;
 const POLL_MS = 10;
 

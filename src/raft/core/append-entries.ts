@@ -39,10 +39,11 @@ export function onAppendEntries(core: CoreState, rpc: RpcId, request: AppendEntr
 }
 
 /**
- * Replaces an unknown loss by a position, once the log has all that this leader can have committed
- * with the help of this server: an entry of its term, and all up to its commit index. A leader can
- * limit that index to the entries of a request, so an equal one proves nothing, unless there was no
- * entry left to send.
+ * Sets `core.lost`, the last entry that this server may have lost, to a known position in place of
+ * an unknown one. That is safe once the log has all entries that this leader can have committed
+ * with the help of this server: an entry of the leader's term, and all entries up to its commit
+ * index. A leader can limit that index to the entries of a request. So a commit index equal to
+ * `lastVerified` proves nothing, unless the request has no entries.
  */
 function boundLoss(core: CoreState, request: AppendEntriesRequest, lastVerified: Index): void {
   const { term, commitIndex, entries } = request;

@@ -197,7 +197,9 @@ function faultOfSnapshot(core: CoreState, request: InstallSnapshotRequest): stri
   if (lastIndex >= POSITION_LIMIT || configurationIndex > lastIndex || lastTerm > term) {
     return `the position of snapshot ${lastTerm}-${lastIndex} is invalid`;
   }
-  // Terms never decrease along a log. The store would also keep the own snapshot as its newest one.
+  // Terms never decrease along a log, so a later snapshot with a lower term contradicts this
+  // server's own snapshot. The snapshot store would also still treat the own snapshot as the
+  // newest.
   if (lastTerm < own.term && mayHaveUncommittedBackup(core)) {
     return faultOfOwnSnapshot(core.log);
   }

@@ -331,8 +331,9 @@ export class RaftCore {
       }
     }
     core.append(entries);
-    // These entries continue a series of writes, however long their commit takes. So that commit is
-    // not sent at once.
+    // These entries arrive without a pause after the last commit, so they continue a series of
+    // writes. The next entries will probably carry their commit index, so it gets no message of its
+    // own at once, however long the commit takes.
     if (leadership !== undefined && core.now < leadership.promptCommitFrom) {
       leadership.promptCommitFrom = Number.POSITIVE_INFINITY;
     }

@@ -39,7 +39,7 @@ export interface SentRequest {
   readonly kind: "append" | "heartbeat" | "vote" | "preVote" | "snapshot" | "timeoutNow";
   readonly term: Term;
   readonly at: Instant;
-  /** The latest heartbeat round at that time. */
+  /** The latest heartbeat round at the time when the request was sent. */
   readonly round: number;
   /**
    * The last index that the follower has if this append or snapshot succeeds. `previousIndex` is

@@ -42,8 +42,9 @@ const VOTE_WRITES = 3;
 const VOTE_WAIT_MAX_TIMEOUTS = 5;
 
 /**
- * Gives the other voters time for their writes, which may be as slow as this one. Otherwise no
- * election would ever complete.
+ * Postpones the next election after this server has saved its term and vote. The disks of the other
+ * voters may be as slow as this server's, and without the time to save their votes no election
+ * would ever complete.
  */
 export function onHardStateSaved(core: CoreState): void {
   const { now, hardStateAt, options } = core;
@@ -340,7 +341,8 @@ function endLeadership(core: CoreState): void {
   if (leadership === undefined) return;
   if (core.commitIndex >= leadership.firstIndex) core.ledUntil = core.acceptedAt;
   core.leadership = undefined;
-  // As in hashicorp/raft: until now, the state of this server was the leader's.
+  // As in hashicorp/raft, the end of its own leadership counts as this server's last contact with a
+  // leader, because until now its state was the leader's.
   core.lastContactAt = core.now;
   for (const { call } of [...leadership.reads, ...leadership.changes]) {
     core.emit({ kind: "refused", call, reason: "leadershipLost" });

@@ -50,7 +50,10 @@ export function entrySizeBytes({ data, extensions }: Entry): number {
 
 const HAS_EXTENSIONS = 0x80;
 const EXTENSIONS_START = 5;
-/** An arena suits encoded entries, since the write-ahead log releases them in order. */
+/**
+ * The memory for encoded entries. An arena (many small arrays cut from one large buffer) suits
+ * them, because the write-ahead log releases them in order.
+ */
 const arena = new ByteArena(65_536);
 
 export function toWalEntry({ index, term, type, data, extensions }: Entry): WalEntry {

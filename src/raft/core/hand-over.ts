@@ -65,8 +65,8 @@ function canElectAnother(core: CoreState, { progress }: Leadership): boolean {
 }
 
 /**
- * Steps down at once, since this state must answer nothing. A successor saves the others their
- * election timeout.
+ * Steps down at once, because a damaged server must answer no request from its state. If there is a
+ * successor, it is asked to campaign, so that the cluster need not wait for an election timeout.
  */
 function resign(core: CoreState): void {
   const to = core.leadership && successorOf(core, core.leadership, 0);

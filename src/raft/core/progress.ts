@@ -16,7 +16,11 @@ import {
   sendSnapshotInstead,
 } from "./replication.ts";
 
-/** Replaces the commit timeout while followers answer reads: blocking queries may wait there. */
+/**
+ * How long the leader waits before it sends a new commit index while followers answer reads. It
+ * replaces the longer commit timeout, because blocking queries on the followers may wait for that
+ * commit.
+ */
 const READERS_COMMIT_MS = 1;
 /**
  * The time after a request for a read index during which `READERS_COMMIT_MS` applies, in heartbeat
@@ -78,8 +82,9 @@ export function onSendFailed(core: CoreState, to: ServerId, sent: SentRequest): 
   if (sent.kind === "append" && peer.mode === "snapshot") return;
   // If several requests were in flight, only the first failure counts.
   const isFirstFailure = peer.mode !== "probe" || peer.inflight === 0;
-  // A probe is repeated. Its follower may have no known match yet, and does not need the whole log
-  // for that reason.
+  // After a failed pipeline, probing starts after the last acknowledged entry. A failed probe is
+  // repeated at the same index, because its `matchIndex` may still be 0, and the follower would
+  // then get the whole log.
   if (peer.mode === "pipeline") peer.nextIndex = peer.matchIndex + 1;
   peer.mode = "probe";
   peer.sentCommit = 0;
@@ -180,8 +185,9 @@ function onMismatch(
 
   const isAcknowledged = sent.previousIndex <= peer.matchIndex;
   if (conflict === undefined && isAcknowledged && lastIndex > sent.previousIndex) {
-    // hashicorp/raft cannot compare the last entry of its snapshot once it has later ones. Try its
-    // last entry, once.
+    // A follower that runs hashicorp/raft cannot compare the last entry of its snapshot once it has
+    // later entries, so it rejects a request that it has acknowledged before. Continue after the
+    // follower's last entry instead. Resetting `matchIndex` limits this to one attempt.
     peer.nextIndex = Math.min(lastIndex, core.log.lastIndex) + 1;
     peer.matchIndex = 0;
     return;

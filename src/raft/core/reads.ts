@@ -49,7 +49,8 @@ export function onFollowerRead(
     core.emit({ kind: "refused", call, reason: "notLeader" });
     return;
   }
-  // The follower needs the commit index now, and a blocking query may wait there for the next one.
+  // Send the commit index now, because the follower must apply it before it reads. The next commit
+  // is sent at once too, because a blocking query on the follower may wait for it.
   sendCommitIndex(core);
   leadership.promptCommitFrom = core.now;
   leadership.followerReadAt = core.now;

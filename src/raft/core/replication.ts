@@ -144,7 +144,7 @@ function sendFrom(core: CoreState, to: ServerId, peer: Progress): boolean {
 }
 
 /**
- * Replaces entries that are deleted or unreadable.
+ * Sends a snapshot to a follower in place of entries that are deleted or unreadable.
  *
  * @returns whether a snapshot covers them
  */

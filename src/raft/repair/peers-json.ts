@@ -49,8 +49,8 @@ export async function recoverByPeersJson(
   const path = `${directory}/peers.json`;
   const infoPath = `${directory}/peers.info`;
   if ((await disk.read(infoPath)) === undefined) {
-    // In this order: after a crash in between, peers.json from an early version must not be
-    // applied.
+    // Delete peers.json before writing peers.info. In the other order, a crash in between would
+    // leave both files, and the next start would apply the peers.json of an early Consul version.
     if ((await disk.read(path)) !== undefined) {
       await disk.remove(path);
       logger.info("deleted peers.json file (see peers.info for details)", { path });

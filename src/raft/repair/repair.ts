@@ -82,7 +82,10 @@ export class Repair implements Disposable {
     return mark.isStateWrong || !core.hasRecoveredLostEntries ? mark.reason : undefined;
   }
 
-  /** Takes effect at once, and resolves once it is durable. */
+  /**
+   * Marks this server as damaged, because its state differs from that of a majority. The mark takes
+   * effect at once. Resolves once the mark is on disk.
+   */
   markStateWrong(reason: string): Promise<void> {
     const mark = { ...(this.#mark ?? NO_DAMAGE), reason, isStateWrong: true };
     this.#mark = mark;
@@ -121,8 +124,8 @@ export class Repair implements Disposable {
     const { clock, logger, electionTimeoutMs } = this.#options;
     const { core, applier } = this.#parts;
     const { leader, term, lastContactAt = 0, state } = core;
-    // This server refuses the leader that has revealed the failure, so it cannot follow that leader
-    // for a while first.
+    // Usually a server follows a leader for a while before it discards its state. After a failed
+    // restore it refuses the requests of that leader, so it discards its state at once.
     if (state.hasFailedRestore) return this.#startDiscard(reason);
     if (leader === undefined) {
       this.#source = undefined;

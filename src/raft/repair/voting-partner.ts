@@ -76,7 +76,8 @@ export class VotingPartner {
     const id = this.#partnerIn(log.configuration);
     if (this.#partner !== undefined) {
       if (this.#partner.id === id) return undefined;
-      // A log that has lost its end can have a configuration from before the file.
+      // A log that has lost its end can fall back to a configuration that is older than
+      // `partner.json`. The voters have not changed then, so the file stays.
       const isEarlier = core.lacksLostEntries && log.configurationIndex <= this.#partner.has.index;
       if (isEarlier) return undefined;
       this.#partner = undefined;

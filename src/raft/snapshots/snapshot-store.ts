@@ -124,7 +124,7 @@ class FileSnapshotStore implements SnapshotStore {
     } catch (error) {
       logger.warn("failed to keep the files of a snapshot", { id, error: messageOf(error) });
     }
-    // Remove the metadata explicitly, because that is durable, unlike the renaming.
+    // Remove meta.json explicitly, because a removal is durable, and a renaming is not.
     await disk.remove(`${from}/meta.json`);
     await this.#delete(id);
   }

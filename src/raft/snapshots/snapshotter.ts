@@ -101,7 +101,8 @@ export class Snapshotter implements Disposable {
     const { snapshots, stateMachine, applied, log, onTaken } = this.#options;
     const { index, term } = applied();
     if (index <= (snapshots.newest?.index ?? 0)) throw new RaftError("nothingToSnapshot");
-    // A pending change can wait for a new voter, which needs the required snapshot.
+    // Usually no snapshot is taken while a configuration change is not applied yet. A required
+    // snapshot is the exception, because the change can wait for a new voter that needs it.
     if (log.configurationIndex > index && !this.#isRequired) {
       throw new RaftError("configurationPending");
     }

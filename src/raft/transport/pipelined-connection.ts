@@ -193,8 +193,8 @@ class OpenConnection {
         this.close(new RollcallError("net/dial", "response timed out"));
         return;
       }
-      // A pause of this process has delayed the timer, and it must not count against the later
-      // requests either.
+      // If this process was paused, the timer has fired late. The pause must not count against the
+      // timeouts of the later requests, so their deadlines move by its length.
       const now = this.#clock.now();
       const pausedMs = Math.max(0, now - first.deadline);
       for (const request of this.#pending) {

@@ -181,7 +181,8 @@ export class StreamTransport implements Transport, Disposable {
       handle,
       idAt,
       isIdentified: () => this.#identifiedHosts.has(from),
-      // Many small requests of a host that may be no server would otherwise block the event loop.
+      // Until the host is verified as a server, its requests wait for the scheduler. Otherwise many
+      // small requests from any host could block the event loop.
       waitForStart: () =>
         verified !== undefined || scheduler.mayStart("normal")
           ? undefined

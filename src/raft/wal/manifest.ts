@@ -35,7 +35,10 @@ interface ManifestOptions {
 
 const NAME = "manifest";
 
-/** Supports one write at a time. */
+/**
+ * The files `manifest` and `hard-state`. The caller must not start a write before the previous one
+ * has ended.
+ */
 export class Manifest {
   readonly #options: ManifestOptions;
   #content: Content;

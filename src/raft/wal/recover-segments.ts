@@ -87,7 +87,8 @@ async function recover(
     scan.offsets.forEach((offset, i) => {
       if (offset === 0) damaged.push(segment.firstIndex + i);
       segment.push(offset);
-      // A last entry without a term would mean that the end of the log is unknown.
+      // If the term of a segment's last entry is unreadable, take it from the header of the next
+      // segment. Without a term, the end of the log would count as unknown.
       const headerTerm = segment.firstIndex + i === lastIndex ? lastTerm : 0;
       const term = scan.terms[i] ?? 0;
       terms.push(term === 0 ? headerTerm : term);

@@ -323,7 +323,8 @@ export class SegmentChain implements AsyncDisposable {
       const freeBytes = await disk.freeBytes(directory).catch(() => 0);
       if (freeBytes < 2 * size) return end;
     }
-    // The retry itself never preallocates: a disk quota can be lower than the free space.
+    // The first attempt after a failed write never preallocates, even if the disk has free space,
+    // because a disk quota can be lower than that space.
     const allocates = !this.#hasFailed || this.#isAppendable;
     this.#hasFailed &&= !allocates;
     return allocates ? size - ((size - end) % ALIGNMENT_BYTES) : end;

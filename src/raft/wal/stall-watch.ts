@@ -31,7 +31,7 @@ export class StallWatch implements Disposable {
     return this.#isStalled;
   }
 
-  /** Returns the disk with watched calls. */
+  /** Returns a wrapper of the disk whose calls this object watches for stalls. */
   watch(disk: Disk): Disk {
     return trackDisk(disk, {
       run: (call) => this.#track(call.start()),

@@ -50,7 +50,10 @@ const TOKEN_CHECK_MS = 30_000;
  * real failure takes longer than DNS clients wait.
  */
 const FALLBACK_MS = 500;
-/** The same for a saved result: the client response timer of RFC 8767 §5. */
+/**
+ * The time for which a caller waits for the servers if there is a saved result from before a
+ * restart. It is the client response timer of RFC 8767 §5.
+ */
 const SAVED_FALLBACK_MS = 1800;
 /** Longest pause between two attempts to end the use of saved results. */
 const RETRY_MAX_MS = 5000;
@@ -130,7 +133,7 @@ export class AgentCache implements Disposable {
   readonly #compared = new WeakSet<ResolvedToken>();
   readonly maxBytes: number;
   saved: SavedResults | undefined;
-  /** Starts with the first result. */
+  /** The timer of `#checkTokens`. It starts when the first result is cached. */
   #tokenTimer: Disposable | undefined;
   #isCheckingTokens = false;
   #isClosed = false;
@@ -158,7 +161,8 @@ export class AgentCache implements Disposable {
       known === undefined && this.#findSaved(query, control) !== undefined
         ? this.#readOrUseSaved(query, control)
         : this.#read(query, control, known);
-    // The key names the method, and so the type of the reply.
+    // The cast is safe, because the cache key contains the method, which decides the type of the
+    // reply.
     return result as Promise<CacheResult<Methods[M]["reply"]>>;
   }
 

@@ -187,7 +187,9 @@ class SharedQuery {
       const wait = { MinQueryIndex: this.#index, MaxQueryTimeMs };
       const answer = await this.#send(wait, this.#aborting.signal);
       const { Index } = answer.meta;
-      // A lower index is a change for all callers, and a later check could not detect it.
+      // An unchanged index means that the query has timed out, which concerns only its owner. A
+      // higher index is for the callers that have missed no change. A lower index is a change for
+      // all callers, because a later check could not detect it.
       const isNotified = (caller: Caller): boolean =>
         Index === this.#index ? caller === owner : Index < this.#index || caller.isUpToDate;
       for (const caller of this.#callers) if (isNotified(caller)) this.#finish(caller, answer);

@@ -298,7 +298,8 @@ export class ClientConnection implements Disposable {
 
     try {
       const read = (from: MsgpackReader): R => decodeReply(encoding, from, args);
-      // A variable would keep the request in memory while a blocking query waits.
+      // The encoded request is passed on directly, because a variable would keep it in memory while
+      // a blocking query waits.
       const reply = await stream.call(
         this.#seq,
         writer.finish(rpcMessageArena),

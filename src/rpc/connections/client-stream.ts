@@ -108,7 +108,8 @@ export class ClientStream implements StreamEvents {
       this.#pending = { seq, isWatch, onPush, onReply, onError };
     });
 
-    // Outside of the closures, which would keep the request until its reply.
+    // The request is written outside of the closures above, because a closure that refers to it
+    // would keep it in memory until the reply arrives.
     this.#stream.write(request);
     return replied;
   }
@@ -196,7 +197,10 @@ export class ClientStream implements StreamEvents {
     }
   }
 
-  /** Returns the number of its unreleased bytes. */
+  /**
+   * Stops tracking the reply that is being received. Returns the number of its bytes that were not
+   * released yet.
+   */
   #endReply(): number {
     const reply = this.#reply;
     if (reply === undefined) return 0;

@@ -126,7 +126,7 @@ interface Accepted {
 interface Connection {
   /** The stream that its handler has. */
   stream: Duplex;
-  /** Closes it once the time for the calls in progress has passed. */
+  /** The timer that closes the connection once the time for the calls in progress has passed. */
   closing?: Disposable;
 }
 

@@ -39,7 +39,10 @@ export interface IncompleteRepliesOptions {
 export class IncompleteReplies {
   readonly #options: IncompleteRepliesOptions;
   readonly #busyBytes: number;
-  /** The oldest is the first. It can have any size, so its account is empty. */
+  /**
+   * The replies that are being received, oldest first, each with its memory account. The oldest
+   * reply may have any size, so its account is empty.
+   */
   readonly #replies = new Map<IncompleteReply, Account>();
   /** The job that decodes each complete reply. */
   readonly #jobs = new Map<IncompleteReply, Job>();

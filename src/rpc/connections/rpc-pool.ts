@@ -29,7 +29,7 @@ export interface RpcPoolOptions {
    * certificate.
    */
   readonly onRefused?: RpcTls["refused"];
-  /** The caller's own: replaces an empty datacenter in the arguments. */
+  /** The datacenter of this agent. It replaces an empty datacenter in the arguments of a call. */
   readonly datacenter: string;
   /** The IP address of a server: the origin of its own calls. Absent on a client agent. */
   readonly ownAddress?: string;

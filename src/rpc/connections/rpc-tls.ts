@@ -11,7 +11,7 @@ export interface SecuredConnection {
   readonly stream: Duplex;
   /** Whether the other side may act as a server of this datacenter. */
   readonly isServer: boolean;
-  /** The negotiated one (ALPN); "" for none. */
+  /** The protocol that the handshake has negotiated (ALPN); "" for none. */
   readonly protocol: string;
 }
 

@@ -69,7 +69,11 @@ const CALL_BYTES = 4096;
 const USUAL_CALL_BYTES = 1024;
 const USUAL_CALL_ELEMENTS = 64;
 const SMALL_ARGUMENT_BYTES = 16_384;
-/** The keys of caches repeat the texts of a query. Larger arguments are usually those of writes. */
+/**
+ * How many further copies of a call's texts count as its memory, because cache keys repeat the
+ * texts of a query. It applies only up to `SMALL_ARGUMENT_BYTES`, because larger arguments usually
+ * belong to writes.
+ */
 const TEXT_COPIES = 3;
 
 /** Skips the other arguments of a query. */
@@ -86,7 +90,10 @@ const NO_TEXT = "unknown error";
 
 /** The writer for all replies. They share one, because its buffer has already grown. */
 const writer = new MsgpackWriter({ maxBytes: LIMITS.reply_size.value, tooLarge: replyTooLarge });
-/** Finds out whether a reply is small enough to overtake others. */
+/**
+ * A writer that accepts only small replies. Encoding a reply with it shows whether the reply is
+ * small enough to overtake large ones.
+ */
 const smallWriter = new MsgpackWriter({ maxBytes: SMALL_REPLY_BYTES });
 
 /**
@@ -370,7 +377,8 @@ export class ServerStream implements StreamEvents, PushStream {
     // The request is decoded, so its received bytes no longer count as memory.
     this.#reportMemory();
     const argumentBytes = estimateArgumentBytes(body.offset, elementsLeft - body.elementsLeft);
-    // Large arguments have an account that outlives the stream: not every wait of a handler can be
+    // Large arguments get a memory account of their own, which lasts until the handler ends. A
+    // handler can keep them after the stream has closed, because not all of its waits can be
     // aborted.
     const own = argumentBytes > SMALL_ARGUMENT_BYTES ? budget.open("requests", from) : undefined;
     const callBytes = CALL_BYTES + (own === undefined ? argumentBytes : 0);
@@ -383,8 +391,9 @@ export class ServerStream implements StreamEvents, PushStream {
     this.#reportedBytes += callBytes;
 
     this.#aborting = controllers.pop() ?? new AbortController();
-    // A forwarded call counts here too, because the first server may not have its token or its key
-    // yet. If it comes from the API of that server, only that server knows the caller.
+    // Record the call for `rollcall usage`. A forwarded call is recorded here too, because the
+    // forwarding server may not have its token or its key yet. If the call comes from the API of
+    // that server, it is recorded without a source, because only that server knows the caller.
     const usage = handlers.recorder?.usage;
     const use =
       usage && useOfRpc(header.ServiceMethod, this.#args, origin === from ? undefined : source);

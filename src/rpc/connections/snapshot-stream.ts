@@ -164,7 +164,8 @@ async function respond(
     consistency: request.AllowStale ? "stale" : "default",
     token: request.Token,
   };
-  // Without `return`, so that the rest can still be read after an error.
+  // The iterator of `archive` has no `return` method, so a failed restore does not close `rest`,
+  // and the remaining upload can still be read.
   const parts = rest[Symbol.asyncIterator]();
   const archive = { [Symbol.asyncIterator]: () => ({ next: () => parts.next() }) };
   let saved: SavedSnapshot | undefined;

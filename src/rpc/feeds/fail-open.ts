@@ -74,7 +74,8 @@ export async function failOpen(
   if (Nodes.length > 0 || Status === "any" || PeerName) return strict;
   if (!Excluded.some(({ Reasons }) => Reasons.every(({ Kind }) => Kind === "check"))) return strict;
   const { value: all } = await read("Health.ServiceNodes", withAnyStatus(args));
-  // The name in the query can have another case than the one that the token may read.
+  // Use the service name as the catalog spells it. The name in the query can differ in upper and
+  // lower case, and the token may not be allowed to read that spelling.
   const Name = all.Nodes[0]?.Service.Service;
   if (Name === undefined) return strict;
   const options = { ...DEFAULT_QUERY, Datacenter, Token, Consistency, MaxStaleMs };

@@ -130,7 +130,8 @@ export class FeedDelegate implements Delegate, Disposable {
 
   constructor(options: FeedDelegateOptions) {
     this.#options = options;
-    // A client agent has no state store, so it uses the share of its results.
+    // The feeds use the memory that a server has for the cached results of its state store, because
+    // a client agent has no state store.
     const maxBytes = options.memory.cache("results", () => this.#services.clear());
     this.#services = new SizedCache(maxBytes, ({ subscriptions }) => {
       for (const subscription of subscriptions) subscription.stop("refused");
@@ -145,7 +146,8 @@ export class FeedDelegate implements Delegate, Disposable {
       config.maxQueryTimeMs,
     );
     const isWatch = query.MinQueryIndex > 0 && waitMs >= WAIT_MIN_MS;
-    // A subscription counts as a use of its service, and a visit must not.
+    // A query from the web UI (`IsVisit`) gets no subscription, because `rollcall usage` would
+    // count the subscription as a use of the service.
     return isWatch && !query.IsVisit && hasFeed(method, query, config.datacenter)
       ? this.#watch(method, query, waitMs, options)
       : next.call(method, args, options);
@@ -234,7 +236,9 @@ export class FeedDelegate implements Delegate, Disposable {
       const event = feedEventCodec.read(from);
       const items = applyFeedEvent(base.list.items, event);
       if (items === undefined) {
-        // The next subscription gets all instances, unless that is what has failed.
+        // The event does not fit the known instances. Discard them, so that the next subscription
+        // gets all instances. If this subscription has already started without any, give up
+        // instead.
         const stale = this.#services.peek(serviceKey);
         if (stale !== undefined) stale.state = NO_STATE;
         return subscription.stop(base === NO_STATE ? "refused" : "interrupted");
@@ -310,7 +314,8 @@ function answerOf(
     if (selections.size >= SELECTIONS_MAX) selections.clear();
     if (key.length <= SELECTION_MAX_CHARS) selections.set(key, value);
   }
-  // Consul's agents report the same for the answers from their subscriptions.
+  // The metadata always reports a known leader and no age, as Consul's agents do for the answers
+  // from their subscriptions.
   const meta = { Index: index, KnownLeader: true, LastContactMs: 0 };
   const isNoted = hasFilterNote && selectsByContent(args);
   return { value, meta: isNoted ? { ...meta, IsFilteredByAcls: true } : meta };
@@ -323,7 +328,10 @@ class Subscription {
   state: FeedState | undefined;
   end: End | undefined;
   hasFilterNote = false;
-  /** A query with an old index uses a subscription without waiting. */
+  /**
+   * When a query last used this subscription, which ends `IDLE_MS` later. The waiters alone do not
+   * show that, because a query with an old index is answered without waiting.
+   */
   usedAt = 0;
   readonly #options: FeedDelegateOptions;
   readonly #client: string;

@@ -113,7 +113,10 @@ const tagsOf = oncePer(
 
 type Pair = readonly [key: string, value: string];
 
-/** Stands for a filter without keeping its texts in memory. */
+/**
+ * Returns an empty object that identifies a filter, so that a cache can refer to the filter without
+ * keeping its texts in memory.
+ */
 const identityOf = oncePer((_wanted: Metadata) => ({}));
 /**
  * Thousands of checks and instances can belong to the same node. Only the last comparison of each

@@ -112,7 +112,10 @@ const writeArgs = <Op extends string>(
 
 const metaCodec = answerCodec({});
 
-/** The reply to a query whose raw begins with other values than its metadata. */
+/**
+ * Returns the codec for the reply to a query, where the reply is one msgpack raw in which other
+ * values precede the metadata.
+ */
 const rawAnswer = <V extends object, W extends WireMeta>(
   codec: Codec<W>,
   toValue: (wire: W) => V,
@@ -254,7 +257,9 @@ export const CONFIG_ENTRY = {
     ...apply,
     timer: "config_entry.apply",
     wireName: ({ hasNewestFields }) => (hasNewestFields ? APPLY_NEWEST : "ConfigEntry.Apply"),
-    // Versions that know this kind also know most of these fields.
+    // The server lacks `ConfigEntry.ApplyNewest`, so it runs Consul. Test its version by asking for
+    // a `file-system-certificate`: versions that know this kind also know most of the newest
+    // fields.
     fallback: async (call, args) => {
       const { Datacenter, Token = "" } = args;
       const probe = {
@@ -265,7 +270,8 @@ export const CONFIG_ENTRY = {
         Name: "",
       };
       await call("ConfigEntry.Get", get, probe).catch((error: unknown) => {
-        // Consul checks the kind before the permission, which the token can lack.
+        // Consul checks the kind before the permission, so a denied read shows that it knows the
+        // kind.
         if (messageOf(error).includes("Permission denied")) return;
         if (!messageOf(error).includes("invalid config entry kind")) throw error;
         throw refused(

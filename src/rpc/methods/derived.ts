@@ -7,7 +7,7 @@ import type { ServerCodec } from "./table.ts";
 import { serverCodec } from "./unsupported.ts";
 
 export const DERIVED_METHODS: Readonly<Record<string, ServerCodec>> = {
-  // Only gateways call it.
+  // Only gateways call this method.
   "Catalog.ServiceList": serverCodec({
     rate: "read",
     args: msgpackCodec(struct("DCSpecificRequest", { ...QUERY_OPTIONS, ...PEER_QUERY })),

@@ -233,8 +233,8 @@ const intentionsAnswer = (toWire: (value: Intentions, wireArgs: never) => Intent
 function listFor(value: Intentions, { Legacy, PeerName }: WireList): Intentions {
   if (Legacy !== null) return value;
   const all = toLegacyIntentions(value.Intentions);
-  // Consul 1.16 stops its replication of the table, without a message, at permissions or at the
-  // origin `config`.
+  // Consul 1.16 silently stops its replication of the intentions table if an intention has
+  // `Permissions`, or if `DataOrigin` is `config`. So its replies have neither.
   const Intentions = PeerName === null ? all : all.map((one) => ({ ...one, Permissions: null }));
   return { Intentions, DataOrigin: "legacy" };
 }

@@ -16,7 +16,8 @@ import type { SignArgs } from "./server-hooks.ts";
 export interface AutoConfigArgs {
   readonly Request: AutoConfigRequest;
   /**
-   * The caller's own: the request of an unknown client must not be forwarded to other datacenters.
+   * Always empty, which selects the datacenter of the called server. The request of an unknown
+   * client must not be forwarded to other datacenters.
    */
   readonly Datacenter?: "";
 }

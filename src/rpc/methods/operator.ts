@@ -322,8 +322,8 @@ export const OPERATOR = {
   "Operator.Verify": method<DatacenterArgs, Verification>({
     ...ABOUT_CLUSTER,
     routing: "any-server",
-    // A verification can end the leadership of its own server, and a second one would not find that
-    // difference again.
+    // The call is never moved to another server. A verification can end the leadership of the
+    // server that runs it, and a second verification would not find that difference again.
     isPinned: true,
     args: DATACENTER_ARGS,
     reply: unconvertedReply(msgpackCodec(Verification)),

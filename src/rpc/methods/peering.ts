@@ -134,7 +134,9 @@ function peeringQuery<F extends Fields, Request extends object, Response extends
     fallback: (call, args, server) =>
       callGrpc(args, server).catch(async (error: unknown) => {
         if (messageOf(error) !== NO_GRPC) throw error;
-        // Consul 1.8 has no peerings. This query blocks, and needs no permission.
+        // Consul 1.8 has no peerings, so the result is empty. Another query supplies the metadata
+        // and the wait of a blocking query. `PreparedQuery.List` suits that, because it needs no
+        // permission.
         const other = "PreparedQuery.List";
         return {
           value: response.zero,

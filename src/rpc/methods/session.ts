@@ -35,7 +35,7 @@ export interface Sessions {
   readonly Sessions: readonly Session[];
 }
 export interface RenewedSessions extends Sessions {
-  /** The index of all sessions. */
+  /** The Raft index of the sessions table. */
   readonly Index: number;
 }
 

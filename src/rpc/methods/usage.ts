@@ -8,7 +8,8 @@ const fallback = (): Promise<never> =>
 
 const BETWEEN_SERVERS = {
   routing: "any-server",
-  // A hand-over has no token, so it would share the rate of anonymous callers.
+  // The call with which a stopping server hands over its rows has no token. Without the exemption,
+  // it would share the rate limit of anonymous callers.
   rate: "exempt",
   replySize: "large",
   isPinned: true,

@@ -400,8 +400,8 @@ export class YamuxSession implements Disposable {
     this.#nextSign?.[Symbol.dispose]();
     if (this.#isClosed) return;
     this.#nextSign = clock.after(dueAt - clock.now(), () => {
-      // The frame that starts a silence is written at the end of its iteration, so slightly after
-      // `sentAt`.
+      // The tolerance is for the frame that has started this silence. It is written at the end of
+      // its iteration of the event loop, so slightly after `sentAt`.
       const isSilent = this.#output.writtenAt < sentAt + SIGNS_EVERY_MS / 10;
       if (isSilent && this.#output.hasRoom) {
         this.#output.send({ ...SIGN_OF_LIFE, streamId: this.#receivedBytes });

@@ -16,7 +16,9 @@ export const aclAccess: AccessRules<"ACL"> = {
   /** Callers may read a token whose secret they know. */
   "ACL.TokenRead": "by-handler",
   "ACL.TokenList": READ,
-  /** The secrets need write access, see the handler. */
+  /**
+   * Reading the tokens needs `acl:read`. Their secrets need `acl:write`, which the handler checks.
+   */
   "ACL.TokenBatchRead": (caller) =>
     canRead(caller)
       ? undefined

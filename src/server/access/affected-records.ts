@@ -77,7 +77,9 @@ export function requireRegistration(
   // or check. Without that condition, any caller could fill the log with requests that need no
   // permission, because all their fields are skipped.
   const isSkipped = request.SkipNodeUpdate && (Service ?? Check ?? Checks?.[0]) !== undefined;
-  // The outcome would confirm a guessed address of a hidden node. An ID is too long to guess.
+  // A request that leaves its node unchanged needs no write permission for the node. That outcome
+  // would confirm a guessed address of a node that the caller may not read. So the exception needs
+  // read permission, or the node's ID, which is too long to guess.
   const canCompare = (): boolean =>
     request.ID !== "" || caller.authorizer.allows("node", node, "read");
   const writesNode =
@@ -276,7 +278,8 @@ function requireRemoval(
   unknownText = "",
 ): void {
   const { authorizer } = caller;
-  // The narrower permission first: a recording of the token contains the one that decides.
+  // Check the service permission before the broader node permission, because a recording of the
+  // token (`ACL.Record`) contains the permission that has allowed the call.
   const isOwnService = ({ resource, name }: Owner): boolean =>
     resource === "service" && authorizer.allows("service", name, "write");
   if (owners.length > 0 && owners.every(isOwnService)) return;

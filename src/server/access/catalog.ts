@@ -54,7 +54,7 @@ const canReadAllServicesOnNode = (authorizer: Authorizer, node: string): boolean
 
 type ServiceNodes = { readonly ServiceNodes: readonly ServiceNode[] };
 
-/** A check of a node has no service. */
+/** Returns whether the caller may read a check: its node, and its service if it has one. */
 export const canReadCheck = (caller: ResolvedToken, { Node, ServiceName }: HealthCheck): boolean =>
   canReadNode(caller, Node) && (ServiceName === "" || canReadService(caller, ServiceName));
 

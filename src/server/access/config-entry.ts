@@ -8,7 +8,10 @@ import { RollcallError } from "../../errors/index.ts";
 import type { ConfigEntry, ConfigEntryKind } from "../../model/index.ts";
 import { filterValue, type AccessRules } from "./access-rule.ts";
 
-/** The other kinds concern several services. */
+/**
+ * Returns whether an entry of this kind belongs to one service. The other kinds concern several
+ * services.
+ */
 const isOfOneService = (kind: string): boolean => kind.startsWith("service-");
 const resourceOf = (kind: string): "intention" | "service" =>
   kind === "service-intentions" ? "intention" : "service";

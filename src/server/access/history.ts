@@ -22,7 +22,8 @@ export function historyFilterOf(
 }
 
 function canReadAll({ authorizer }: ResolvedToken): boolean {
-  // All are asked for, so that a recording of the token contains all.
+  // Every permission is checked, even after one is denied, so that a recording of the token
+  // (`ACL.Record`) contains all that the token has.
   const permissions = [
     authorizer.allowsPrefix("key", "", "read"),
     ...(["session", "node", "service", "intention", "mesh", "acl"] as const).map((resource) =>
@@ -39,7 +40,10 @@ export function canSeeAnyChange({ authorizer }: ResolvedToken, kind: ChangeKind)
   return !needsNode || authorizer.allowsAny("node", "read");
 }
 
-/** A cut name stands for all names that start with it. */
+/**
+ * Returns whether the caller may read a name in the history. A name of the maximum length may have
+ * been truncated, so it needs the permission for all names.
+ */
 const canReadRecordedName = (
   { authorizer }: ResolvedToken,
   resource: "node" | "service" | "session",

@@ -14,8 +14,8 @@ import type { ReadView } from "../state/index.ts";
 import { filterValue, withFilterNote, type AccessRules, type ReplyFilter } from "./access-rule.ts";
 
 /**
- * The handlers of lists leave out what the caller may not read: otherwise the index would tell that
- * it exists.
+ * The access rules of the KV methods. The handlers of lists themselves leave out the keys that the
+ * caller may not read, because the index of the result would otherwise tell that these keys exist.
  */
 export const kvAccess: AccessRules<"KVS"> = {
   "KVS.Apply": (caller, { Op, DirEnt }) => {

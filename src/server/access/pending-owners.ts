@@ -27,7 +27,10 @@ const NONE: readonly string[] = [];
  */
 type Claim = readonly [record: string, owner: string];
 
-/** The length separates the parts, which can contain any character. */
+/**
+ * Returns a map key for a record. It contains the length of the name, because the name and the ID
+ * can contain any character, so no separator would be safe.
+ */
 const recordKey = (kind: string, name: string, id = ""): string =>
   hashableKeyOf(`${kind} ${foldCase(name).length} ${foldCase(name)}${foldCase(id)}`);
 

@@ -40,14 +40,18 @@ export const preparedQueryAccess: AccessRules<"PreparedQuery"> = {
   "PreparedQuery.ExecuteRemote": "by-handler",
   "PreparedQuery.Explain": (caller) =>
     filterValue(caller, ({ Query }) => {
-      // The ID of a query without a name is enough to read it, but not here.
+      // Other methods let any caller that knows the ID read a query without a name. This method
+      // needs `acl:write` for such a query.
       if (!hasName(Query)) requireAccess(caller, "acl", "", "write");
       requireQueryRead(caller, Query);
       return { Query: redacted(caller, Query) };
     }),
 };
 
-/** A template applies to all names that start with its own, which may be empty. */
+/**
+ * Returns whether a query can be found by a name. A template always can, even with an empty name,
+ * because it applies to all names that start with its own.
+ */
 export const hasName = ({ Name, Template }: PreparedQuery): boolean =>
   Name !== "" || Template.Type !== "";
 

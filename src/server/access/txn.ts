@@ -139,7 +139,8 @@ function isHidden(caller: ResolvedToken, op: TxnOp, view: ReadView): boolean {
     const node = view.nodeById(Node.Node.ID);
     return node === undefined || !authorizer.allows("node", node.Node, "read");
   }
-  // Unlike Consul, as in the catalog: a hidden node hides its services and their checks.
+  // A node that the caller may not read also hides its services and their checks. The catalog
+  // endpoints have the same rule, but Consul's transactions do not.
   if (!authorizer.allows("node", Service?.Node ?? Check?.Check.Node ?? "", "read")) return true;
   if (Service !== null) {
     const service = view.service(Service.Node, Service.Service.ID)?.Service;

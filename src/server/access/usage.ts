@@ -12,8 +12,8 @@ export function requireUsageAccess(
   { requiresKeyList }: AccessContext,
 ): undefined {
   if (Question === "service") requireAccess(caller, "service", Name, "read");
-  // Port 8300 accepts any text as the question, and the report treats an unknown one as that for a
-  // token.
+  // A request on port 8300 can have any text as its `Question`. The report treats an unknown
+  // question as one about a token, so that needs `acl:read` too.
   if (!["service", "key", "list", "graph"].includes(Question) || Kinds?.includes("token")) {
     requireAccess(caller, "acl", "", "read");
   }

@@ -26,8 +26,8 @@ export interface BackupStorage {
 }
 
 /**
- * The directory can be on a network file system, which pauses for minutes while its server
- * restarts.
+ * The deadline of each disk call. It is long, because the directory can be on a network file
+ * system, which pauses for minutes while its server restarts.
  */
 const DEADLINE_MS = 600_000;
 const DIRECTORY_MODE = 0o700;

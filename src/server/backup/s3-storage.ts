@@ -27,7 +27,10 @@ import type { BackupStorage } from "./backup-storage.ts";
  */
 const PART_BYTES = 5 * 1024 * 1024;
 const LIMITS = { timeoutMs: 60_000, bodyMaxBytes: PART_BYTES };
-/** The service can take minutes to join the parts. */
+/**
+ * The limits of the requests that upload a backup. The timeout is long, because the service can
+ * take minutes to join the parts.
+ */
 const UPLOAD_LIMITS = { timeoutMs: 10 * 60_000, bodyMaxBytes: 65_536 };
 /** The region for services other than Amazon's. They ignore it, but it is part of the signature. */
 const DEFAULT_REGION = "us-east-1";
@@ -171,8 +174,9 @@ async function uploadParts(
       "CompleteMultipartUploadResult",
     );
   } catch (error) {
-    // The bucket would keep the parts, unlisted. So they are also deleted after this server has
-    // lost the leadership.
+    // Abort the upload, because the bucket would otherwise keep its parts without listing them. The
+    // request has a signal of its own, so that it is also sent after this server has lost the
+    // leadership. Its failure is ignored in favor of the original error.
     const { signal } = new AbortController();
     await send({ method: "DELETE", key, query, signal }).catch(() => undefined);
     throw error;

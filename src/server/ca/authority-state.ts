@@ -217,7 +217,8 @@ export class AuthorityState {
     const { store, apply, hasLegacyServers } = this.#options;
     const index = store.indexes.index(indexRow.caRoots);
     const hasChanged = !isEqual(roots, this.roots);
-    // Consul 1.8 and 1.16 give the configuration different indexes if one command has both.
+    // Consul 1.8 and 1.16 give the configuration different indexes if one command sets both the
+    // roots and the configuration. So there are two commands while a server of Consul 1.8 can lead.
     const isAtomic = hasChanged && next !== undefined && !hasLegacyServers();
     if (hasChanged) {
       const { ModifyIndex } = this.configuration;

@@ -37,7 +37,10 @@ import {
 import type { CaProvider } from "./ca-provider.ts";
 import { invalid, type CaSettings } from "./ca-settings.ts";
 
-/** Keeps the key that the state had at its creation, so it serves only one operation. */
+/**
+ * The built-in provider. An instance serves only one operation, because it keeps the private key
+ * that the state had when the instance was created.
+ */
 export class BuiltInProvider implements CaProvider {
   readonly rootName = "Consul CA Primary Cert";
   readonly isExternal = false;
@@ -68,8 +71,9 @@ export class BuiltInProvider implements CaProvider {
   /** Stores the operator's key and root, or creates them. */
   async createRoot(): Promise<string> {
     const [state, settings] = [this.#state, this.#settings];
-    // The ID of Consul 1.8 can be that of the previous key, which must stay until the root is
-    // replaced.
+    // During a rotation, the ID that Consul 1.8 derives from the settings can equal the ID of the
+    // previous key, which must stay until the root is replaced. So the new key gets the ID of
+    // Consul 1.16.
     const ID = state.activeRoot ? providerIdOf(settings, true) : state.providerId(settings);
     const PrivateKey = settings.privateKey || (await createAuthorityKey(settings.key));
     const privateKey = readPrivateKey(PrivateKey);

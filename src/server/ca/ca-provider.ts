@@ -35,7 +35,7 @@ export interface CaProvider {
   signLeaf(request: CertificateRequest, id: SpiffeId): Promise<string>;
   /** Signs an authority that cannot create further ones. */
   signIntermediate(request: CertificateRequest): Promise<string>;
-  /** Signs another root with its own. */
+  /** Signs the root certificate of another authority with the root of this provider. */
   crossSign(root: string): Promise<string>;
   /** Deletes the keys that the stored configuration no longer uses. */
   release(): Promise<void>;

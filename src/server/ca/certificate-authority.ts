@@ -170,7 +170,10 @@ export class CertificateAuthority {
     });
   }
 
-  /** Logs no values, which can be secrets. */
+  /**
+   * Warns if settings in the configuration files differ from the stored ones. It logs only their
+   * names, because the values can be secrets.
+   */
   #warnAboutFiles(): void {
     const settings = this.#state.ignoredSettings().join(",");
     if (settings === "") return;
@@ -306,7 +309,9 @@ function namesOf(id: SpiffeId, uri = spiffeUri(id)): Partial<IssuedCertificate> 
  */
 export function mayNameServer(name: string, domain: string): boolean {
   const labelsOf = (text: string): string[] => text.toLowerCase().replace(/\.$/, "").split(".");
-  /** A wildcard stands for one label, or a part of it. */
+  /**
+   * Returns whether a label can match `expected`. A wildcard stands for a label, or a part of one.
+   */
   const mayBe = (label: string | undefined, expected: string): boolean =>
     label === expected || label?.includes("*") === true;
   const labels = labelsOf(name);

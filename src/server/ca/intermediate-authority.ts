@@ -121,8 +121,8 @@ export class IntermediateAuthority implements DatacenterAuthority {
   }
 
   /**
-   * Keeps the intermediates of this datacenter. A Consul leader removes the root by its time of
-   * rotation.
+   * Returns the record of a root that is no longer active. It keeps the intermediates of this
+   * datacenter, and gets a `RotatedOutAt`, because a Consul leader removes old roots by that time.
    */
   #rotatedOut(root: CaRoot): CaRoot {
     const known = this.#state.roots.find(({ ID }) => ID === root.ID);

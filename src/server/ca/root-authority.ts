@@ -68,7 +68,8 @@ export class RootAuthority implements DatacenterAuthority {
         isRotation(found) && !next.ForceWithoutCrossSigning ? crossSignerOf(previous) : undefined;
       const pem = found ?? (await provider.createRoot());
       let root = this.#recordOf(pem, provider);
-      // Comes first: the new intermediate can replace that of the previous provider.
+      // Cross-sign before `#rootsWith` creates the new intermediate, because that can replace the
+      // intermediate of the previous provider.
       if (signer !== undefined && isRotation(pem)) {
         const crossSigned = await signer.crossSign(pem).catch((error: unknown) => {
           throw refused(`cannot cross-sign the new root: ${messageOf(error)}. ${FORCE}`);

@@ -78,7 +78,8 @@ export class VaultClient {
       return await this.#send(request, used);
     } catch (error) {
       if (!hasStatus(error, 403)) throw error;
-      // The same status means a missing permission, or a token that has expired or was revoked.
+      // Status 403 means either a missing permission, or a token that has expired or was revoked.
+      // If the token can still look itself up, it is valid, and another login would not help.
       if (await this.#send(LOOKUP, used).then(Boolean, () => false)) throw error;
       if (this.#login === login) this.#login = undefined;
       return this.#send(request, await this.#logIn(authMethod));

@@ -287,7 +287,10 @@ export class VaultProvider implements CaProvider {
     return this.#client.fields({ method, path: `${path}/${name}`, namespace, body });
   }
 
-  /** Sends a request that only keeps the mount small. */
+  /**
+   * Sends a request that tidies a mount, such as the deletion of an unused key. A failure is only
+   * logged, because the authority works without it.
+   */
   #try(method: VaultRequest["method"], mount: Mount, name: string, body?: object): Promise<Fields> {
     return this.#call(method, mount, name, body).catch((error: unknown) => {
       this.#options.logger.debug("cannot tidy the mount of the CA", { error: messageOf(error) });

@@ -137,8 +137,8 @@ export class Bootstrapper implements Disposable {
       }
     }
 
-    // The leader adds read replicas later: voters that know different ones must write the same
-    // entry.
+    // Read replicas are left out, and the leader adds them later. All voters must write the same
+    // first log entry, even if they know different read replicas.
     const voters = alive.filter(({ tags }) => !tags.NonVoter);
     return voters.length < expect ? undefined : voters;
   }

@@ -34,8 +34,8 @@ const ELECTION_TIMEOUT_MS = 1000;
 const LEASE_TIMEOUT_MS = 500;
 const COMMIT_TIMEOUT_MS = 50;
 /**
- * Wakes the blocking queries of followers at once, without an additional message for each write of
- * a series.
+ * After a pause of this length in the writes, the leader sends the next commit index at once, which
+ * wakes the blocking queries of followers. The writes of a series need no additional message.
  */
 const COMMIT_PAUSE_MS = 5;
 
@@ -50,9 +50,9 @@ const LIMITS = {
 const STARTING: Condition = { kind: "behind", reason: "it is starting", hasState: false };
 
 /**
- * A follower that lacks processor time falls behind its leader, but a leader has nothing to fall
- * behind. It is not `stalled`, because it would then hand the lead to a server that probably has
- * the same limit.
+ * The condition of a leader that gets too little processor time. A follower would fall behind its
+ * leader, but a leader has nothing to fall behind. The kind is not `stalled`, because the leader
+ * would then transfer its leadership to a server that probably has the same limit.
  */
 const STARVED: Condition = {
   kind: "behind",

@@ -77,7 +77,8 @@ async function recoverFromPeersJson(
   try {
     const options = { disk, directory, raftProtocol: RAFT_PROTOCOL, logger };
     await recoverByPeersJson(options, (configuration) => {
-      // The server has stored such records only if its configuration skips them.
+      // Skip the record types of later Consul versions. The log can contain them only if the
+      // server's configuration has skipped them too.
       const skipsType = isLaterRecordType;
       const { stateMachine } = createFsm({ store: new Store(), random, logger, skipsType });
       return recoverCluster({ ...storage, scheduler, disk, stateMachine, configuration });

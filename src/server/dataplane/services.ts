@@ -33,7 +33,8 @@ const withLimits = (route: Route, rate: Rate, options: DataplaneOptions): Route 
     // A read replica is listed to dataplanes before it has any data, so it must refuse them until
     // then.
     requireOwnState(options);
-    // Before the request is decoded: the port accepts the much larger ones of Envoy.
+    // Check the size before the request is decoded, because the port itself accepts the much larger
+    // requests of Envoy.
     checkRequest(undefined, request.length, "query");
     return requestLimits.run(
       { name: route.path, rate },

@@ -29,7 +29,8 @@ export const aclCallerHandlers: Pick<
     const { authorizer } = await aclOf(context).tokens.resolve(Token);
     return (Requests ?? []).map((request) => {
       const { resource, access } = parseAccess(request.Resource, request.Access);
-      // A recording of the token does not contain what it only asks for.
+      // Unlike `allows`, `explain` adds nothing to a recording of the token (`ACL.Record`). That is
+      // intended, because the token only asks about these permissions, and does not use them.
       const { isAllowed } = authorizer.explain(resource, request.Segment, access);
       return { ...request, Allow: isAllowed };
     });

@@ -26,7 +26,8 @@ export async function markInitialTokenDeleted(
   context: EndpointContext,
   token: AclToken,
 ): Promise<void> {
-  // The description finds the token if only other servers still have the setting.
+  // The description identifies the initial token if this server no longer has
+  // `acl.tokens.initial_management`, but other servers still do.
   const isInitial = token.SecretID === aclOf(context).initialSecret || isDescribedAsInitial(token);
   // Consul 1.8 has no system metadata.
   if (!isInitial || !context.gates.isOpen("ACLs of Consul 1.16")) return;

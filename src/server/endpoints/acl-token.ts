@@ -98,7 +98,9 @@ export const aclTokenHandlers: Handlers<"ACL.Token"> &
     const authorize = async (): Promise<void> =>
       requireAccess(await aclOf(context).tokens.resolve(args.Token), "acl", "", "read");
     if (isByAccessor) await authorize();
-    // A client agent asks the leader after "not found", but applies its down policy after an error.
+    // Wait until a new token is replicated. If the wait fails, the reply is "not found" instead of
+    // the error. A client agent then asks the leader, whereas it applies its down policy after an
+    // error.
     else {
       await aclOf(context)
         .tokens.waitForReplication(args.TokenID)

@@ -93,7 +93,10 @@ function resolveCaller<M extends MethodName>({
   return caller instanceof Promise ? caller.then(readerOfImports) : readerOfImports(caller);
 }
 
-/** Returns the context of all calls. Most rules for reads do not need the state store. */
+/**
+ * Returns the context for the access rules of all calls. The view is created on demand, because
+ * most rules for reads do not need the state store.
+ */
 export const accessContextOf = (
   { store, platform }: Pick<EndpointContext, "store" | "platform">,
   { requiresKeyList, pending }: AclContext,

@@ -59,8 +59,9 @@ const instanceFilters = new FilterCache(ServiceNodeSchema);
 const serviceFilters = new FilterCache(NodeServiceSchema);
 
 /**
- * Proposes a command that deletes instances, and before it those that Consul needs. There is no
- * pause, in which permissions could change.
+ * Proposes a command that deletes instances. Before it, proposes the commands that correct the
+ * spelling of `ServiceID` in their checks, which Consul needs (check-spelling.ts). It does not wait
+ * in between, because the caller's permissions could change meanwhile.
  */
 export function applyDeletion(
   context: EndpointContext,
@@ -74,7 +75,7 @@ export function applyDeletion(
     if (seen.has(key)) continue;
     seen.add(key);
     for (const first of respellCheckCommands(context.store.view(), node, id)) {
-      // After a failure, all servers refuse the deletion.
+      // A failure is ignored here, because all servers then refuse the deletion, which reports it.
       context.apply(first, { isDelete: true }).catch(() => {});
     }
   }
@@ -274,8 +275,8 @@ export const catalogHandlers: Handlers<"Catalog"> = {
         const found = servicesOfNode(view, Node, nodes, matches, (records) =>
           withCentralConfig(view, args, caller, records),
         );
-        // As in Consul, a node without services has no list, but what a filter leaves is always
-        // one.
+        // As in Consul, `Services` is null for a node without services. With a filter, it is always
+        // a list, even an empty one.
         const hasList = found !== undefined && (Filter !== "" || found.services.length > 0);
         return {
           NodeServices: { Node: found?.node ?? null, Services: hasList ? found.services : null },

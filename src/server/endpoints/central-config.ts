@@ -47,7 +47,7 @@ export function withCentralConfig(
     const request = serviceConfigRequest(Service);
     if (caller?.authorizer.allows("service", request.Name, "read") === false) return record;
     const settings = resolveServiceConfig(find, request);
-    // The merge also copies the settings of the registration.
+    // `Service.Proxy` counts toward the size too, because the merge also copies these settings.
     totalBytes += memoryUpTo([settings, Service.Proxy], maxBytes);
     if (totalBytes > maxBytes) {
       const text = "the merged settings of the proxies are too large: request fewer instances";

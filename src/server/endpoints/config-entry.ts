@@ -85,7 +85,8 @@ const write = (context: WriteContext, op: Op, entry: ConfigEntry): Promise<boole
       return true;
     }
 
-    // Consul's servers would disagree on its virtual IPs: their snapshots lose the earlier
+    // Refuse to change the upper and lower case of a terminating gateway's name. Consul's servers
+    // would disagree on the gateway's virtual IPs, because their snapshots lose the earlier
     // spelling.
     if (!isDeleted && known?.Kind === "terminating-gateway" && known.Name !== entry.Name) {
       throw refused(

@@ -36,7 +36,8 @@ async function nameAuthorizer(
   }
   return (id, { dnsNames, ipAddresses }) => {
     const { find } = store.view().configEntries;
-    // Entries are found in any case, but permissions distinguish the cases.
+    // `find` ignores upper and lower case, but permissions do not. So the entry's name must match
+    // exactly.
     const isGateway =
       id.kind === "service" &&
       [find("ingress-gateway", id.service), find("api-gateway", id.service)].some(

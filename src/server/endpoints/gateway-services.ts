@@ -64,7 +64,8 @@ function isCovered(view: ReadView, wildcard: GatewayService, name: string): bool
   if (name === CONSUL_SERVICE) return false;
   const typical = view.instances(name).filter(({ Service }) => Service.Kind === "");
   const isInMesh = (): boolean => view.meshInstances(name).length > 0;
-  // Until the cluster has left Consul 1.8, all servers apply its rules.
+  // While a server of Consul 1.8 is in the cluster, there is no system metadata, and all servers
+  // apply the rules of that version.
   const isLegacy = !view.hasSystemMetadata();
   if (wildcard.GatewayKind === "ingress-gateway") {
     return (
@@ -94,8 +95,8 @@ function withServiceKind(
 }
 
 /**
- * Calls `compute` once for each kind and protocol of wildcards, since thousands of listeners can
- * have one.
+ * Returns a function that calls `compute` only once for each gateway kind and protocol, because
+ * thousands of listeners can have a wildcard.
  */
 function oncePerProtocol<T>(compute: (wildcard: GatewayService) => T): typeof compute {
   const results = new Map<string, T>();

@@ -53,8 +53,9 @@ export function serviceNodesQuery(
 }
 
 /**
- * Applies tags, as Consul does for blocking and cached queries. The index covers all services,
- * since any of them can be a proxy for this one.
+ * Returns the query of `Health.ConnectNodes`. It selects by tags, as Consul does for blocking and
+ * cached queries. Its index covers all services, because any of them can be a proxy for this
+ * service.
  */
 export function connectNodesQuery(
   args: HealthServiceQuery,

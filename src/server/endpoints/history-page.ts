@@ -50,7 +50,10 @@ const GAPS_MAX = 1000;
  */
 const KEYS_MAX = 64;
 const CHANGES_PER_STEP = 1000;
-/** Times come from the clocks of several leaders, and so can decrease. */
+/**
+ * How far a read continues before the requested start time. The times of changes come from the
+ * clocks of several leaders, so a later change can have an earlier time.
+ */
 const CLOCK_SKEW_MS = 60_000;
 const START = "before the start of the history: the server is new, or has deleted older changes";
 
@@ -71,7 +74,7 @@ interface PageRequest {
 interface Source {
   readonly journal: Journal;
   readonly batches: ReturnType<Journal["read"]>;
-  /** The next one is the last. */
+  /** The entries that were read but not merged yet. They are taken from the end of the list. */
   entries: JournalEntry[];
   isDone: boolean;
   lastMs: number;
@@ -145,7 +148,8 @@ class PageReader {
       const batches = journal.read(range);
       return { journal, batches, entries: [], isDone: false, lastMs: 0, gap: undefined };
     });
-    // Each reader takes its view of the journal now, as `starts` has.
+    // No `await` comes before the start of the readers, so they see the journals in the same state
+    // from which `starts` was computed.
     await Promise.all(sources.map((source) => this.#fill(source)));
     const Next = await this.#merge(sources, range.throughIndex, cursor);
 
@@ -233,8 +237,8 @@ class PageReader {
   }
 
   /**
-   * Whether a summary can stand for changes that this page would have. Its prefix tells nothing
-   * about keys that the caller may not read.
+   * Returns whether a summary (a name prefix with a count) can stand for changes that belong on
+   * this page. The answer must tell nothing about keys that the caller may not read.
    */
   #canHide({ Kind, Name }: RecordedChange): boolean {
     const { context, caller, filter } = this.#request;
@@ -336,7 +340,8 @@ class PageReader {
     const { caller } = this.#request;
     if (author === undefined || caller?.authorizer.allows("acl", "", "read") === false) return null;
     const { accessorId: AccessorID, description: Description, address, node } = author;
-    // Whether it is a name or an address depends on all nodes.
+    // The source needs read permission for all nodes. It is a node name only if exactly one node
+    // has the address, so even an address would tell something about the other nodes.
     const isHidden = caller?.authorizer.allowsAll("node", "read") === false;
     const IsCallerUnknown = author.isCallerUnknown === true;
     return { AccessorID, Description, Source: isHidden ? "" : node || address, IsCallerUnknown };
@@ -359,8 +364,8 @@ function concernsService({ Kind, details: { Service } }: RecordedChange, name: s
 }
 
 /**
- * Replaces many keys of a request by one change with their common prefix. Returns their number, or
- * else 0.
+ * If a request has changed more than `KEYS_MAX` keys, replaces their rows by one change with their
+ * common prefix. Returns the number of these keys, or 0 if nothing was replaced.
  */
 function groupKeys(rows: (readonly [JournalEntry, RecordedChange])[]): number {
   if (rows.length <= KEYS_MAX) return 0;

@@ -105,8 +105,8 @@ async function readVersions(
 const scansOf = oncePer(() => new SerialQueues());
 
 /**
- * Runs one scan of each token at a time, which bounds the memory, and gives the tokens equal time.
- * Repeats a scan after a purge.
+ * Runs a scan of the history after the earlier scans of the same token, which bounds the memory,
+ * and gives all tokens equal time. Repeats the scan if the history was deleted meanwhile.
  */
 function inTurn<T>(
   { history, platform }: HandlerContext,

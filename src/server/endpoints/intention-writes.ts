@@ -165,7 +165,9 @@ async function writeByName(
     const [Destination, Source] = [{ Name: given.DestinationName }, { Name: given.SourceName }];
     return mutate(context, op, { ID: "", Destination, Source, Value });
   }
-  // A mutation would replace the source of a peer, and would miss a name in another case.
+  // Write the whole entry instead of a mutation. A mutation selects a source only by its exact
+  // name, so it would replace a peer's source with that name, and miss a name that differs in upper
+  // and lower case.
   const others = entry.Sources?.filter((one) => one.Peer !== "" || !isNamesake(one)) ?? [];
   const next = normalizeIntentions({ ...entry, Sources: Value ? [...others, Value] : others });
   const entryOp = next.Sources?.length ? "upsert" : "delete";

@@ -136,8 +136,8 @@ export const internalHandlers: Handlers<"Internal"> = {
 };
 
 /**
- * Stands for the state of the catalog until its next change, so that writes do not wait for a new
- * summary.
+ * A query whose empty result identifies the state of the catalog until its next change. It computes
+ * no summary, so that writes do not wait for one.
  */
 const catalogState = queryHandler(() => ({
   cacheKey: cacheKeyOf("Internal.CatalogSummary"),

@@ -85,7 +85,8 @@ export const kvHandlers: Handlers<"KVS"> = {
       const body = { Datacenter: context.datacenter, Ops };
       const value = valueOf(await context.apply({ type: "Txn", body }, { token }));
       const Errors = (value as TxnResponse).Errors ?? [];
-      // If the lock's key was written since the view, its holder may be another session.
+      // Operation 0 fails if the lock's key was written since it was read above. Another session
+      // may hold the lock then, so the loop checks again.
       if (!Errors.some(({ OpIndex }) => OpIndex === 0)) return Errors.length === 0;
     }
     throw refused(`the key ${goQuote(Lock)} of the lock is written too often; try again`);
@@ -177,8 +178,8 @@ function readerOf(caller: ResolvedToken | undefined, prefix: string): KeyReader 
 }
 
 /**
- * The state machine increments it, and snapshots contain only safe integers. No lock is acquired
- * that often.
+ * The highest `LockIndex` that a write may have. The state machine increments the field, and
+ * snapshots contain only safe integers. No lock is acquired that often.
  */
 const LOCK_INDEX_MAX = 2 ** 48;
 

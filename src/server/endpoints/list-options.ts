@@ -179,7 +179,10 @@ export function sortByDistance<T>(
   return items.toSorted((a, b) => compare(distanceTo(nodeOf(a)), distanceTo(nodeOf(b))));
 }
 
-/** The difference of two infinities is NaN. */
+/**
+ * Compares two distances. Equal ones are tested first, because the difference of two infinities is
+ * NaN.
+ */
 const compare = (a: number, b: number): number => (a === b ? 0 : a - b);
 
 /**

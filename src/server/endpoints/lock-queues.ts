@@ -65,7 +65,7 @@ const NOT_ACQUIRED: LockReply = { IsAcquired: false, Fence: 0 };
 interface Place {
   /** The session's request that waits now. Undefined between two of its requests. */
   request: WaitingRequest | undefined;
-  /** Ends the request, or deletes the place if there is none. */
+  /** The timer that ends the waiting request, or deletes the place if no request waits. */
   timer: Disposable;
 }
 interface WaitingRequest extends Pick<LockRequest, "acquire"> {
@@ -76,11 +76,11 @@ interface WaitingRequest extends Pick<LockRequest, "acquire"> {
 class LockQueue {
   readonly #options: LockQueuesOptions;
   readonly #key: string;
-  /** Called after a place was deleted, with the number of the others. */
+  /** Called after a place was deleted, with the number of places that are left. */
   readonly #onDelete: (leftCount: number) => void;
   /** The places in the queue by session ID, in the order in which the sessions arrived. */
   readonly #places = new Map<string, Place>();
-  /** Places that have a request. */
+  /** The number of places that have a waiting request. */
   #requestCount = 0;
   #isServing = false;
   /** Ends the wait for a free lock. */
@@ -135,7 +135,7 @@ class LockQueue {
     this.#isServing = true;
     while (this.#requestCount > 0) {
       await this.#waitUntilFree();
-      // All requests can have ended meanwhile.
+      // There is no session if all requests have ended during the wait.
       const session = this.#first();
       if (session !== undefined) await this.#offer(session);
     }

@@ -19,8 +19,8 @@ import { InstanceJoin } from "./instance-join.ts";
 type Upstreams = Methods["Internal.IntentionUpstreams"];
 
 /**
- * Returns the handler of a query for the candidates that a service may reach, with at least some
- * requests.
+ * Returns the handler of a query for the upstreams of a service: those of `candidatesOf` to which
+ * intentions allow at least some of its requests.
  */
 const upstreamsHandler =
   (method: string, candidatesOf: (view: ReadView) => readonly string[]) =>

@@ -379,7 +379,7 @@ function nearNode(
   return view.nodes().find(({ Address }) => Address === Source.Ip)?.Node ?? "";
 }
 
-/** Moves an instance on the node itself to the front, even if no coordinates are known. */
+/** Moves an instance on the node `near` to the front, even if no coordinates are known. */
 function nearFirst(sorted: readonly CheckServiceNode[], near: string): readonly CheckServiceNode[] {
   if (near === "") return sorted;
   const at = sorted

@@ -60,8 +60,8 @@ interface FeedReceiver {
    */
   readonly hasRoom?: (retry: () => void) => boolean;
   /**
-   * Gets each state at most once, and skips those that it had no room for. An exception ends the
-   * subscription.
+   * Called with each state of the service, at most once. States that passed while the receiver had
+   * no room are skipped. An exception ends the subscription.
    */
   readonly send: (state: ServiceState, encoder: FeedEncoder, access: FeedAccess) => void;
 }
@@ -83,8 +83,8 @@ interface Feed {
   readonly end: (end: FeedEnd) => void;
   state: ServiceState | undefined;
   /**
-   * The names in the instances of `state`. They can have another spelling than the feed, or be
-   * those of proxies.
+   * The service names of the instances in `state`. They can differ from the feed's name in upper
+   * and lower case, or be the names of proxies.
    */
   names: readonly string[];
   /**
@@ -297,8 +297,8 @@ export class ServiceFeeds implements StoreObserver, Disposable {
       feed.names = [...new Set(instances.map(({ Service }) => Service.Service))];
       feed.isPaused = true;
       for (const subscriber of feed.subscribers) scheduler.add(subscriber);
-      // This job runs after theirs. So an overloaded server sends fewer events, and its subscribers
-      // still share each.
+      // Wait until the jobs of the subscribers have run, before reading the next state. So an
+      // overloaded server sends fewer events, and all subscribers still share each event.
       await new Promise<void>((run) => scheduler.add({ ...jobOf(subject), run }));
       const pauseMs = Math.min(PAUSE_MAX_MS, PAUSE_MS_PER_SUBSCRIBER * feed.subscribers.size);
       await pause(clock, pauseMs, signal);
@@ -313,6 +313,9 @@ const ALL_INSTANCES = {
   Status: "any",
 } as const;
 
-/** The services share the time of all feeds equally. */
+/**
+ * Returns the scheduler fields for the jobs of a service's feed. Each service counts as one client,
+ * so the services share the time for feeds equally.
+ */
 const jobOf = ({ ServiceName }: Subject) =>
   ({ priority: "watch", kind: "feeds", client: clientOfToken(foldCase(ServiceName)) }) as const;

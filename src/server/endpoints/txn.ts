@@ -90,7 +90,8 @@ export const txnHandlers: Handlers<"Txn"> = {
       }
 
       for (const { OpIndex } of all) exists[OpIndex] = exists[OpIndex] !== true;
-      // The records can have other owners now, and the keys a lock delay.
+      // Check again before the next attempt, because a key can have a lock delay by now, and the
+      // records can need other permissions.
       for (let wait; (wait = context.locks.pendingDelay(keysToLock, Ops)) !== undefined;) {
         await wait;
       }
@@ -108,8 +109,8 @@ export const txnHandlers: Handlers<"Txn"> = {
       return { value: { Results: null, Errors }, meta: metaOf(context, index) };
     }
     const resolved = context.acl?.tokens.resolve(Token);
-    // Without a pause if possible, so that the scheduler measures this request before it starts the
-    // next one.
+    // Await only a real promise, so that the request usually runs without a pause. The scheduler
+    // then measures its time before it starts the next request.
     const caller = resolved instanceof Promise ? await resolved : resolved;
     return { value: read(context, Ops, caller), meta: metaOf(context, index) };
   },
@@ -132,8 +133,9 @@ function requireFewOps(ops: readonly TxnOp[]): void {
 }
 
 /**
- * Reads need no permission, and each `get-tree` has a result for each key. The check uses no state,
- * so it tells nothing about hidden keys.
+ * Refuses a transaction that reads the same keys with too many `get-tree` operations. Reads need no
+ * permission, and each such operation has a result for each key. The check uses no state, so it
+ * tells nothing about hidden keys.
  */
 function requireDistinctTrees(ops: readonly TxnOp[]): void {
   const prefixes = ops
@@ -218,7 +220,8 @@ function faultOf(context: EndpointContext, op: TxnOp): string | undefined {
   if (op.KV !== null) return kvFault(context, op.KV);
   if (op.Node !== null) return nodeFault(op.Node);
   if (op.Service !== null) return serviceFault(op.Service);
-  // Only logs contain other operations. They have no permissions.
+  // Operations on intentions and sessions are refused. They appear only in the Raft log, and no
+  // permissions are defined for them.
   return op.Check === null ? "no operation specified" : faultOfCheckKey(op.Check.Check);
 }
 
@@ -262,7 +265,8 @@ function nodeFault({ Verb, Node }: NonNullable<TxnOp["Node"]>): string | undefin
 }
 
 /**
- * A snapshot of Consul can contain records that cannot be written here. They can still be deleted.
+ * Returns whether a verb deletes. Deletions are validated less strictly, because a snapshot of
+ * Consul can contain records that cannot be written here.
  */
 const isDeletion = (verb: string): boolean => verb === "delete" || verb === "delete-cas";
 

@@ -25,7 +25,10 @@ const eventOf = (Index: number, Op: number, instance: CheckServiceNode): Encodab
 /** Makes the client discard the instances of an earlier subscription. */
 export const newSnapshotToFollow = (): Frames => framesOf([{ NewSnapshotToFollow: true }]);
 
-/** The bytes are referenced weakly, because the size of a cached result does not count them. */
+/**
+ * The encoded snapshot events of each list of instances. The bytes are referenced weakly, because
+ * the size of a cached result does not count them.
+ */
 const snapshots = new WeakMap<Instances, { index: number; frames: WeakRef<Frames> }>();
 
 /** Returns one event for each instance, and the end of the snapshot. */

@@ -36,7 +36,7 @@ export class HealthFeed {
   readonly #options: HealthFeedOptions;
   readonly #subscribers = new Set<Job>();
   readonly #ending = new AbortController();
-  /** The subscribers that have this state refer to the same object. */
+  /** The latest state of the service. Subscribers that are up to date refer to this same object. */
   #state: ServiceState;
 
   constructor(options: HealthFeedOptions, state: ServiceState) {
@@ -60,7 +60,8 @@ export class HealthFeed {
   ): Promise<never> {
     const { scheduler, client } = this.#options;
     const ended = this.#ending.signal;
-    // Its permissions can be newer, if another datacenter decides about them.
+    // At the same index, prefer the result of the subscriber's own query. It can reflect newer
+    // permissions, if another datacenter resolves the token.
     if (state.index === this.#state.index) this.#update(state);
     return new Promise((_, reject) => {
       let sent = known;
@@ -100,8 +101,8 @@ export class HealthFeed {
       try {
         this.#update(await query(this.#state.index, signal));
       } catch (error) {
-        // The subscribers were admitted. If they had to subscribe again, they would add to the
-        // load.
+        // After a refusal by the rate limit, pause and try again. Ending the feed would make all
+        // subscribers subscribe again, which would add to the load.
         if (!(error instanceof RollcallError) || error.code !== "request/rate-limited") throw error;
         await pause(clock, RATE_LIMIT_PAUSE_MS, signal);
       }

@@ -14,7 +14,10 @@ import { Subscriptions, type SubscriptionsOptions } from "./subscriptions.ts";
  * certificates.
  */
 const REQUEST_MAX_BYTES = 16_384;
-/** The memory budget applies instead. At this one, a client would wait without an error. */
+/**
+ * No limit on the concurrent calls of a connection. A client at such a limit would wait without an
+ * error, so the memory budget limits the calls instead.
+ */
 const ANY_NUMBER_OF_CALLS = 2 ** 31 - 1;
 
 export interface GrpcServicesOptions extends SubscriptionsOptions {

@@ -220,7 +220,8 @@ function parsePage(bytes: Buffer): Page | undefined {
     } else children.push({ key, child: Number(bytes.readBigUInt64LE(at + 8)) });
     start = end;
   }
-  // BoltDB clears a page before it fills it. So this is a page that has lost its count.
+  // BoltDB clears a page before it fills it. So a page that has no elements, but has data after its
+  // header, is damaged: it has lost its count of elements.
   if (elementsEnd === HEADER_BYTES && bytes.subarray(HEADER_BYTES).some(Boolean)) return undefined;
   if (isLeaf) return { kind: "leaf", elements: pairs };
   return children.length === 0 ? undefined : { kind: "branch", elements: children };

@@ -12,7 +12,7 @@ import { damaged } from "./consul-log.ts";
 import type { ConsulSource } from "./consul-source.ts";
 import { sizeOfEntry, type ImportProgress } from "./import-progress.ts";
 
-/** The state in memory is larger than its snapshot. */
+/** An estimate of how much larger the state is in memory than in its snapshot. */
 const STATE_BYTES_PER_SNAPSHOT_BYTE = 4;
 
 export interface CheckedSource {

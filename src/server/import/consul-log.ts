@@ -11,7 +11,7 @@ import { listNames } from "../consul-data-dir.ts";
  * A log store of Consul. All reads throw `wire/malformed` for damaged files, and change nothing.
  */
 export interface ConsulLog extends AsyncDisposable {
-  /** The vote is the address of the candidate. */
+  /** The term and the vote. The vote is the address of the candidate, not its ID. */
   readonly hardState: HardState;
   /**
    * The ID of BoltDB's last transaction. It changes with each start of Consul, and with each change

@@ -17,7 +17,7 @@ type Machine = Pick<Platform, "clock" | "disk">;
 interface ConsulSnapshot extends Position {
   readonly path: string;
   readonly sizeBytes: number;
-  /** Verifies the checksum at the end. */
+  /** Yields the data of the snapshot, and verifies the checksum at the end. */
   read(): AsyncIterable<Uint8Array>;
 }
 

@@ -67,7 +67,8 @@ export class DataDirImport {
 
   constructor(options: ImportOptions) {
     this.#options = options;
-    // As for Raft: a call that takes effect after its deadline could undo a later step.
+    // Disk calls have no deadlines here, as in Raft, because a call that takes effect after its
+    // deadline could undo a later step.
     this.#platform = withoutDiskDeadlines(options.platform);
     this.#disk = this.#platform.disk;
     this.#logger = options.logger.named("import");
@@ -149,7 +150,10 @@ export class DataDirImport {
     return (await this.#list(directory)).some((name) => ["hard-state", "manifest"].includes(name));
   }
 
-  /** Finds a Consul with the same configuration, also on systems that do not show its lock. */
+  /**
+   * Refuses the import if the server's RPC port is in use. This finds a running Consul with the
+   * same configuration, also on systems that do not show its file lock.
+   */
   async #requireFreePort(): Promise<void> {
     const { bindAddr: host, ports } = this.#options.config;
     const address = { host, port: ports.server };
@@ -213,7 +217,10 @@ export class DataDirImport {
     await wal.append(batch);
   }
 
-  /** Opens the new log as a start does. */
+  /**
+   * Opens the new log as a starting server does, and checks that it has the term, the vote and the
+   * entries that were checked.
+   */
   async #verifyWal({ hardState, lastIndex, digest }: CheckedSource): Promise<void> {
     await using wal = await this.#openNewWal();
     const read = new EntryDigest();
@@ -243,7 +250,7 @@ export class DataDirImport {
     }
   }
 
-  /** Finds a Consul that has started or written since the check. */
+  /** Refuses the import if Consul has started, or has written to its log, since the check. */
   async #requireUnchanged({ transactionId, lastIndex }: CheckedSource): Promise<void> {
     await using source = await openConsulSource(this.#platform, this.#directory);
     if (source.transactionId !== transactionId) throw changedError();

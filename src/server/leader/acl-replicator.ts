@@ -193,8 +193,9 @@ export class AclReplicator implements Disposable {
   }
 
   /**
-   * Copies changes and deletions without a list, so that too many records cannot prevent the
-   * withdrawal of permissions.
+   * Reads the records that this datacenter already has from the primary one by their IDs, and
+   * applies their changes and deletions. It needs no list of all records, so permissions can still
+   * be withdrawn when that list is too large.
    */
   async #updateKnown<T>(
     type: RecordType<T>,
@@ -216,7 +217,10 @@ export class AclReplicator implements Disposable {
     }
   }
 
-  /** Returns the errors of the records that the store refuses. They do not prevent the others. */
+  /**
+   * Writes the records, and returns the errors of those that the store refuses. A refused batch is
+   * split in halves, so that the other records are still written.
+   */
   async #set<T>(
     type: RecordType<T>,
     records: readonly T[],
@@ -293,8 +297,9 @@ function differences(
       current === undefined ||
       !isSameRecord(current, record) ||
       !sameBytes(current.hash ?? NO_BYTES, record.hash ?? NO_BYTES) ||
-      // A record that was copied while its policy was deleted lacks that link. An undo returns the
-      // link, but changes no hash.
+      // A token or role that was copied while its policy was deleted lacks the link to that policy.
+      // If the deletion is undone, the link returns in the primary datacenter, but the hash stays
+      // the same.
       record.links.some((id) => !current.links.includes(id)) ||
       // Different records can have the same hash, so a newer index counts as a change too.
       (since > 0 && record.modifyIndex > since)
@@ -314,7 +319,10 @@ function differences(
     changed: changed.map(({ id }) => id),
   };
 }
-/** The store refuses to delete these records. */
+/**
+ * Returns whether a record is a built-in policy or the anonymous token. The store refuses to delete
+ * these.
+ */
 const isBuiltIn = ({ id }: Summary): boolean =>
   BUILT_IN_POLICIES.has(id) || id === ANONYMOUS_ACCESSOR_ID;
 const isSameRecord = (a: Summary, b: Summary): boolean => a.createdMs === b.createdMs;

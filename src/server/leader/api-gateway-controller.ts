@@ -34,7 +34,8 @@ export function controlApiGateways(options: ControllerOptions): Disposable {
   const run = async (): Promise<void> => {
     while (!signal.aborted) {
       try {
-        // Each write of an entry makes it stale, also those of this round.
+        // Each write of a config entry makes this result stale, and so starts another round. That
+        // includes the writes of this round.
         const result = store.read("API gateways", ({ configEntries }) => ({
           isUsed: KINDS.some((kind) => configEntries.list(kind).length > 0),
         }));

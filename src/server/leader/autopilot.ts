@@ -90,7 +90,8 @@ export class Autopilot implements Disposable {
     const { consensus, servers, clock } = this.#options;
     return statesOf(consensus, servers(), clock).map((state) => {
       const checked = this.#health.get(state.ID) ?? state;
-      // The vote can have changed since the check, and operators wait for it.
+      // Use the current value of `Voter`, because it can have changed since the health check, and
+      // operators wait for that change.
       return { ...checked, Voter: state.Voter };
     });
   }
@@ -205,7 +206,10 @@ export class Autopilot implements Disposable {
     return before?.Healthy === isHealthy ? before.StableSinceMs : this.#options.clock.wallMs();
   }
 
-  /** Plans again after each step, because a server can fail or return while a step is committed. */
+  /**
+   * Performs the steps of a request. It plans again after each step, because a server can fail or
+   * return while a step is committed.
+   */
   async #changeVoters(request: VoterRequest): Promise<string | undefined> {
     const { consensus, config, logger } = this.#options;
     for (;;) {
@@ -261,7 +265,8 @@ export class Autopilot implements Disposable {
     return consensus.members.map((member) => {
       const { id, address } = member;
       const server = byId.get(id);
-      // The responses can be those of a new server at the same address.
+      // If the peer is not alive in gossip, but a live server has its address, the Raft responses
+      // can come from that new server. They do not count for the peer then.
       const isReplaced = server?.status !== "alive" && usedAddresses.has(address);
       const isResponding = consensus.lastResponseMs(id) < RESPONSIVE_MS && !isReplaced;
       return {

@@ -19,7 +19,7 @@ export class CoordinateBatches implements Disposable {
   readonly #write: (batch: readonly NodeCoordinate[]) => Promise<void>;
   readonly #pending = new Map<string, NodeCoordinate>();
   #droppedCount = 0;
-  /** Runs only while something is pending. */
+  /** The timer of the next write. It runs only while coordinates are pending. */
   #timer: Disposable | undefined;
 
   constructor(

@@ -73,8 +73,9 @@ export async function copyEntries(
     try {
       const fault = op === "upsert" ? faultBesideConsul(gates, entry) : undefined;
       if (fault !== undefined) throw refused(fault);
-      // Consul's servers validate each step, so all servers must. The primary datacenter has
-      // validated the result.
+      // The primary datacenter has validated the entries as a whole, so the state machine need not
+      // validate each write. But Consul's servers always do, and while there are any, all servers
+      // must do the same.
       const isValidated = gates.isOpen("unvalidated config entries");
       await apply(configEntryCommand(op, entry, { isValidated }));
     } catch (error) {

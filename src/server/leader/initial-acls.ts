@@ -104,8 +104,9 @@ const LEGACY_POLICIES: readonly BuiltInPolicy[] = [
 ];
 
 /**
- * Keeps the rules that Consul 1.8 or later wrote: they allow the same, and a change would stop the
- * replication in datacenters of that version. An operator can change the name and the description.
+ * Creates the built-in policies that are missing or outdated. Rules that Consul 1.8 or later wrote
+ * are kept, because they allow the same, and a change would stop the replication in datacenters of
+ * that version. The name and the description are kept too, because an operator can change them.
  */
 async function createPolicies(
   { store, logger, apply }: InitialAclsOptions,

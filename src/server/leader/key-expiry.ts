@@ -67,7 +67,10 @@ export class KeyExpiry implements Disposable {
     }
   }
 
-  /** Leaves keys that expire meanwhile: otherwise each command would have only a few. */
+  /**
+   * Deletes the keys that have expired by `untilMs`. Keys that expire during this work wait for the
+   * next call, because each command would otherwise delete only a few keys.
+   */
   async #deleteUntil(untilMs: number): Promise<void> {
     const { store, canUseRanges } = this.#options;
     const { length } = store.view().expiredKeys(untilMs, TRANSACTION_KEYS_MAX + 1);

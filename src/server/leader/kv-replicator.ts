@@ -31,7 +31,7 @@ import {
   type SourceWatch,
 } from "./replication-rounds.ts";
 
-/** The limits of a client's transaction and of a value. */
+/** The limits of one batch of writes. They are those of a client's transaction and of a value. */
 const BATCH_LIMITS: BatchLimits<TxnOp> = {
   count: 64,
   bytes: 512 * 1024,
@@ -78,7 +78,10 @@ export class KvReplicator implements Disposable {
   #fullSyncAt: Instant | undefined;
   /** When the copy was last complete; at first, when this object was created. */
   #lastCompleteAt: Instant;
-  /** The copy is complete, and the next response is due by this time. */
+  /**
+   * The time by which the next response of the source is due. Until then, the copy counts as
+   * complete.
+   */
   #upToDateUntil: Instant | undefined;
   #writtenCount = 0;
   #lastError = "";
@@ -190,7 +193,8 @@ export class KvReplicator implements Disposable {
       const Token = this.#options.token();
       return await this.#options.delegate.call(method, { ...args, Token }, { signal });
     } catch (error) {
-      // A source without ACLs has answered: it refuses only `ACL.Authorize`.
+      // A failed call means that the source has not answered every call. The exception is the error
+      // of a source without ACLs, which refuses only `ACL.Authorize`.
       this.#isFollowing &&= hasNoAcls(error);
       throw error;
     }

@@ -22,8 +22,8 @@ import { TombstoneGc } from "./tombstone-gc.ts";
 /** Delay after leadership could not be established, as in Consul. */
 const RETRY_MS = 5000;
 /**
- * Tombstones of one command, which is applied within a few milliseconds. A million at once would
- * block all servers for seconds.
+ * The number of tombstones that one command reaps. It is applied within a few milliseconds, whereas
+ * a million at once would block all servers for seconds.
  */
 const REAPED_TOGETHER = 1024;
 

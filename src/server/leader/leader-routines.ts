@@ -134,8 +134,8 @@ export class LeaderRoutines {
     const canUseRanges = (): boolean => this.#options.gates.isOpen("key TTL");
     const { clock } = platform;
     scope.use(new KeyExpiry({ clock, logger, store, datacenter, apply, canUseRanges }));
-    // A development agent, and a server that has the CA by default, create it at its first use:
-    // they start faster.
+    // A development agent, and a server whose configuration does not request the service mesh,
+    // create the certificate authority only at its first use, so that they start faster.
     const isUsed = (): boolean =>
       (config.connect.isRequested && !config.devMode) ||
       ca?.isLoaded() === true ||

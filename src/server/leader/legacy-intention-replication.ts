@@ -66,8 +66,8 @@ function* writesFor(
     yield undefined;
   }
   const changed = new Map(toLegacyIntentions(listed).map((one) => [one.ID, one]));
-  // Removals are first, since two intentions for the same services are refused: each of two can
-  // have got the services of the other.
+  // Deletions come first, because the store refuses two intentions for the same pair of services,
+  // and two intentions can have exchanged their services.
   for (const record of known) {
     const next = changed.get(record.ID);
     if (next !== undefined && sameRecord(record, next)) changed.delete(record.ID);

@@ -321,7 +321,10 @@ function hasId({ ID }: Node, { tags }: PoolMember): boolean {
   return id === "" || id.toLowerCase() === ID.toLowerCase();
 }
 
-/** Returns the metadata of a new node. An older agent would remove the version again. */
+/**
+ * Returns the metadata of a new node: the version of its agent. An agent before Consul 1.16 gets
+ * none, because it would remove the version again.
+ */
 function initialMetaOf({ tags }: PoolMember): Node["Meta"] {
   const version = versionOf(tags) ?? "0.0.0";
   return isAtLeast(version, "1.16.0") ? { "consul-version": version } : null;

@@ -98,8 +98,8 @@ export class RaftPeerReconciler implements Disposable {
         logger.error(text, fields);
         return;
       }
-      // A removal could cost the quorum, and versions between 1.16 and 1.22 know some of the
-      // features.
+      // A server that is already a peer only causes a warning. Its removal could cost the quorum,
+      // and Consul versions between 1.16 and 1.22 know some of the features.
       logger.warn(
         "A Raft peer may be too old for the state of this cluster, and then loses data. Upgrade it, or remove it.",
         fields,

@@ -49,7 +49,8 @@ export async function repeatRounds(
 ): Promise<void> {
   let failureCount = 0;
   let pauseMs = 0;
-  // The source can be reachable for a shorter time than a pause lasts, so each pause could miss it.
+  // The pause after a failure ends early when the source becomes alive. The source can be reachable
+  // for a shorter time than a pause lasts, so the rounds could otherwise miss it each time.
   let wakeUp = new AbortController();
   using _source = onSourceAlive?.(() => {
     failureCount = 0;
@@ -69,7 +70,8 @@ export async function repeatRounds(
       pauseMs = backoffMs(failureCount) * (1 + random.float());
       await pause(clock, pauseMs, AbortSignal.any([signal, wakeUp.signal]));
     }
-    // This also holds after a wake-up, because gossip can report live servers at any rate.
+    // The minimum interval between rounds also applies after a pause has ended early, because
+    // gossip can report live servers at any rate.
     const restMs = startedAt + ROUND_INTERVAL_MIN_MS - clock.now();
     if (restMs > 0) await pause(clock, restMs, signal);
   }

@@ -30,10 +30,15 @@ export interface TokenMaintenanceOptions {
   readonly platform: Pick<Platform, "clock" | "random">;
   readonly logger: Logger;
   readonly store: Store;
-  /** The primary datacenter maintains the global tokens of all. */
+  /**
+   * Whether this is the primary datacenter, which maintains the global tokens for all datacenters.
+   */
   readonly isPrimary: boolean;
   readonly gates: Gates;
-  /** Runs again if the gate opens after the election. */
+  /**
+   * Creates the ACL records that a cluster needs. It is called again if the feature gate for the
+   * ACLs of Consul 1.16 opens after the election.
+   */
   readonly createInitialAcls: () => Promise<void>;
   readonly apply: (command: Command) => Promise<void>;
 }

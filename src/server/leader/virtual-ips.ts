@@ -49,8 +49,9 @@ export async function enableVirtualIps({
 }
 
 /**
- * Runs until it is disposed, or all instances have their addresses. Agents do not register an
- * unchanged instance again.
+ * Enables virtual IPs, and assigns them to the instances that lack one, because agents do not
+ * register an unchanged instance again. Runs until it is disposed, or all instances have their
+ * addresses.
  */
 export function maintainVirtualIps(
   options: VirtualIpOptions & { readonly clock: Clock; readonly logger: Logger },

@@ -69,7 +69,8 @@ export const isRecord = (value: unknown): value is Readonly<Record<string, unkno
 /** Returns whether one of the keys verifies the signature. */
 export async function isSignedBy(clock: Clock, keys: KeySet, jws: Jws): Promise<boolean> {
   const { crit, b64 } = jws.header;
-  // Both change the meaning of the token (RFC 7515 §4.1.11, RFC 7797). Neither is supported.
+  // A token with the header `crit`, or with `b64: false`, is refused. Both change the meaning of
+  // the token (RFC 7515 §4.1.11, RFC 7797), and neither is supported.
   return crit === undefined && b64 !== false && onThreads(clock, verify(jws.token, keys));
 }
 

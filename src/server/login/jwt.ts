@@ -224,7 +224,8 @@ export function claimsFault(claims: Claims, settings: Settings, nowMs: number): 
   const audiences = textsOf(settings["BoundAudiences"]);
   const hasIssuer = textOf(settings["OIDCDiscoveryURL"]) !== "";
   const failure = "error validating claims: ";
-  // The verification has checked the issuer that the discovery returned.
+  // With `OIDCDiscoveryURL`, `BoundIssuer` is not compared here, because the verification has
+  // already checked the issuer that the discovery returned.
   if (!hasIssuer && issuer !== "" && claims.iss !== issuer) {
     return `${failure}square/go-jose/jwt: validation failed, invalid issuer claim (iss)`;
   }

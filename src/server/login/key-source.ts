@@ -110,8 +110,8 @@ export async function fetchKeys(platform: LoginPlatform, source: Source): Promis
 }
 
 /**
- * Compares the lengths in base64. The time of a verification grows with the modulus and the
- * exponent.
+ * Returns whether the exponent and the modulus of a key are within their limits, by their lengths
+ * in base64. The time of a verification grows with both.
  */
 const isSmallKey = (jwk: unknown): jwk is JWK =>
   isRecord(jwk) && textOf(jwk["e"]).length <= 8 && textOf(jwk["n"]).length * 6 <= RSA_MAX_BITS + 16;

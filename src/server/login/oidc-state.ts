@@ -21,7 +21,7 @@ import type { LoginPlatform } from "./auth-method-type.ts";
 const OidcState = struct("", {
   RedirectURI: text(),
   ClientNonce: text(),
-  /** The provider repeats it in the ID token. */
+  /** A value that the provider repeats in the ID token, which ties that token to this login. */
   Nonce: text(),
   Meta: map(text()),
   ExpiresMs: int(),

@@ -10,7 +10,10 @@ import { tryParseJson } from "./jws.ts";
 
 const LIMITS = { timeoutMs: 10_000, bodyMaxBytes: 256 * 1024 };
 const DOCUMENT_MAX_AGE_MS = 5 * 60_000;
-/** Logins continue for this time while the provider does not respond. */
+/**
+ * The maximum age at which a cached document is still used while its provider does not respond, so
+ * that logins continue.
+ */
 const OUTAGE_MAX_MS = 60 * 60_000;
 
 export interface ProviderRequest extends Pick<TextRequest, "url" | "headers" | "body"> {

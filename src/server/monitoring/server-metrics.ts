@@ -39,7 +39,10 @@ export class ServerMetrics {
     return this.#lastRestoreMs;
   }
 
-  /** The samples of writes have no value while the disk hangs. */
+  /**
+   * How long the oldest unfinished write to the log has been running. It shows a hung disk, which
+   * the timings of completed writes cannot.
+   */
   get pendingWriteAgeMs(): number {
     const [oldest] = this.#pendingWrites;
     return oldest === undefined ? 0 : this.#timing.clock.now() - oldest;

@@ -37,7 +37,7 @@ export interface Content {
 export interface ExportPlan {
   /** The names of the services that the peer may use, sorted. */
   readonly names: readonly string[];
-  /** The list of names comes first. */
+  /** The resources to send. The first one is the list of the exported names. */
   readonly resources: readonly Resource[];
 }
 
@@ -99,7 +99,8 @@ const serviceResource = (name: string): Resource =>
 type PeerMeta = NonNullable<CheckServiceNode["Service"]["Connect"]["PeerMeta"]>;
 
 /**
- * The peer gets each mesh gateway as a sidecar of the service.
+ * Returns the resource with the sidecars of an exported service. The peer gets each local mesh
+ * gateway as such a sidecar.
  *
  * @param PeerMeta undefined for a service outside of the mesh
  */
@@ -139,7 +140,9 @@ function peerMetaOf(
   { ServiceName: service, Protocol, Targets }: DiscoveryChain,
   { peer, ...own }: Readonly<Record<"peer" | "datacenter" | "trustDomain", string>>,
 ): PeerMeta {
-  // A mesh gateway terminates HTTP, and passes TCP on to the targets.
+  // For HTTP, the peer's proxy talks only to the mesh gateway, which terminates the connection. For
+  // TCP, the gateway passes the connection on to the targets of the chain, so their identities are
+  // needed too.
   const targets = isHttpLike(Protocol) ? [] : Object.values(Targets ?? {});
   const ids = [
     spiffeUri({ ...own, kind: "service", service }),

@@ -110,8 +110,9 @@ function importInstances(
 }
 
 /**
- * The state store frees the address with the last instance of a service, although its proxies keep
- * their copy.
+ * Returns whether an imported proxy has the virtual IP that its service has now; true for an
+ * ordinary instance. The state store frees the address with the last instance of a service,
+ * although the proxies keep their copy.
  */
 const hasCurrentVirtualIp = (
   view: ReadView,
@@ -208,8 +209,9 @@ function importRoots(view: ReadView, peering: Peering, bytes: Uint8Array): Comma
     throw refused("the trust bundle has no certificate authority, or an invalid name");
   }
 
-  // The datacenters of a federation share their roots. With other ones, the peer could issue the
-  // certificates of local services.
+  // A peer may have this cluster's trust domain only if it also has this cluster's roots, as the
+  // datacenters of a federation do. With other roots, the peer could issue certificates for local
+  // services.
   const own = view.ca.publicRoots();
   const isOwn = (pem: string): boolean =>
     own.Roots?.some(({ RootCert }) => RootCert.trim() === pem.trim()) === true;

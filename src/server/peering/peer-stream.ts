@@ -167,8 +167,8 @@ export class PeerStream {
   }
 
   /**
-   * Waits for the peer to end the stream. It could otherwise fail to send, and miss the last
-   * message.
+   * Ends the sending side, and waits for the peer to end the stream. If the stream were closed at
+   * once, a send of the peer could fail, and the peer would miss the last message.
    */
   #finish(): void {
     const { clock } = this.#server.platform;

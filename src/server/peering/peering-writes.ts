@@ -44,7 +44,10 @@ const PEER_NAME = /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/;
  */
 const EXCHANGE_WITHIN_MS = 4000;
 const EXCHANGE_RETRY_MS = 150;
-/** The peer can be waiting for a leader. */
+/**
+ * The timeout of one request for the stream's secret. It is long, because the peer can be waiting
+ * for a leader.
+ */
 const EXCHANGE_TIMEOUT_MS = 10_000;
 
 type Secrets = Partial<SecretsWriteRequest>;
@@ -79,7 +82,9 @@ export function toTimestamp(wallMs: number): Timestamp {
 
 const digestOf = (secret: string): Buffer => createHash("sha256").update(secret).digest();
 
-/** Takes the same time for all wrong secrets. */
+/**
+ * Returns whether the given secret is the known one. It takes the same time for all wrong secrets.
+ */
 export const isSecret = (known: string | undefined, given: string): boolean =>
   Boolean(known) && timingSafeEqual(digestOf(known ?? ""), digestOf(given));
 
@@ -213,7 +218,9 @@ async function establish(
     Remote: { ...token.Remote, Locality: token.Remote.Locality ?? undefined },
   };
   const gateways = gatewaysToDial(server.store.view());
-  // Mesh gateways have routes only to stored peers. Otherwise, an invalid token changes nothing.
+  // Mesh gateways have routes only to stored peers, so with gateways the peering is stored first,
+  // and restored after a failure. Without gateways nothing is stored yet, so an invalid token
+  // changes nothing.
   const restore = gateways.length > 0 ? await writeRoute(server, peering) : undefined;
   let Secret: string;
   try {

@@ -32,9 +32,9 @@ const RESTORE_FACTOR = 1.1;
 const ADVICE = "give the servers more memory, or raise limits.storage_max_bytes";
 
 /**
- * Returns by how much each leader lets denials exceed the quota, and maintenance checks by the same
- * amount. Without this overdraft, an operator could not take access or traffic away. Tests: "a full
- * storage accepts %s", with a denial or a maintenance.
+ * Returns the overdraft: how many bytes beyond the quota each leader accepts for denials (writes
+ * that take access away), and again for maintenance checks. Without it, an operator could not take
+ * access or traffic away. Tests: "a full storage accepts %s", with a denial or a maintenance.
  */
 const overdraftMaxOf = (quotaBytes: number): number => Math.max(0.01 * quotaBytes, 65_536);
 /**
@@ -81,7 +81,7 @@ export class StorageQuota {
    * data that they replace, so that large updates in flight do not block the reserve.
    */
   #pendingGrowthBytes = 0;
-  /** The overdraft that denials have used. */
+  /** The bytes beyond the quota that this leader has accepted for writes that take access away. */
   #denialBytes = 0;
 
   constructor(options: StorageQuotaOptions) {

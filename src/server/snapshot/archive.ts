@@ -149,8 +149,9 @@ async function* decompress(
   }
   const bytes = pipeline(
     Readable.from(source.readRest(head), { objectMode: false }),
-    // Without a queue, the end follows the last bytes separately. Their output then precedes the
-    // error of a truncated archive.
+    // `writableHighWaterMark: 1` keeps zlib from queuing input, so it gets the last bytes and the
+    // end of the stream separately. The output of those bytes then precedes the error of a
+    // truncated archive.
     createGunzip({ chunkSize: PART_BYTES, writableHighWaterMark: 1 } as ZlibOptions),
     () => {},
   );
@@ -327,8 +328,8 @@ function decodeMeta(bytes: Uint8Array): SnapshotMetaJson {
 }
 
 /**
- * The log continues after the index of a restored snapshot. A million writes per second need nine
- * years to reach this.
+ * The highest Raft index that a snapshot may have, because the log continues after the index of a
+ * restored snapshot. A million writes per second need nine years to reach it.
  */
 const INDEX_MAX = 2 ** 48;
 

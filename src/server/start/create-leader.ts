@@ -77,7 +77,8 @@ export function createLeader(setup: ServerSetup, options: LeaderOptions): Leader
     initialAutopilot: initialAutopilot(config),
     createInitialAcls: () => routines.createInitialAcls(),
     bootstrapMesh: async () => {
-      // A new cluster never writes the table of Consul 1.8. Other migrations do not delay the
+      // Migrate the intentions at once if there are none, so that a new cluster never writes the
+      // table of Consul 1.8. A migration with records runs later, so that it does not delay the
       // leader.
       if (store.view().intentions.legacyRecords().length === 0) await migrate();
       if (ca !== undefined) await enableVirtualIps({ store, gates, apply });

@@ -262,7 +262,10 @@ export function createWrites(
     metrics.timeApply((command, stamp) => consensus.apply(command, stamp)),
   );
   const tracked = config.acl.enabled ? pendingOwners.track(timed) : timed;
-  /** The commands of one millisecond share a look at the servers. */
+  /**
+   * Caches for one millisecond whether commands get stamps, because the feature gate examines all
+   * servers.
+   */
   let gate = { wallMs: NaN, isOpen: false };
   const apply: Writes["apply"] = (
     command,

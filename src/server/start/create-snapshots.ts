@@ -56,7 +56,8 @@ export function createSnapshots(
       try {
         quota.requireRoomForState(sizeBytes);
       } catch (error) {
-        // A restore that another agent has forwarded leaves this one through no dispatcher.
+        // Log the exceeded limit here, because a restore that another agent has forwarded passes no
+        // other code on this server that would log it.
         limitLog.report(error, "snapshot restore");
         throw error;
       }

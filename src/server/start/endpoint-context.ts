@@ -172,7 +172,8 @@ async function verifyReplicas(
     try {
       return await rpc.call(leader, "Operator.Verify", { Datacenter: config.datacenter, Token });
     } catch (error) {
-      // If the leader has failed, this server compares the others.
+      // If the leader is unreachable, this server runs the verification itself. Other errors go to
+      // the caller.
       if (outcomeOf(error) === undefined) throw error;
     }
   }

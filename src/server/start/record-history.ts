@@ -63,7 +63,10 @@ export function recordHistory(setup: ServerSetup, store: Store, consensus: Conse
   return history;
 }
 
-/** Deletes the changes that this leader has applied, on all servers. Those of Consul have none. */
+/**
+ * Deletes the history on all servers, up to the index that this leader has applied. Servers that
+ * run Consul have no history.
+ */
 export async function purgeServers(
   { config, lookup, self }: ServerSetup,
   { consensus, history }: Readonly<{ consensus: Consensus; history: History }>,

@@ -256,7 +256,8 @@ function readChunkMap(from: MsgpackReader, state: Map<bigint, Map<number, ChunkI
     for (let sequence = 0; sequence < count; sequence += 1) {
       if (from.takeNil()) continue;
       const chunk = CHUNK_INFO_CODEC.read(from);
-      // Writing such a chunk would change its position, or never end.
+      // Refuse a chunk whose numbers contradict its place in the list. Writing it to the next
+      // snapshot would change its position, or never end.
       if (chunk.SequenceNum !== sequence || chunk.NumChunks !== count) {
         throw malformed(
           `number ${chunk.SequenceNum} of ${chunk.NumChunks} at position ${sequence} of ${count}`,

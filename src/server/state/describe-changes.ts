@@ -75,8 +75,9 @@ export const NAME_MAX_CHARS = 500;
 const SHORT_TTL_MS = 3_600_000;
 
 /**
- * The tables of ACL objects, with the start of their names and the field with the rest. The keys of
- * tokens are their secrets.
+ * The tables of ACL objects, each with the two parts of an object's name in the history: a fixed
+ * word, and the field that follows it. The table's key is not used, because the key of a token is
+ * its secret.
  */
 const ACL_TABLES = [
   ["aclTokens", "token", "AccessorID"],
@@ -153,7 +154,10 @@ function describeKey(
   });
 }
 
-/** A lock is not a part of the value. */
+/**
+ * Returns whether two versions of a key have the same value and flags, and both or neither expire.
+ * A change of the lock does not count.
+ */
 const hasSameValue = (before: DirEntry, after: DirEntry): boolean =>
   before.Flags === after.Flags &&
   (before.ExpiresAt === undefined) === (after.ExpiresAt === undefined) &&
@@ -234,7 +238,10 @@ export function eventOf(
   return { Kind, Action, Name: shortened(name), IsRecursive: false, previous: undefined, details };
 }
 
-/** Copies the part, which would keep the whole text in memory. */
+/**
+ * Truncates a text to `NAME_MAX_CHARS`. The part is copied, because a slice would keep the whole
+ * text in memory.
+ */
 const shortened = (text: string): string =>
   text.length <= NAME_MAX_CHARS ? text : copyOf(text.slice(0, NAME_MAX_CHARS));
 const copyOf = (part: string): string => Buffer.from(part, "utf16le").toString("utf16le");
@@ -259,7 +266,10 @@ function describeService({ before, after }: Versions<ServiceRecord>): readonly R
   return [eventOf("service", actionOf({ before, after }), instance.ID, details)];
 }
 
-/** The output of a check can be megabytes of spaces. */
+/**
+ * Returns the start of a check's output, or else of its notes. The text is cut first, because an
+ * output can be megabytes of spaces.
+ */
 const outputOf = ({ Output, Notes }: HealthCheck): string =>
   copyOf(
     (Output || Notes)
@@ -269,15 +279,16 @@ const outputOf = ({ Output, Notes }: HealthCheck): string =>
   );
 
 /**
- * Omits a new output of the same status, a passing check that comes or goes, and the first result
- * of a new service or node.
+ * Describes the change of a check's status. It omits a new output with the same status, a passing
+ * check that is added or removed, and the first result of a new service or node.
  */
 function describeCheck(
   tables: Tables,
   index: number,
   { before, after }: Versions<HealthCheck>,
 ): readonly RecordedChange[] {
-  // The readers of the new service must not get the status that it had for the old one.
+  // A check that has moved to another service counts as deleted and created. Otherwise a caller
+  // that may read only the new service would learn the status that the check had for the old one.
   if (before !== undefined && after !== undefined && before.ServiceName !== after.ServiceName) {
     return [
       ...describeCheck(tables, index, { before, after: undefined }),
@@ -335,7 +346,7 @@ const settingsOf = (record: OpaqueRecord): OpaqueRecord => ({
   Hash: null,
 });
 
-/** Returns the action by the name of the source. */
+/** Returns the action of each source in a `service-intentions` entry, by the name of the source. */
 function sourcesOf(record: OpaqueRecord | undefined): ReadonlyMap<string, string> {
   const entry = record && (decodeStoredEntry(record) as ServiceIntentions);
   return new Map(

@@ -52,7 +52,8 @@ export const shortenKey = (key: string): string =>
  */
 export const shortNodeKeyOf = (node: string): string => {
   const name = foldCase(node);
-  // The space ends the name. A hash needs none, and has none, so the two forms cannot collide.
+  // A short name is followed by a space, which marks its end. A long name is replaced by its hash,
+  // which contains no space, so the two forms cannot collide.
   return name.length < SHORT_KEY_MAX_CHARS ? `${name} ` : hashOfName(name);
 };
 const hashOfName = cacheRecentTexts((name) => shortenKey(`${name} `));

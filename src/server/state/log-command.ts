@@ -193,7 +193,8 @@ export const applyCommand = (tx: WriteTx, { type, body }: Command): ApplyValue =
  * shrinks.
  */
 export function storageDemandsOf(given: Command, tables: Tables): readonly demand.StorageDemand[] {
-  // The sizes of equal records are equal only if both were decoded from the log.
+  // Encode and decode the command first. The stored records were decoded from the log, and an equal
+  // record has the same estimated size only if it was decoded too.
   const { type, body } =
     given.type === "KVS" ? given : (decodeCommand(encodeCommand(given)) ?? given);
   const { demands } = COMMANDS[type] as CommandRow<unknown>;

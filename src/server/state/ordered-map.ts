@@ -168,7 +168,8 @@ export class OrderedMap<V> {
       const isPrefix = startsWith(rest, key);
       if (isPrefix) yield next;
       if (rest === "" || key === "") return;
-      // Other prefixes are not longer than what both have in common.
+      // Any further key that is a prefix of the text is no longer than the common prefix of `key`
+      // and `rest`, so the search continues there.
       const commonLength = isPrefix ? key.length - 1 : commonLengthOf(key, rest);
       rest = rest.slice(0, Math.min(commonLength, rest.length - 1));
       next = this.#tree.getPairOrNextLower(rest);
@@ -202,7 +203,7 @@ export class OrderedSet<R> {
   delete(record: R): void {
     this.#tree.delete(record);
   }
-  /** Deletes neighbors together, which takes a fraction of the time. */
+  /** Deletes the records. Adjacent records are deleted together, which is much faster. */
   deleteAll(records: readonly R[]): void {
     deleteFromTree(this.#tree, records, this.#compare);
   }
@@ -243,7 +244,8 @@ function findPlain<V>(tree: Tree<V>, key: string): V | undefined {
 }
 
 /**
- * Finds the end of each run of neighbors first: `deleteRange` visits all nodes between its bounds.
+ * Deletes keys from a tree, with one `deleteRange` for each run of adjacent keys. It finds the end
+ * of each run first, because `deleteRange` visits all nodes between its bounds.
  */
 function deleteFromTree<K, V>(tree: Tree<V, K>, keys: readonly K[], compare: Compare<K>): void {
   if (keys.length <= 2) {

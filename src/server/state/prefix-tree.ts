@@ -41,7 +41,7 @@ function matchingChild<V>(node: PrefixNode<V>, text: string): PrefixNode<V> | un
   return text.slice(start, child.prefix.length) === child.prefix.slice(start) ? child : undefined;
 }
 
-/** A slice would keep the whole text in memory. */
+/** Copies a slice of a text, because the slice would keep the whole text in memory. */
 const copyOf = (slice: string): string => JSON.parse(JSON.stringify(slice)) as string;
 
 export class PrefixTree<V> {

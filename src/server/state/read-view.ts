@@ -111,7 +111,7 @@ const SEPARATE_DEPENDENCIES_MAX = 64;
 export class ReadView extends IndexView {
   readonly #tables: Tables;
   readonly #dependencies = new Set<string>();
-  /** The views that `ofPeer` has returned, by the folded name of the peer. */
+  /** The views that `ofPeer` has returned, by the name of the peer in lower case. */
   #peers: Map<string, ReadView> | undefined;
   /**
    * Size of the copies that a read has made of stored records. It adds to the size of the cached
@@ -195,7 +195,8 @@ export class ReadView extends IndexView {
     this.#dependencies.add(dependency.row(indexRow.nodes));
     const found: Node[] = [];
     const prefix = foldCase(nameOrId);
-    // The duration must not tell whether further digits match a hidden node.
+    // Scan by the first two digits only, so that the duration of the lookup does not tell whether
+    // further digits match a node that the caller may not read.
     this.#tables.nodes.index("byId").forPrefix(prefix.slice(0, 2), (node, id) => {
       if (isReadable(node.Node) && id.startsWith(prefix)) found.push(node);
       return found.length < 2;

@@ -74,7 +74,7 @@ export function sizeOfEntry(entry: DirEntry): number {
   return ENTRY_BYTES + sizeOfText(Session) + (Value === null ? 0 : VIEW_BYTES + Value.length);
 }
 
-/** The nodes of a B-tree are about half full. */
+/** The memory of one entry in a B-tree, whose nodes are about half full. */
 const TREE_ENTRY_BYTES = 4 * SLOT_BYTES;
 
 /** Returns the size of an entry in a table or an index, without its record. */

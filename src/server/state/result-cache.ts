@@ -239,7 +239,8 @@ export class ResultCache {
   }
 
   #rotate(): void {
-    // The entries that are left are smaller than the result that did not fit.
+    // Finish dropping the oldest generation. This is little work, because its remaining entries are
+    // together smaller than the result that did not fit.
     while (this.#dropNext());
     this.#dropping = this.#old;
     this.#droppingBytes = this.#oldBytes;

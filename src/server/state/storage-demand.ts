@@ -153,7 +153,8 @@ export const ofRegistration: StorageRule<model.RegisterRequest> = (request, tabl
   const view = new ReadView(tables).ofPeer(PeerName);
   const use = PeerName ? "data" : "cluster";
   return [
-    // Also with `SkipNodeUpdate`: the command creates the node again if a pending one deletes it.
+    // The node counts even with `SkipNodeUpdate`, because the command creates the node again if a
+    // pending command deletes it.
     { use, bytes: growthOf(nodeOf(request), view.node(Node)) },
     { use, bytes: Service === null ? 0 : growthOfService(Node, Service, view) },
     ...[Check ?? [], Checks ?? []].flat().flatMap((check) => demandsOfCheck(check, view, use)),
@@ -258,7 +259,7 @@ export function ofIntention(body: OpaqueRecord, tables: Tables): readonly Storag
 const useOfIntentions = (next: unknown, known: unknown): Use =>
   countAllows(next) <= countAllows(known) ? "denial" : "cluster";
 
-/** Counts the sources and permissions that allow. */
+/** Counts the sources and permissions of an intention or entry whose `Action` is `allow`. */
 function countAllows(value: unknown): number {
   if (typeof value !== "object" || value === null) return 0;
   const { Action, Sources, Permissions } = value as Readonly<Record<string, unknown>>;

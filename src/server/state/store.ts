@@ -71,7 +71,10 @@ const CACHE_STATE_MULTIPLE = 4;
 
 export class Store {
   readonly #tables: Tables;
-  /** The storage quota sums their sizes after each command. */
+  /**
+   * All tables as a list, which is kept because the storage quota sums their sizes after each
+   * command.
+   */
   #listed: ReturnType<typeof listTables>;
   readonly #values = new ValueArena();
   readonly #watches = new WatchRegistry();

@@ -156,8 +156,8 @@ const SERVICES: TableRow<ServiceRecord, "byName" | "byMesh" | "byAddress", strin
   ],
 };
 /**
- * Kinds of the properties of instances: how many have a name and a kind, a name and a tag, or a
- * name and a long list of tags, as JSON.
+ * The kinds of properties by which the table counts instances: a service name together with a kind,
+ * with a tag, or with a long list of tags as JSON.
  */
 export const counted = { kind: "kind", tag: "tag", tagList: "list of tags" };
 /**
@@ -410,9 +410,9 @@ export interface Tables extends NamedTables {
   /** Consul's index table: the index of the last change by the name of the row (`indexRow`). */
   readonly indexes: OrderedMap<number>;
   /**
-   * The catalogs that were imported from other clusters, by the peer's folded name. Each has only
-   * nodes, services, checks and their indexes. No read of the tables above can return an imported
-   * record.
+   * The catalogs that were imported from other clusters, by the peer's name in lower case. Each has
+   * only nodes, services, checks and their indexes. No read of the tables above can return an
+   * imported record.
    */
   readonly imported: Map<string, Tables>;
 }

@@ -57,7 +57,7 @@ export function concerns(
 }
 
 /**
- * The caller may wait at each step.
+ * Builds the report in steps. The generator yields between them, so that the caller can pause.
  *
  * @param authorizer undefined if access control is disabled
  */
@@ -100,7 +100,7 @@ class ReportBuilder {
    * lowercase.
    */
   readonly #latest = new Map<string, Row>();
-  /** The lengths of the names of the subjects `prefix …`. */
+  /** The lengths of all key prefixes that have a row, that is, a subject such as `prefix app/`. */
   readonly #prefixLengths = new Set<number>();
   /**
    * The items of the report, each with its last use. A key is the JSON of a `Use`, or for the
@@ -322,8 +322,8 @@ class ReportBuilder {
         | undefined;
       if (key === undefined) return;
       const group = keyGroupOf(key);
-      // Continues at the end of a folder. Only keys with the greatest character follow there, and
-      // they are visited one by one.
+      // Skip the rest of a folder by continuing after its name plus the greatest character. Only
+      // keys that begin with that text follow in the folder, and they are visited one by one.
       const isFolder = key !== group;
       after = isFolder && !key.startsWith(`${group}\u{10FFFF}`) ? `${group}\u{10FFFF}` : key;
       if (group === previous || this.#viewer.subject(`key ${group}`) === HIDDEN) continue;

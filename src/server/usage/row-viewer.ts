@@ -47,12 +47,16 @@ export class RowViewer {
   agent(agent: string): string {
     const [kind, name] = kindAndName(agent);
     if (kind === "node") return this.node(name);
-    // An address, or a row without an agent, can stand for any node.
+    // An address, or a row without an agent, can stand for any node, so it is shown only to a
+    // caller that may read all nodes.
     if (this.#authorizer?.allowsAll("node", "read") === false) return HIDDEN;
     return name || (agent === MANY ? "(many)" : "(unknown)");
   }
 
-  /** Returns the name in a subject. */
+  /**
+   * Returns the name in a subject, such as `web` for `service web`, as far as the caller may see
+   * it.
+   */
   subject(subject: string): string {
     const [kind, name] = kindAndName(subject);
     if (kind === "other") return "(others)";

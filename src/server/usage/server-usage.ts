@@ -250,7 +250,8 @@ export class ServerUsage implements AsyncDisposable {
     this.#stopped.abort();
     if (!wasRunning || !this.#isEnabled || this.#path === undefined) return;
     const stop = async (): Promise<void> => {
-      // A save that is in progress lacks the last rows, so it must not see this state.
+      // Mark the run as saved only after a save in progress has encoded the table. That save lacks
+      // the last rows, so it must not contain the mark.
       await this.#tableLoops.run(async () =>
         this.#runs.add({ ...this.#run, seenMs: this.#nowMs, state: "saved" }),
       );
@@ -382,7 +383,8 @@ export class ServerUsage implements AsyncDisposable {
       else this.#runs.merge(decodeTable(text).summary, "without rows");
       this.#copied?.add(server.id);
     } catch (error) {
-      // The server may be starting or stopping. A report says so if it stays unreachable.
+      // The server may be starting or stopping, so it is informed again later. A report names the
+      // server if it stays unreachable.
       if (!isUnknownMethod(error)) return !this.#informed.delete(server.id);
       this.#noteSilent(server);
     }
@@ -436,7 +438,8 @@ export class ServerUsage implements AsyncDisposable {
   async #save(): Promise<boolean> {
     if (!this.#isEnabled) return false;
     if (this.#path !== undefined) return this.#write(await this.#encode(ALL_ROWS));
-    // A waiting call needs a bit for each of its days.
+    // Nothing is written without a file. The waiting calls are still recorded again, because a call
+    // that waits for days must count as a use on each of them.
     await this.#tableLoops.run(() => this.#pace(this.recorder.recordWaiting()));
     return true;
   }

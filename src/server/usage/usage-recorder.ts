@@ -22,8 +22,8 @@ const LOCAL_SOURCES: ReadonlySet<string> = new Set(["", "127.0.0.1", "::1"]);
 type Caller = Pick<ResolvedToken, "accessor"> & { readonly authorizer?: Authorizer };
 const WITHOUT_ACLS: Caller = { accessor: "" };
 /**
- * A secondary datacenter without token replication would have to ask the primary one for each
- * accessor.
+ * The caller of every call in a secondary datacenter without token replication. Its tokens are not
+ * told apart, because the server would have to ask the primary datacenter for each accessor.
  */
 const UNRESOLVED: Caller = { accessor: MANY };
 
@@ -48,13 +48,15 @@ interface UsageRecorderOptions {
 
 export class UsageRecorder implements UsageSink {
   /**
-   * The rows of the calls that wait now have this `watchRound`. Rows from other servers have 0 or
-   * 1.
+   * The number of the current round; `recordWaiting` starts the next one. The rows of the calls
+   * that are waiting now have it as their `watchRound`. Rows from other servers have 0 or 1.
    */
   round = 2;
   readonly #options: UsageRecorderOptions;
   readonly #waiting = new Set<UsingCall>();
-  /** The members that are alive, as the agents of rows, by their IP address. */
+  /**
+   * The live members at each IP address, in the form `node NAME` that rows have for their agent.
+   */
   readonly #agents = new Map<string, readonly string[]>();
   readonly #ownAgent: string;
 
@@ -113,7 +115,8 @@ export class UsageRecorder implements UsageSink {
     if (isLocal && !isDenied) {
       for (const subject of call.subjects) {
         if (subject === "") continue;
-        // A prepared query can lead to another service each time, and a visit has its own row.
+        // Only a plain call can renew an existing row. A prepared query can lead to another service
+        // each time, and a visit in the web UI has a row of its own.
         const isPlain = !call.isVisit && !subject.startsWith("query ");
         const use = isPlain ? table.find(accessor, agent, subject) : undefined;
         const isKnown = use !== undefined && this.#renew(call, use, subject, authorizer);

@@ -1,5 +1,6 @@
 /**
- * The last uses, in bounded memory: one row for each token, agent and subject.
+ * The table behind `rollcall usage`: when each token last used a subject (a service, key or
+ * prepared query) through each agent. It has one row for each such combination, in bounded memory.
  *
  * The table never deletes a use. It merges rows into ones that say less: the agents of a token into
  * `MANY`, and its subjects into "other service", "other key" and "other query". So each token keeps
@@ -31,8 +32,8 @@ const TOKEN_BYTES = 1024;
  */
 const MERGED_RATIO = 0.95;
 /**
- * The part of the share in which deleted tokens keep their own rows. Logins create and delete
- * tokens all the time.
+ * The fraction of the table's memory in which deleted tokens keep their own rows. It is limited,
+ * because logins create and delete tokens all the time.
  */
 const DELETED_RATIO = 0.25;
 
@@ -95,8 +96,8 @@ const withoutDetails = (row: Row): Row => ({
 });
 
 /**
- * A part of a text would keep the whole request in memory. The copy is no slice either, because V8
- * compares slices slowly.
+ * Copies a text, because a slice of a request would keep the whole request in memory. The copy is
+ * not a slice of another text either, because V8 compares slices slowly.
  */
 const copyOf = (text: string): string => JSON.parse(JSON.stringify(text)) as string;
 
@@ -186,8 +187,8 @@ export class UsageTable {
   }
 
   /**
-   * Starts with the token that has the most rows, so that one caller cannot displace the rows of
-   * another.
+   * Frees memory by merging rows. It starts with the token whose rows use the most memory, so that
+   * one caller cannot displace the rows of another.
    */
   #mergeLargest(): void {
     const sizeOf = (accessor = ""): number => this.#tokens.get(accessor)?.sizeBytes ?? 0;

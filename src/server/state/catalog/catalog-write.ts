@@ -216,7 +216,8 @@ export function setGatewayAddresses(
     const others = Object.fromEntries(given.filter(([tag]) => !isGatewayVirtualIpTag(tag)));
     const updated = { ...Service, TaggedAddresses: { ...others, ...addresses } };
     if (sameRecord(Service, updated)) continue;
-    // Consul's copy has no nil list or map, so the next registration without one is a change.
+    // Consul stores a copy with empty `Tags` and `Meta` in place of nil. So does this store, so
+    // that both count the next registration without these fields as a change.
     putInstance(tx, Node, { ...updated, Tags: Service.Tags ?? [], Meta: Service.Meta ?? {} });
   }
 }
@@ -351,8 +352,8 @@ function invalidateCheck(tx: WriteTx, check: HealthCheck): void {
  * change of these affects all its services.
  */
 function bumpServicesOfNode(tx: WriteTx, node: string): void {
-  // Once per command, which can change thousands of checks. Services that it adds later have its
-  // index anyway.
+  // Do this only once for each node in a command, because one command can change thousands of
+  // checks. Services that the command adds later get its index anyway.
   if (tx.nodesWithBumpedServices.has(foldCase(node))) return;
   tx.nodesWithBumpedServices.add(foldCase(node));
   for (const { Service } of tx.tables.services.rows.values(joinKey(foldCase(node), ""))) {

@@ -20,8 +20,8 @@ export function deletesMisspelledInstance(tx: WriteTx): boolean {
   if (tx.local.tables.systemMetadata.size === 0) return false;
   if (!tx.changes.some(({ table, next }) => table === services && next === undefined)) return false;
   const instances = recordsBefore<ServiceRecord>(tx, services);
-  // After a change of a node or of its own checks, Consul creates the events from the remaining
-  // instances.
+  // After a change of a node or of the node's own checks, Consul creates its events from the
+  // remaining instances. It does not look the deleted instance up then, and so does not abort.
   const changedNodes = new Set(
     [...recordsBefore(tx, nodes)].flatMap(([key, node]) => ((node ?? nodes.get(key)) ? [key] : [])),
   );

@@ -69,7 +69,7 @@ export class CopiedTags {
     const writes = catalogWritesOf(command);
     if (writes.every(({ checks }) => checks.length === 0)) return NONE;
 
-    // A check can also copy from a service of its own command.
+    // A check can also copy the tags of a service that the same command registers.
     const own = new CopiedTags();
     own.countPending(command, 1);
     return writes.flatMap((write) => {

@@ -31,8 +31,9 @@ function putQuery(tx: WriteTx, query: PreparedQuery): void {
   const { preparedQueries, sessions } = tx.tables;
   if (query.ID === "") throw refused("Missing Query ID");
   const existing = preparedQueries.get(foldCase(query.ID));
-  // A Rollcall leader has validated the template before, in the language of its version. All
-  // servers must keep what it has stored.
+  // Only a command without a stamp is validated here. A stamp shows that a Rollcall leader has
+  // already validated the template, with the template language of its own version, and all servers
+  // must store what that leader has accepted.
   if (isTemplate(query) && !tx.isStamped) requireValidTemplate(query);
   requireUniqueName(tx, query);
   requireQuerySession(query, (id) => sessions.get(foldCase(id)) !== undefined);

@@ -65,7 +65,8 @@ function setRootsAndConfig(tx: WriteTx, request: OpaqueRecord): boolean {
   const config = getRecord(request, "Config");
   const areRootsSet = setCaRoots(tx, request);
   if (!hasLegacyKey(tx, config)) return compareAndSetCaConfig(tx, config, tx.index);
-  // Consul 1.8 stores the next index, and its later commands have that as their condition.
+  // Consul 1.8 stores the configuration with the command's index plus 1, and its later commands
+  // expect that value in their compare-and-set.
   return areRootsSet && compareAndSetCaConfig(tx, config, tx.index + 1);
 }
 

@@ -64,7 +64,10 @@ export class ConfigEntryView {
     return this.#decodeAll("");
   }
 
-  /** Returns the view of Consul's state machine, which derives no entries. */
+  /**
+   * Returns a view with only the stored entries, as Consul's state machine sees them. It lacks the
+   * `service-intentions` entries that are derived from the table of Consul 1.8.
+   */
   withoutDerived(): ConfigEntryView {
     return new ConfigEntryView(this.#table, undefined, this.#addDependency);
   }

@@ -87,7 +87,10 @@ export class IntentionView {
     return named && fromLegacyIntention(toLegacyIntention(named));
   }
 
-  /** Prefers the source whose name has the same case. */
+  /**
+   * Returns the intention with this source and destination, ignoring upper and lower case. Of
+   * several, it prefers the one whose source is spelled exactly as given.
+   */
   findExact(
     names: Pick<Intention, "SourcePeer" | "SourceName" | "DestinationName">,
   ): Intention | undefined {

@@ -174,14 +174,15 @@ export function assignVirtualIpsOfEntry(
   if (replaced === undefined) return linkedAddresses(tx, entry);
   if (linksOf(replaced) === linksOf(entry)) return undefined;
   const addresses = linkedAddresses(tx, entry);
-  // Consul counts the instances of the gateway as instances of its earlier services.
+  // While the gateway has instances, no address is freed, because Consul counts these as instances
+  // of the services that the gateway had before.
   const gatewayKey = joinKey(foldCase(getText(entry, "Name")), "");
   if (tx.tables.services.index("byName").hasPrefix(gatewayKey)) return addresses;
   for (const name of linkedNamesOf(replaced)) {
     const isInMesh = tx.tables.services.index("byMesh").hasPrefix(joinKey(foldCase(name), ""));
     if (!Object.hasOwn(addresses, gatewayVirtualIpTag(name)) && !isInMesh) {
-      // Consul takes the entry in another spelling for another gateway, which still needs the
-      // address.
+      // If the name of the entry changes in upper and lower case, Consul treats the replaced entry
+      // as another gateway, which still needs the address.
       if (getText(replaced, "Name") === getText(entry, "Name")) {
         releaseVirtualIp(tx, name, { replaced });
       }

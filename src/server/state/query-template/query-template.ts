@@ -67,7 +67,8 @@ export function requireValidTemplate(query: PreparedQuery): void {
     compileAndTry(query);
   } catch (error) {
     if (!(error instanceof LimitError)) throw error;
-    // The limit may be that of the regular expression, and the texts can still be invalid.
+    // The exceeded limit may be that of the regular expression, while the texts are invalid too. So
+    // validate them again without the regular expression.
     const Template = { ...query.Template, Regexp: "" };
     if (query.Template.Regexp !== "") requireValidTemplate({ ...query, Template });
   }

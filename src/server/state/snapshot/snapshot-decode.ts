@@ -146,7 +146,8 @@ export class RecordStream {
   }
 
   push(slice: Uint8Array): void {
-    // The reader is faster if it gets no Buffers besides plain arrays.
+    // Convert the slice to a plain Uint8Array, because the reader is slower if it gets both Buffers
+    // and plain arrays.
     this.#parts.push(viewOf(slice, 0));
     this.#partsBytes += slice.length;
   }

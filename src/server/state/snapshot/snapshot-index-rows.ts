@@ -9,8 +9,8 @@ import { indexRow, tablesOfPeer, type Tables } from "../tables.ts";
 const OF_PEER = /^peer\.([^:]*):(.*)$/s;
 const OF_CATALOG = /^(nodes$|services$|checks$|service\.|service_kind\.|service_last_extinction$)/;
 /**
- * The store does not update these rows, so it must not write them back: a Consul server derives
- * them from the records.
+ * Matches the index rows that the store does not update. It must not write them back into a
+ * snapshot, so that a Consul server derives them from the records.
  */
 const DERIVED =
   /^(node\.|node_last_extinction$|kind_service_names|mesh-topology$|service-virtual-ips\.)/;

@@ -10,7 +10,7 @@ import {
 } from "../model/index.ts";
 import type { AclAccess, Rule, RuleLevel } from "./policy-rules.ts";
 
-/** A higher rank includes the lower ones. */
+/** The rank of each level of access. A higher rank includes the lower ones. */
 export const RANKS: Readonly<Record<RuleLevel, number>> = { deny: 0, read: 1, list: 2, write: 3 };
 
 /** A rule with the policy that contains it. */

@@ -17,7 +17,7 @@ export interface PolicyRecords {
   role(id: string): AclRole | undefined;
 }
 
-/** Counts as the length of the rules of an identity or a templated policy. */
+/** The length that the rules of an identity or a templated policy count as, in characters. */
 const IDENTITY_CHARS = 100;
 
 /**

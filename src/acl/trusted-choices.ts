@@ -60,7 +60,7 @@ interface CertificateNames {
  * kind of write has chosen, where `false` stands for none.
  */
 interface Row<Value> {
-  /** The caller needs `write` on it. */
+  /** The resource on which the caller needs `write`. */
   readonly needs: AclResource;
   readonly service?: (service: Registration) => readonly (Value | false)[];
   readonly entry?: (entry: ConfigEntry) => readonly (Value | false)[];

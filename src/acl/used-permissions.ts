@@ -191,7 +191,10 @@ function strongest(a: NameRule, b: NameRule): NameRule {
   return { ...a, level, ...(intentions === undefined ? {} : { intentions }) };
 }
 
-/** Names without a path segment, as those of services, are folded only at depth 0. */
+/**
+ * Returns a prefix rule for the first `keyDepth` path segments of a rule's name. A name with fewer
+ * slashes keeps its rule, so the names of services are only replaced at depth 0.
+ */
 function foldRule(rule: NameRule, keyDepth: number): NameRule {
   let end = 0;
   for (let depth = 0; depth < keyDepth; depth++) {

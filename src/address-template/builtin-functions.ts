@@ -16,7 +16,7 @@ import {
 } from "./template-value.ts";
 
 export const BUILTIN_FUNCTIONS: TemplateFunctions = {
-  // The caller passes no argument after the one that decides.
+  // The caller stops evaluating at the argument that decides, so the last argument is the result.
   and: (args) => required(args.at(-1)),
   or: (args) => required(args.at(-1)),
   not: defineFunction([asAny], (value) => !isTrue(value)),

@@ -86,7 +86,7 @@ function listAddresses(all: Addresses): string {
 }
 
 function asAddresses(value: Value): Addresses {
-  // No function returns another list.
+  // The cast is safe, because all lists that template functions return are lists of addresses.
   if (isList(value)) return value as Addresses;
   throw templateError(`expected a list of addresses, got ${describeKind(value)}`);
 }

@@ -31,7 +31,7 @@ export class AgentTasks implements Disposable {
   readonly #options: AgentTasksOptions;
   readonly #closed = new AbortController();
   #isRunning = false;
-  /** Whether there was another query since the last request to the leader. */
+  /** Whether another gossip query has arrived since the last request to the leader. */
   #isNotified = false;
 
   constructor(options: AgentTasksOptions) {

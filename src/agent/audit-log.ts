@@ -25,8 +25,8 @@ const TEXT_MAX_CHARS = 1024;
  */
 const TEXT_MIN_CHARS = 64;
 /**
- * The records of requests that anybody can send, in units: 1 MiB at once, and then less than 9 MB a
- * day.
+ * The rate limit for the records of requests that anybody can send, in units of `UNIT_BYTES`: 1 MiB
+ * at once, and then less than 9 MB a day.
  */
 const UNPRIVILEGED_RATE = { perSecond: 0.1, burst: 1024 };
 const UNIT_BYTES = 1024;
@@ -73,7 +73,9 @@ export async function openAuditLog(
       const time = formatTime(timeAt(platform.clock.wallMs()));
       const header = { id: createUuid(random.bytes(16)), time, omittedCount };
       let line = formatRecord(request, header, RECORD_MAX_BYTES);
-      // A limited record is cut to the units that its caller gets.
+      // The record of an unprivileged request costs one unit of the rate limit for each
+      // `UNIT_BYTES`. If the caller gets too few units, the record is shortened to the size that
+      // they cover.
       const dueBytes = isLimited ? Buffer.byteLength(line) : 0;
       let paidBytes = UNIT_BYTES;
       while (paidBytes < dueBytes && takeUnit()) paidBytes += UNIT_BYTES;
@@ -104,8 +106,8 @@ function isUnprivileged(
 type RecordHeader = Readonly<{ id: string; time: string; omittedCount: number }>;
 
 /**
- * Cuts texts before it omits objects, so that long names cannot hide the other keys of a
- * transaction.
+ * Returns the JSON line of a request, shortened towards `maxBytes`. It shortens texts before it
+ * omits objects, so that long names cannot hide the other keys of a transaction.
  */
 function formatRecord(request: AuditedRequest, header: RecordHeader, maxBytes: number): string {
   for (let [maxChars, objectsMax] = [TEXT_MAX_CHARS, OBJECTS_MAX]; ;) {
@@ -153,7 +155,10 @@ const toEvent = (
   },
 });
 
-/** Omits empty fields, but not the name of a key: a recursive delete of "" deletes all keys. */
+/**
+ * Returns the fields of an object for its audit record. It omits empty fields, except for a key,
+ * because a recursive delete of the key "" deletes all keys.
+ */
 const toFields = (object: AuditedObject) =>
   Object.fromEntries(
     Object.entries<string | undefined>({ ...object }).flatMap(([field, text = ""]) =>

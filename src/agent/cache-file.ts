@@ -105,7 +105,8 @@ export class CacheFile implements SavedResults, AsyncDisposable {
     const from = new MsgpackReader(Buffer.from(record.Reply, "base64"));
     const ageMs = this.#options.platform.clock.wallMs() - record.CurrentAt;
     try {
-      // Decoded each time, as the reply of a server is: no budget has the memory to keep it.
+      // The reply is decoded on each call, like a reply from a server, because no memory budget
+      // covers a decoded copy.
       return { reply: decodeReply(encodingOf(query), from, query.args), ageMs };
     } catch (error) {
       this.#warn("A result in the saved agent cache is invalid", error);
@@ -243,7 +244,8 @@ const encodingOf = ({ method }: CachedQuery) => METHODS[method] as Encoding<unkn
 function encode(result: CachedResult): string {
   const { args, reply: codec } = encodingOf(result);
   const given = result.last.reply as { readonly meta?: object };
-  // This time differs in each reply. It would make an unchanged result a change.
+  // `LastContactMs` differs in each reply. It is set to 0, so that an unchanged result has an
+  // unchanged encoding.
   const reply = given.meta ? { ...given, meta: { ...given.meta, LastContactMs: 0 } } : given;
   const wire = codec.toWire?.(reply, args.toWire(result.args, "")) ?? reply;
   return Buffer.from(codec.codec.encode(wire)).toString("base64");

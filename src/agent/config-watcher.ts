@@ -15,7 +15,7 @@ export interface ConfigWatcherOptions {
   readonly reload: () => Promise<void>;
 }
 
-/** Runs until it is disposed. */
+/** Reloads the configuration whenever its files change, until the result is disposed. */
 export function watchConfig(options: ConfigWatcherOptions): Disposable {
   const stopped = new AbortController();
   void compareUntil(stopped.signal, options);

@@ -43,7 +43,10 @@ export interface DebugConfigOptions {
   readonly version: string;
 }
 
-/** Secrets are replaced by "hidden", also empty ones. Names are sorted, as Go prints a map. */
+/**
+ * Returns `DebugConfig` of `/v1/agent/self`. Secrets are replaced by "hidden", even empty ones.
+ * Names are sorted, as Go prints a map.
+ */
 export function effectiveConfig({
   config,
   debugConfig,

@@ -10,7 +10,10 @@ import type {
 } from "../rpc/index.ts";
 import { useOfRpc, type UsageSink } from "../top/index.ts";
 
-/** The names are joined once, because V8 would copy and hash a new text for each lookup. */
+/**
+ * Returns the names of the metrics of a lookup. They are joined only once, because V8 would
+ * otherwise copy and hash a new text for each lookup.
+ */
 const metricNamesOf = (prefix: string) => ({
   query: `${prefix}.query`,
   queryTags: `${prefix}.query-tags`,

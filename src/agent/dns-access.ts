@@ -16,7 +16,10 @@ import { describeToken } from "./describe-token.ts";
  */
 const INTERVAL_MS = 60_000;
 const RETRY_MS = 10_000;
-/** The initial tokens reach the other servers shortly after the first election. */
+/**
+ * The number of refusals in a row after which the DNS token is reported as invalid. One is not
+ * enough, because the initial tokens reach the other servers shortly after the first election.
+ */
 const ATTEMPTS_MAX = 3;
 
 export interface DnsAccess {

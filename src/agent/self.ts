@@ -119,7 +119,8 @@ function readStats(options: SelfOptions): Record<string, Record<string, string>>
             server: false,
           }),
         }),
-    // A section of its own, and not named `version`: scripts search the output for that word.
+    // Rollcall's version is in a section of its own, under the key `release`, because scripts
+    // search the output for the word `version`.
     rollcall: toStrings({
       release: VERSION,
       ...(role.kind === "server" && conditionStats(role.consensus)),

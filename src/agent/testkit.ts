@@ -62,7 +62,7 @@ export const CHECK_UPDATE_INTERVAL_MS = 300_000;
 
 export interface LocalAgentOptions {
   readonly scripts?: boolean;
-  /** Reads `state`: pass both or neither. */
+  /** The local state that `store` reads. Pass both or neither. */
   readonly state?: LocalState;
   readonly store?: RegistrationStore;
   readonly defaultToken?: string;

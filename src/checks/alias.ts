@@ -33,7 +33,7 @@ const ALIAS_PREFIX_MAX_CHARS = 1_024;
  */
 const FAILURES_BEFORE_CRITICAL = 2;
 const RETRY_MAX_MS = 60_000;
-/** Prevents a busy loop when blocking queries return at once. */
+/** The pause between blocking queries, which prevents a busy loop when they return at once. */
 const QUERY_PAUSE_MS = 100;
 
 export interface AliasTarget {
@@ -131,8 +131,8 @@ const QUOTE_START = "Aliased check ";
 const QUOTES_MAX = 5;
 
 /**
- * Aliases in a cycle add a quote in each round. Without a limit, they would change their outputs
- * hundreds of times.
+ * Limits how many outputs an output quotes within each other. Aliases in a cycle add a quote in
+ * each round, and without a limit would change their outputs hundreds of times.
  */
 const cutQuotes = (output: string): string =>
   output.split(QUOTE_START, QUOTES_MAX).join(QUOTE_START);

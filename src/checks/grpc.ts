@@ -15,7 +15,7 @@ import { limitResponse } from "./http2-session.ts";
 
 export const GRPC_HEALTH_PATH = "/grpc.health.v1.Health/Check";
 const STATUS_NAMES = ["UNKNOWN", "SERVING", "NOT_SERVING", "SERVICE_UNKNOWN"];
-/** A response has two bytes. */
+/** The size limit of a response. A usual response has only two bytes. */
 const responseMaxBytes = 64 * 1024;
 
 export function startGrpc(context: CheckContext): RunningCheck {

@@ -16,7 +16,10 @@ import { RunLimit } from "./run-limit.ts";
  * on a circle at this distance always fall into the largest gap.
  */
 const GOLDEN_SECTION = (Math.sqrt(5) - 1) / 2;
-/** Runs are at most half of this early or late: a fortieth of the shortest interval. */
+/**
+ * The length of a timer bucket. A run is at most half of this early or late, which is a fortieth of
+ * the shortest interval.
+ */
 export const BUCKET_MS = 50;
 
 /** The runs that share a timer. */

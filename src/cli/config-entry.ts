@@ -62,7 +62,7 @@ const FIXED_NAMES: Readonly<Record<string, string>> = { mesh: "mesh", "proxy-def
 const nameOf = ({ Kind, Name }: Pick<ConfigEntry, "Kind" | "Name">): string =>
   FIXED_NAMES[Kind] ?? Name;
 
-/** Omits the empty fields that Consul 1.8 would refuse. */
+/** Returns an entry as JSON, without the empty fields that Consul 1.8 would refuse. */
 function encodeEntry(entry: ConfigEntry): string {
   const schema = ENTRY_JSON[entry.Kind as ConfigEntryKind] as FieldSchema;
   const fields = Object.entries(schema.properties ?? {}).map(

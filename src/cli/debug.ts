@@ -171,7 +171,8 @@ async function recordIntervals({ context, api, plan, record, stop }: Recording):
     return record(file, api.fetchBytes({ method: "GET", path, query, signal: stop }));
   };
   const ended = new AbortController();
-  // Each handles its error immediately: the agent can stop before the end.
+  // Each recording handles its own error immediately, because the agent can stop long before the
+  // recordings are awaited.
   const recordings = [
     profile("profile.prof", "profile", durationMs),
     profile("trace.out", "trace", intervalMs),

@@ -81,7 +81,7 @@ Usage: rollcall members [options]
         })
         .then(decodeMembers),
     );
-    // An agent is always a member itself.
+    // An agent is always a member itself, so an empty list means that ACLs have hidden all members.
     if (all?.length === 0 && !flags.has("filter")) {
       context.stderr("The token may read no member. It needs node:read.\n");
     }
@@ -109,7 +109,7 @@ Usage: rollcall members [options]
   },
 };
 
-/** The columns that Consul lacks. An empty one is left out. */
+/** The columns that Consul lacks. A column that is empty for all members is left out. */
 const OWN_COLUMNS = {
   Rollcall: (member: Member): string => tag(member, ROLLCALL_TAG),
   Problem: (member: Member): string => {

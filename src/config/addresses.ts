@@ -68,8 +68,8 @@ function listenerAddresses(expand: AddressSettings) {
   const addressesOf = (key: AddressKey): string[] => {
     const own = expand.addresses(key, "ip or socket");
     if (own.length > 0) return own;
-    // Consul uses all of `client_addr` if a template finds nothing, which opens the port to
-    // networks that it should exclude.
+    // If a template finds no address, use only the loopback addresses of `client_addr`. Consul uses
+    // all of them, which opens the port to networks that the template should exclude.
     return expand.hasTemplate(key) ? clientAddrs.filter(isLoopbackIp) : clientAddrs;
   };
 

@@ -54,7 +54,7 @@ export function deriveAcl(settings: Settings, errors: string[]): AclConfig {
     enableKeyListPolicy: settings.flag(
       keyOf("acl.enable_key_list_policy", "acl_enable_key_list_policy"),
     ),
-    // The token of Consul before 1.4 enables the replication too.
+    // `acl_replication_token`, the key that Consul had before 1.4, also enables the replication.
     enableTokenReplication: settings.has(replicationKey)
       ? settings.flag(replicationKey)
       : settings.has("acl_replication_token"),

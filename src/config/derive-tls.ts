@@ -119,7 +119,7 @@ function verifiesIncoming(settings: Settings, block: Block): boolean {
   // The keys of Consul 1.8 never applied to the gRPC port.
   if (block === "grpc") return key.startsWith("tls.") && settings.flag(key);
   if (key.startsWith(`tls.${block}.`)) return settings.flag(key);
-  // Its keys for one port can turn the verification on, but not off.
+  // Consul 1.8's keys for a single port can turn the verification on, but not off.
   const narrower = block === "https" ? "verify_incoming_https" : "verify_incoming_rpc";
   return settings.flag(narrower) || settings.flag(key);
 }

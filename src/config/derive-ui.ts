@@ -62,7 +62,8 @@ function headerOf(block: Plain, findings: Diagnostics): MetricsProxy["headers"] 
     ...others
   } = Object.fromEntries(fields.map(([key, one]) => [key.toLowerCase(), one]));
   const isName = typeof name === "string" && /^[\w!#$%&'*+.^`|~-]+$/.test(name);
-  // The error of a request with such a value would show it to the caller.
+  // Refuse other characters here, because a request with such a header would fail, and its error
+  // would show the value to the caller.
   const isValue = typeof value === "string" && /^[\t\x20-\x7e]*$/.test(value);
   if (isName && isValue && Object.keys(others).length === 0) return [{ name, value }];
   findings.errors.push(

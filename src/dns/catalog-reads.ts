@@ -173,7 +173,8 @@ export function cachingDelegate(
 
 function controlOf(method: MethodName, maxAgeMs: number): CacheControl {
   if (maxAgeMs > 0) return { maxAgeMs, staleIfErrorMs: 0 };
-  // Only blocking queries refresh results. Consul returns the first result of a prepared query for
-  // as long as clients ask for it.
+  // The cache refreshes only the results of methods that can block, so the results of other methods
+  // expire at once. Consul instead returns the first result of a prepared query for as long as
+  // clients ask for it.
   return { maxAgeMs: METHODS[method].canBlock ? Infinity : 0, staleIfErrorMs: Infinity };
 }

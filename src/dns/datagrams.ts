@@ -66,7 +66,8 @@ export async function serveDatagrams(
 ): Promise<AsyncDisposable> {
   const { network, clock } = options;
   if (local.host !== "0.0.0.0" && local.host !== "::") return serveAddress(local, options);
-  // Fails if another program uses the port, which binding a shared socket would not.
+  // Bind an exclusive socket, and close it again, only to find out whether another program uses the
+  // port. Binding the shared sockets below would succeed in that case.
   const exclusive = await network.bindDatagram(local, () => {});
   await exclusive[Symbol.asyncDispose]();
   const { port } = exclusive.address;

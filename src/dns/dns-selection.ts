@@ -16,7 +16,9 @@ import { subdomainOf, zoneAt, type Reply } from "./reply.ts";
 import { parseSettings } from "./settings.ts";
 import { limitsOf, selectAnswers } from "./truncate.ts";
 
-/** The default of resolvers since DNS Flag Day 2020, which avoids fragmentation. */
+/**
+ * The UDP size that resolvers announce by default since DNS Flag Day 2020. It avoids fragmentation.
+ */
 const EDNS_USUAL_BYTES = 1232;
 const OPT_BYTES = 11;
 /** The number of answers that are compiled. It is more than fit into `EDNS_USUAL_BYTES`. */
@@ -43,7 +45,10 @@ interface Selected {
   readonly limit: string;
 }
 
-/** Replaces the random numbers, which keeps the order of the catalog. */
+/**
+ * A replacement for the random number generator, with which the answers keep the order of the
+ * catalog.
+ */
 const inCatalogOrder = (): number => 0;
 
 export function dnsSelection({ nodes, excluded, config }: DnsSelectionInput): DnsSelection {

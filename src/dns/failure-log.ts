@@ -7,7 +7,10 @@ import { RepeatLimit, type Clock, type LogFields } from "../platform/index.ts";
 
 const INTERVAL_MS = 1000;
 
-/** Adds the stack if the error is not a `RollcallError`, because that is a bug. */
+/**
+ * Logs a failure. It adds the stack if the error is not a `RollcallError`, because such an error is
+ * a bug.
+ */
 export type ReportFailure = (message: string, error: unknown, fields?: LogFields) => void;
 
 export function createFailureReporter(

@@ -54,7 +54,8 @@ export class ReverseLookup {
   }
 
   /**
-   * Compares text, as Consul does, so it finds only addresses that are registered in Go's notation.
+   * Returns the name of a service with this address. It compares text, as Consul does, so it finds
+   * only addresses that are registered in Go's notation.
    */
   async #serviceAt(
     delegate: Delegate,

@@ -280,7 +280,10 @@ interface SrvTarget {
   readonly nodeName: Name | undefined;
 }
 
-/** Omits repeated targets, and instances without a valid name. */
+/**
+ * Returns at most `max` targets for SRV records. It omits repeated targets, and instances without a
+ * valid name.
+ */
 function srvTargets(
   nodes: readonly CheckServiceNode[],
   question: ServiceQuestion,

@@ -6,7 +6,10 @@ import { reply, subdomainOf, toAnswer, type Reply, type Zone } from "./reply.ts"
 import { shuffleStep, type RandomInt } from "./shuffle.ts";
 
 const NAME_SERVERS_MAX = 3;
-/** Resolvers cannot look up other node names, so those nodes are not used as name servers. */
+/**
+ * Matches the node names that resolvers can look up. Servers with other names are not listed as
+ * name servers.
+ */
 const VALID_NODE_NAME = /^[A-Za-z0-9-]+$/;
 
 export function zoneReply(

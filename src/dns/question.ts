@@ -82,7 +82,10 @@ function parseScope(labels: readonly string[]): Scope | undefined {
 }
 const SCOPE_KEYS: ReadonlySet<string> = new Set(["dc", "peer", "port"]);
 
-/** A keyword without a name is an empty non-terminal. */
+/**
+ * Wraps a parser of names, so that it gets the scope in the labels after the keyword. A keyword
+ * without a name is an empty non-terminal: a name that exists, but has no records.
+ */
 const inScope =
   (parse: (name: readonly string[], scope: Scope) => Lookup): LookupParser =>
   (name, suffix) => {

@@ -6,7 +6,7 @@
  */
 import { findSharedSuffix, type Name } from "./names.ts";
 
-/** The question follows the header. */
+/** The offset of the question in a message, directly after the header. */
 export const QUESTION_OFFSET = 12;
 export const CLASS_IN = 1;
 

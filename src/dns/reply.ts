@@ -29,7 +29,10 @@ export interface Reply {
    */
   readonly additional: readonly ResourceRecord[];
   readonly order: "random" | "fixed";
-  /** Applies to all transports. Omitting answers beyond this limit does not set the TC flag. */
+  /**
+   * The maximum number of answers, on all transports. Omitting answers beyond this limit does not
+   * set the TC flag.
+   */
   readonly answerMax: number;
   /** Whether `udp_answer_limit` applies over UDP. */
   readonly usesUdpAnswerLimit: boolean;

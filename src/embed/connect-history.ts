@@ -7,7 +7,8 @@ export function connectHistory(fetch: Runtime["fetch"], clock: Clock): Client["h
   const runtime: Runtime = {
     fetch,
     nowMs: () => clock.now(),
-    // Only spreads the pauses between retries.
+    // A constant is enough, because the history client only uses `random` to spread the pauses
+    // between retries.
     random: () => 0,
     after: (delayMs, fire) => {
       const timer = clock.after(delayMs, fire);

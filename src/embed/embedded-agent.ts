@@ -238,7 +238,7 @@ async function freePorts(
       listeners.use(await network.bindDatagram({ host, port }, () => {}));
       ports.push(port);
     } catch {
-      // In use for UDP.
+      // The port is in use for UDP, so the loop tries another one.
     }
   }
   return ports;

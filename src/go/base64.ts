@@ -46,7 +46,7 @@ export function tryDecodeBase64(
   let sextets = 0;
   let to = ((wholeEnd - start) / 4) * 3;
   let at = wholeEnd;
-  // Each character of the last group but the first completes a byte.
+  // In the last group, each character after the first completes one byte.
   for (let shift = 2; to < bytes.length; at++, to++, shift += 2) {
     sextets |= sextetAt(text, at) | sextetAt(text, at + 1);
     bytes[to] = (sextetAt(text, at) << shift) | (sextetAt(text, at + 1) >> (6 - shift));

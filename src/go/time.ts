@@ -56,7 +56,8 @@ export function parseTime(text: string): GoTime | undefined {
     .slice(1, 7)
     .map(Number);
   const days = daysUntil(year, month, day);
-  // An impossible date, such as February 30, would be one of the next month.
+  // Refuse an impossible date, such as February 30, which `daysUntil` turns into a day of the next
+  // month.
   if (formatDate(days) !== text.slice(0, 10)) return undefined;
   const [fraction = "", sign, zoneHour = "0", zoneMinute = "0"] = parts.slice(7);
   const offset = (sign === "-" ? -1 : 1) * (Number(zoneHour) * 60 + Number(zoneMinute));

@@ -67,8 +67,8 @@ export class GossipRounds implements Disposable {
     const isTarget = ({ member, changedAt }: Entry): boolean => {
       if (member.name === self) return false;
       const stateAgeMs = startedAt - changedAt;
-      // Also a member that left, unlike memberlist: if the message was forged, the member must
-      // learn of it to refute.
+      // Unlike memberlist, also gossip to a member that has recently left. If the leave message was
+      // forged, the member must receive it in order to refute it.
       return isPresent(member) || stateAgeMs <= profile.gossipToTheDeadMs;
     };
     let sentCount = 0;

@@ -27,7 +27,10 @@ export interface Entry {
   changedAt: Instant;
 }
 
-/** Features depend on the maximum protocol version of a member, not on the current one. */
+/**
+ * The protocol versions from which members support TCP pings, nacks and checksums. They are
+ * compared with a member's maximum version, not with its current one.
+ */
 export const TCP_PING_PROTOCOL = 3;
 export const NACK_PROTOCOL = 4;
 export const CRC_PROTOCOL = 5;

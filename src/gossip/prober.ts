@@ -180,7 +180,8 @@ export class Prober implements Disposable {
     const { packets, membership, source } = this.#options;
     const body = { SeqNo: number, Node: target.name, ...source };
     const ping: GossipMessage = { kind: "ping", body };
-    // Broadcasts have a transmit limit: do not use it up on a member that does not respond.
+    // Only the first ping to an alive member carries broadcasts. They have a transmit limit, which
+    // must not be used up on a member that does not respond.
     if (target.state === "alive" && numbers.length === 1) {
       packets.send(addressOf(target), ping);
       return;
@@ -196,7 +197,8 @@ export class Prober implements Disposable {
     const { target } = probe;
     logger.debug(`memberlist: Failed UDP ping: ${target.name} (timeout reached)`);
     const [first = 0] = probe.numbers;
-    // A number of their own tells the acks of other members from a late one of the target.
+    // The indirect pings get a sequence number of their own, which distinguishes the acks that
+    // other members relay from a late direct ack of the target.
     const number = this.#expectAck(probe, () => this.#end(probe, "acked indirectly")) ?? first;
     const self = membership.local.name;
     const helpers = membership.table.pickRandom(profile.indirectChecks, ({ member }) => {

@@ -27,7 +27,8 @@ export function createReceiveFailureLog(
   clock: Pick<Clock, "now">,
 ): LogReceiveFailure {
   const limit = new RepeatLimit(clock);
-  // Each name has its own limit of records, so forged senders do not displace those of the pool.
+  // Each named logger has its own rate limit, so the records about forged senders do not displace
+  // the other records of the pool.
   const mismatches = logger.named("memberlist");
   return (kind, error, { host: from }) => {
     const reason = messageOf(error);

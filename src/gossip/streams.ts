@@ -228,7 +228,8 @@ export class Streams {
       }
       throw error;
     }
-    // The sender has the key of its request, but maybe not our primary one.
+    // Encrypt the reply with the key of the request, because the sender may not have this node's
+    // primary key.
     const key = wrapPolicy.primary && (request.key ?? wrapPolicy.primary);
     const { bytes, afterReply } = await schedule(() => {
       const { reply, afterReply } = onMessage(request.message) ?? {};

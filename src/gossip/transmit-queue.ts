@@ -219,8 +219,8 @@ class TransmitTier {
 }
 
 /**
- * Searches from the end with doubling steps: a list can have thousands of messages, and most IDs
- * are recent.
+ * Returns the position of an ID in a sorted list. It searches from the end with doubling steps,
+ * because a list can have thousands of messages, and most IDs are recent.
  */
 function indexOfId(list: readonly QueuedMessage[], id: number): number {
   const isBefore = (other: QueuedMessage): boolean => other.id < id;

@@ -22,7 +22,10 @@ const LABEL_HEADER_BYTES = 2;
 const ENCRYPTION_BYTES = ENCRYPTION_BYTES_MAX[1];
 /** The size from which a stream is compressed. Shorter messages do not get smaller. */
 const COMPRESS_FROM_BYTES = 100;
-/** Afterwards the member may have the primary key. If not, it says so at the next ping over TCP. */
+/**
+ * The time for which messages to a member use another key than the primary one. Afterwards the
+ * member may have the primary key. If not, the next ping over TCP shows that.
+ */
 const OTHER_KEY_MS = 60_000;
 const OTHER_KEYS_MAX = 1024;
 

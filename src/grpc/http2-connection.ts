@@ -162,7 +162,8 @@ export class Http2Connection {
       at = PREFACE.length;
       if (!PREFACE.equals(bytes.subarray(0, at))) throw violation("invalid preface");
       this.#hasPreface = true;
-      // Only now, so that one write also contains the acknowledgment of the client's settings.
+      // Send the server's settings only after the preface, so that the same write also contains the
+      // acknowledgment of the client's settings.
       const settings = Buffer.concat([
         setting(SETTING.maxStreams, this.#options.streamsMax),
         setting(SETTING.maxHeaderBytes, HEADERS_MAX_BYTES),

@@ -126,7 +126,8 @@ export class ServerCall implements Call, StreamHandler {
     if (this.#isAccepted || !this.#stream.isOpen) return;
     this.#isAccepted = true;
     this.#owner.countAccepted(1);
-    // Another client, since callers without a token can have the same address.
+    // Move the call's memory to an account for accepted calls, because callers without a token can
+    // have the same address, and would share the account otherwise.
     const { sizeBytes } = this.#account;
     this.#account[Symbol.dispose]();
     this.#account = this.#openAccount(`${this.from} (accepted)`);

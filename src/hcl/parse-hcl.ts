@@ -222,7 +222,7 @@ class Parser {
     try {
       return parse();
     } catch (error) {
-      // Only once: otherwise the text grows with the square of the depth.
+      // Add the context only once. Otherwise the error text grows with the square of the depth.
       if (!(error instanceof RollcallError) || error.message.includes(context)) throw error;
       throw parseError(position, `${context}: ${error.message}`);
     }

@@ -88,7 +88,8 @@ export function sidecarText(service: string, proxies: readonly Instance[]): stri
 export function uncheckedText(instances: readonly Instance[]): string {
   const count = instances.filter(
     ({ status, record: { Checks, Service } }) =>
-      // The leader checks the servers through gossip.
+      // The service `consul` needs no check of its own, because the leader checks the servers
+      // through gossip.
       Service.Service !== "consul" &&
       (status === "passing" || status === "none") &&
       !Checks?.some(({ ServiceID }) => ServiceID === Service.ID),

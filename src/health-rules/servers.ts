@@ -64,8 +64,8 @@ export function noLeaderTitle(servers: readonly ServerMember[]): string {
   const reachable = servers.filter(({ isReachable }) => isReachable).length;
   const quorum = Math.floor(servers.length / 2) + 1;
   if (servers.length === 0) return "No leader: this agent knows no server";
-  // An election may be running, but Raft uses another port than gossip, and a server can be unable
-  // to vote.
+  // Gossip reaches a quorum, so the title names no cause. An election may be running, but Raft uses
+  // another port than gossip, and a server can be unable to vote.
   if (reachable >= quorum) {
     return `No leader, although gossip reaches ${reachable} of ${count(servers.length)}`;
   }

@@ -66,7 +66,8 @@ export async function roundTrip(
 ): Promise<HttpResponse> {
   disableParserPool();
   const stream = repairResponse(connection);
-  // The request reports errors. Later ones do not matter, but need a listener.
+  // `sendRequest` reports the errors of the stream. Later errors do not matter, but Node would
+  // throw them without a listener.
   stream.on("error", () => {});
   const onAbort = (): void => void stream.destroy();
   options.signal.addEventListener("abort", onAbort);

@@ -9,8 +9,8 @@ import type { Exchange } from "./connection/exchange.ts";
 import type { HttpContext } from "./local-agent.ts";
 
 /**
- * Programs such as `nc` close their side right after the request, and still read the response.
- * Their writes have this time.
+ * The time before a write is aborted because its client has closed its side. Programs such as `nc`
+ * close their side right after the request, and still read the response.
  */
 const GRACE_MS = 200;
 

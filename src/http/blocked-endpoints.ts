@@ -25,7 +25,7 @@ const PATHS_OF_CHANGES: Readonly<Record<Exclude<ChangeKind, "key">, readonly str
   leader: ["status/leader"],
   snapshot: [],
 };
-/** Makes the same changes as the endpoints below, at another agent. */
+/** The path of the endpoint that makes the changes of `AGENT_CHANGES` at another agent. */
 const OTHER_AGENT = "/v1/internal/ui/agent/";
 const AGENT_CHANGES: readonly string[] = [
   "/v1/agent/maintenance",

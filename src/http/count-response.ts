@@ -26,7 +26,8 @@ export const responseCounter =
   (recorder: CallRecorder, route: Route, { peer, method }: Exchange, request?: HttpRequest) =>
   (status: number, sizeBytes: number, isPiece = false): void => {
     if (!recorder.isRecording) return;
-    // The routes of an agent have IDs of services, to which no rule of a policy applies.
+    // The paths below `/v1/agent/` contain IDs instead of names. ACL rules apply only to names, so
+    // these requests are counted without a subject.
     const hasName = (route.parameter ?? "") in RESOURCES && !route.prefix.startsWith("/v1/agent/");
     const resource = RESOURCES[route.parameter as keyof typeof RESOURCES];
     recorder.count({

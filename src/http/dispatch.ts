@@ -218,7 +218,8 @@ export class Dispatcher {
     options: ResponseOptions,
   ): Promise<void> {
     const code = error instanceof RollcallError ? error.code : undefined;
-    // The body is too large, or too many others are. Nothing is written yet.
+    // The response body is too large, or too many other large bodies are in memory. Nothing has
+    // been written yet, so the client can still get an error response.
     if (error instanceof LimitError) {
       return writeResponse(logged.exchange, this.#errorResponse(error, logged, []), options);
     }

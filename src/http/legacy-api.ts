@@ -28,7 +28,7 @@ interface ApiChange {
 interface ErrorChange {
   /** Matches the text of the error that a handler throws. */
   readonly text: RegExp;
-  /** Replaces that part; default: the text stays the same. */
+  /** The replacement for the part that `text` matches. By default, the text stays the same. */
   readonly legacyText?: string;
   /** The paths to which the change applies. By default, it applies to all. */
   readonly path?: RegExp;

@@ -87,7 +87,10 @@ interface Requested {
 export interface MaintenanceOptions extends Requested {
   readonly enable: boolean;
   readonly reason: string;
-  /** Writes the maintenance check to the catalog. "": the agent's default token. */
+  /**
+   * The token with which the maintenance check is written to the catalog; "" for the agent's
+   * default token.
+   */
   readonly token: string;
 }
 

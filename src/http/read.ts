@@ -26,7 +26,9 @@ const CONSISTENCY_LEVELS = {
   consistent: "consistent",
 } as const;
 
-/** Tells that a list has no entries that the token may not read. */
+/**
+ * The header that tells a client that entries which its token may not read are left out of a list.
+ */
 const FILTERED_HEADERS = ["X-Consul-Results-Filtered-By-Acls", "true"] as const;
 
 export function indexHeaders(meta: QueryMeta): string[] {

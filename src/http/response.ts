@@ -39,7 +39,10 @@ export type Pause = () => Promise<void> | undefined;
  * calls it.
  */
 export type LargeEncoding = (pause: Pause) => Promise<Encoded>;
-/** A promise means that another thread compresses the body. */
+/**
+ * The result of encoding a body: the bytes, a promise while another thread compresses them, or a
+ * function that encodes a large body in portions.
+ */
 type Encoding = Encoded | Promise<Encoded> | LargeEncoding;
 
 export interface Body {
@@ -357,8 +360,8 @@ class CachedBody implements Body {
         (variant & GZIP) !== 0 && encoding.sizeBytes > GZIP_ASYNC_MIN_BYTES;
       return isCompressionSkipped ? encoding : this.#store(variant, encoding, cache);
     }
-    // Several clients can wait for it. The next one starts again if the first has disconnected, or
-    // the cache was cleared.
+    // Several clients can wait for this large encoding. Each uses the stored result if there is
+    // one, and encodes again if the first client has disconnected, or the cache was cleared.
     return (this.#variants[variant] = async (pause: Pause) => {
       const stored = cache?.get(this, variant) ?? this.#variants[variant];
       if (stored !== undefined && typeof stored !== "function") return stored;

@@ -118,7 +118,8 @@ export function respondWithoutRoute(
 ): void {
   const isCurrent = http.apiCompatibility === "current";
   const home = textBody(isCurrent ? UI_DISABLED : "Consul Agent");
-  // An enabled UI has routes for all of its paths.
+  // An enabled UI has routes for all of its paths, so a path of the UI arrives here only if the UI
+  // is disabled.
   const isOfUi = isCurrent && `${path}/`.startsWith(ui.contentPath) && !path.startsWith("/v1/");
   let response = respond(home, [], path === "/" ? 200 : 404);
   if (path !== "/" && !isOfUi) response = missingPath(path, http.apiCompatibility);

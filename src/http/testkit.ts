@@ -300,7 +300,7 @@ export interface WireResponse {
   readonly status: number;
   /** The headers, in the order and the letter case in which they were received. */
   readonly headers: ReadonlyArray<readonly [name: string, value: string]>;
-  /** Decompressed, one character per byte. */
+  /** The decompressed body, with one character per byte. */
   readonly body: string;
 }
 

@@ -120,7 +120,8 @@ const CLOSE_OBJECT = 0x7d;
  * @throws {LimitError}
  */
 export function checkJsonValues(json: Uint8Array): void {
-  // Each element has a character and a comma.
+  // Each element takes at least one character and a comma, so a text this short cannot exceed the
+  // limit.
   if (json.length <= 2 * ELEMENTS_PER_LIST) return;
   let valueCount = 1;
   /**

@@ -87,7 +87,7 @@ export class StreamMemory {
 
   #close(account: Account): false {
     if (!this.#stream.destroyed) account.exceeded();
-    // The "close" event follows later.
+    // Release the memory now, because the stream's "close" event only follows later.
     account[Symbol.dispose]();
     this.#stream.destroy();
     return false;

@@ -138,7 +138,7 @@ export const toRootsMessage = (
     IntermediateCerts: root.IntermediateCerts ?? [],
     NotBefore: root.NotBefore.unixSeconds,
     NotAfter: root.NotAfter.unixSeconds,
-    // Go's zero time is before 1970.
+    // Go's zero time is before 1970, so its negative number of seconds becomes 0.
     RotatedOutAt: Math.max(0, root.RotatedOutAt?.unixSeconds ?? 0),
     RaftIndex: { CreateIndex: root.CreateIndex, ModifyIndex: root.ModifyIndex },
   })),

@@ -120,7 +120,8 @@ const COMPILERS: { readonly [K in Schema["kind"]]: (schema: Of<K>) => ValueCodec
     const fieldCount = Object.keys(zero).length;
     const readOrZero = (from: MsgpackReader): typeof zero => {
       if (!from.takeNil()) return read(from);
-      // It is encoded again with all fields, when a request is forwarded or appended to the log.
+      // Count the fields of a nil struct too, because it is encoded again with all fields when a
+      // request is forwarded or appended to the log.
       from.countOmitted(fieldCount);
       return zero;
     };
@@ -188,8 +189,8 @@ const durationCodec = valueCodec(
   },
   (into, value) => {
     const nanoseconds = BigInt(Math.round(value));
-    // As a number, the maximum is rounded up to a value out of range. Seconds that are converted
-    // can exceed both limits.
+    // Clamp the duration to 64 bits. A JavaScript number rounds the maximum up to a value out of
+    // range, and a duration that was converted from seconds can exceed either limit.
     if (nanoseconds > DURATION_MAX) into.wideInteger(DURATION_MAX);
     else into.wideInteger(nanoseconds < -DURATION_MAX ? -DURATION_MAX - 1n : nanoseconds);
   },

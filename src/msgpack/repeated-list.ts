@@ -23,7 +23,8 @@ interface EncodedList {
 
 /** Lists must not change after they were written or read. */
 export function repeatedListCodec({ zero, read, write }: ValueCodec<List>): ValueCodec<List> {
-  // Weak, so that the next full collection frees them.
+  // The last list that was read, with its bytes. The reference is weak, so that the next full
+  // garbage collection frees both.
   let lastRead: WeakRef<EncodedList> | undefined;
   /**
    * The encoded bytes of each list that was written. Keeping only the last list would not do,
@@ -38,7 +39,7 @@ export function repeatedListCodec({ zero, read, write }: ValueCodec<List>): Valu
     read: (from) => {
       const { bytes, offset } = from;
       const last = lastRead?.deref();
-      // No encoded value is the start of another one.
+      // Comparing the start is enough, because no msgpack value is a prefix of another one.
       if (last !== undefined && startsWith(bytes, offset, last.bytes)) {
         from.offset += last.bytes.length;
         return last.list;

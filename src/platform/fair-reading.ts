@@ -34,17 +34,18 @@ export function readFairly(connection: Duplex, scheduler: Scheduler, client: str
   const pauseIfBusy = (addedBytes: number): boolean => {
     const isSmall = connection.readableLength + addedBytes <= SMALL_REQUEST_BYTES;
     if (scheduler.busyMs() < (isSmall ? SMALL_REQUESTS_MS : SLICE_MS)) return false;
-    // The job would end a pause of the HTTP server.
+    // If the HTTP server has paused the connection, add no job, because the job would resume it.
     if (job !== undefined || connection.isPaused()) return true;
     pauseReading(connection, scheduler);
     job = { kind: isSmall ? "small reads" : "reads", client, run: resume };
     scheduler.add(job);
     return true;
   };
-  // A listener would be too late: the other listeners would receive the chunk too.
+  // Intercept each chunk before it is emitted. A pause in a "data" listener would be too late,
+  // because the other listeners would still receive the chunk.
   interceptPush(connection, (bytes, push) => {
     const mustWait = pauseIfBusy(bytes?.length ?? 0);
-    // False stops the reading of the socket.
+    // Returning false makes Node stop reading from the socket.
     return push(bytes) && !mustWait;
   });
   const onBuffered = (): void => {

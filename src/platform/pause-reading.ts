@@ -42,7 +42,8 @@ export function readInSlices(connection: Duplex, receive: (slice: Buffer) => voi
     if (connection.destroyed) return;
     if (bytes.length <= SLICE_BYTES) return receive(bytes);
     const slice = bytes.subarray(0, SLICE_BYTES);
-    // Other owners can pause the connection before the rest.
+    // Pause until the next microtask, and put the rest back into the stream. `receive` or other
+    // code can then pause the connection before the rest is delivered.
     pauseReading(connection, slice);
     connection.unshift(bytes.subarray(SLICE_BYTES));
     queueMicrotask(() => resumeReading(connection, slice));

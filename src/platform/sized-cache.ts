@@ -31,7 +31,7 @@ export class SizedCache<V, K = string> {
     this.#onEvicted = onEvicted;
   }
 
-  /** Counts as a use, unlike `peek`. */
+  /** Returns the value of a key. Unlike `peek`, it marks the entry as the most recently used. */
   get(key: K): V | undefined {
     const entry = this.#entries.get(key);
     if (entry?.next !== undefined && this.#order.remove(entry)) this.#order.push(entry);
@@ -50,8 +50,8 @@ export class SizedCache<V, K = string> {
   }
 
   /**
-   * Counts as a use. A value that is larger than the cache is evicted at once, and the other
-   * entries stay.
+   * Stores a value as the most recently used entry. A value that is larger than the cache is
+   * evicted at once, and the other entries stay.
    */
   set(key: K, value: V, size = 1): void {
     this.delete(key);

@@ -121,8 +121,8 @@ export async function waitAtMost(
 }
 
 /**
- * Returns work that runs on other threads, as that of WebCrypto does. A simulated clock stands
- * still meanwhile.
+ * Stops a simulated clock until `work` has settled, and returns `work`. Use it for work that runs
+ * on other threads, such as that of WebCrypto.
  */
 export function onThreads<T>(clock: Clock, work: Promise<T>): Promise<T> {
   clock.stopDuring?.(work);

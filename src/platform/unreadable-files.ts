@@ -1,6 +1,6 @@
 /**
- * A bad sector returns no wrong bytes, but the error EIO. For a file that can be replaced, both are
- * the same damage.
+ * Handles files that cannot be read. A bad sector returns the error EIO instead of wrong bytes, and
+ * for a file that can be replaced, both are the same damage.
  */
 import { errnoOf } from "./go-errors.ts";
 import type { Disk } from "./platform.ts";

@@ -29,7 +29,8 @@ export function firstRecordType(stream: Duplex, signal: AbortSignal): Promise<nu
     let neededBytes = HEADER_BYTES;
     const read = (): void => {
       const bytes = stream.read(neededBytes) as Buffer | null;
-      // At the end of the stream, it can return fewer bytes. Then the stream closes.
+      // At the end of the stream, `read` can return fewer bytes than requested. The stream then
+      // closes.
       if (bytes === null || bytes.length < neededBytes) return;
       const type = bytes.readUInt8();
       const recordBytes = HEADER_BYTES + bytes.readUInt16BE(LENGTH_OFFSET);

@@ -46,7 +46,8 @@ export function startHandshake(
   const counts = countsOf.get(scheduler) ?? new Map<string, number>();
   const othersCount = counts.get(client) ?? 0;
   countsOf.set(scheduler, counts.set(client, othersCount + 1));
-  // The only handshake of a client does not wait for a round of all clients that have many.
+  // A client's only handshake has a separate kind of job, so that it does not wait behind all the
+  // clients that have many handshakes.
   const kind = othersCount === 0 ? "single handshakes" : "handshakes";
   let isDisposed = false;
   let start: Job | undefined;

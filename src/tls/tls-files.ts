@@ -151,7 +151,7 @@ async function readPair(
   try {
     privateKey = createPrivateKey(key);
   } catch {
-    // An encrypted key too: there is nobody to ask for the passphrase.
+    // An encrypted key also fails here, because the agent cannot ask for a passphrase.
     throw fail("tls: failed to parse private key");
   }
   if (!certificate.checkPrivateKey(privateKey)) {
@@ -165,7 +165,7 @@ async function readCa(disk: Disk, path: string): Promise<string> {
   if (text === undefined) {
     throw invalidConfig(`Error loading from ${path}: open ${path}: no such file or directory`);
   }
-  // Consul prints the content of the file, which may be a private key.
+  // Unlike Consul's error, this one omits the content of the file, which may be a private key.
   if (!isParseable(text)) throw invalidConfig(`Couldn't parse PEM in ${path}`);
   return text;
 }
@@ -256,7 +256,8 @@ function cipherList(names: readonly string[], version: TlsVersion): string {
  */
 function groupList(curves: readonly string[]): string {
   try {
-    // The types are those of the oldest supported Node.
+    // Generate a key, and discard it, only to test whether this Node supports ML-KEM. The cast is
+    // needed because the type declarations are those of the oldest supported Node.
     if (curves.includes("X25519MLKEM768")) generateKeyPairSync("ml-kem-768" as "x25519");
   } catch {
     throw invalidConfig("tls_ecdh_curves: X25519MLKEM768 needs Node 24.7 or later");

@@ -60,7 +60,8 @@ export class CallRecorder {
     await pause(clock, options.query.WaitMs, signal);
     this.#recordings = this.#recordings.filter((other) => other !== recording);
     signal.throwIfAborted();
-    // The timer of an overloaded agent is late.
+    // Report the measured duration instead of `WaitMs`, because the timer of an overloaded agent
+    // fires late.
     return recording.finish(Math.max(1, Math.round(clock.now() - startedAt)));
   }
 }

@@ -89,7 +89,8 @@ export class Recording {
     const space = subject.indexOf(" ");
     const resource = subject.slice(0, space) as "key" | "service" | "node";
     const access = resource === "key" && config.acl.enableKeyListPolicy ? "list" : "read";
-    // The rule for a longer name is not known.
+    // A subject of this length may have been truncated. The rule for its full name is then unknown,
+    // so the caller needs access to all names.
     if (subject.length >= NAME_MAX_CHARS) return authorizer.allowsAll(resource, access);
     return authorizer.allows(resource, subject.slice(space + 1), access);
   }

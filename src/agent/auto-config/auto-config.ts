@@ -73,8 +73,8 @@ export async function startAutoConfig(given: AutoConfigOptions): Promise<AutoCon
       if (isChange) onChange();
       return certificateOf(next);
     },
-    // A renewal uses the certificate itself: a refused one can only be replaced after it has
-    // expired.
+    // The request for a renewal authenticates with the current certificate. So a certificate that
+    // the servers refuse can only be replaced after it has expired.
     isRefused: () => false,
     use: (issued) => tls.useAutoCertificate(issued),
     onWaiting,

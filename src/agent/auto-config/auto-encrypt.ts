@@ -58,8 +58,8 @@ function requestCertificate(
     VerifyServerHostname,
   }: SignedResponse) => {
     checkCertificate(IssuedCert.CertPEM, privateKey);
-    // Servers without ca_file send none. As in Consul, their certificates must then be of the
-    // service mesh.
+    // Servers without `ca_file` send no `ManualCARoots`. As in Consul, the agent then trusts the
+    // roots of the service mesh, which must have signed the certificates of the servers.
     const authorities = ManualCARoots?.length
       ? ManualCARoots
       : (ConnectCARoots.Roots ?? []).map(({ RootCert }) => RootCert);

@@ -21,8 +21,8 @@ import { parseValidity, type AutoCertificate } from "../../tls/index.ts";
  */
 const RETRY_MAX_MS = 60_000;
 /**
- * Retries take up to this part longer, so that agents that lost their servers together do not
- * return together.
+ * The largest share by which the pause before a retry is randomly extended, so that agents that
+ * lost their servers together do not retry together.
  */
 const RETRY_JITTER = 0.25;
 /**

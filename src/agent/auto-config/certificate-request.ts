@@ -9,7 +9,7 @@ import { messageOf, RollcallError } from "../../errors/index.ts";
 import { parseIp } from "../../go/index.ts";
 import type { Logger } from "../../platform/index.ts";
 
-/** The built-in CA replaces it by its own. */
+/** The placeholder for the trust domain in a request. The built-in CA replaces it with its own. */
 const UNKNOWN_TRUST_DOMAIN = "unknown";
 
 export interface AgentCertificateRequest {

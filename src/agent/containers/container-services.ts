@@ -221,7 +221,7 @@ function labelsOfPort(labels: ReadonlyMap<string, string>, port: number): Map<st
   ]);
 }
 
-/** A backslash before a comma makes it a part of the tag. */
+/** Splits a list of tags at its commas. A comma after a backslash is a part of the tag. */
 const tagsOf = (text: string): string[] =>
   text
     .split(/(?<!\\),/)

@@ -76,7 +76,7 @@ const EVENTS = {
 /** The engine does not know the path, for example because it has removed that container. */
 class NotFoundError extends Error {}
 
-/** Runs until it is disposed. */
+/** Keeps the agent's services in sync with the containers, until the result is disposed. */
 export function watchContainers(options: ContainerWatchOptions): Disposable {
   const stopped = new AbortController();
   void new ContainerWatch(options).run(stopped.signal);
@@ -219,8 +219,8 @@ class ContainerWatch {
   }
 
   /**
-   * Reads the agent's state, because the API and `deregister_critical_service_after` also change
-   * the services of containers.
+   * Returns whether the agent already has this service and its checks. It reads the local state,
+   * because the API and `deregister_critical_service_after` also change the services of containers.
    */
   #isRegistered(definition: ServiceDefinition): boolean {
     const { state } = this.#options;

@@ -271,7 +271,8 @@ export class AntiEntropy implements Disposable {
     ]);
     const remoteNode = services.value.NodeServices;
     await nameConflict.findOwner(node(), remoteNode?.Node, checks.value.HealthChecks);
-    // The records of the other agent must not be marked for removal.
+    // Another agent owns the node in the catalog. Stop here, because the comparison would mark that
+    // agent's services and checks for removal.
     if (nameConflict.owner !== undefined) return;
     this.#isNodeInSync = remoteNode !== null && sameNode(remoteNode.Node, node());
     if (this.#isNodeInSync) this.#isNodeRefused = false;
@@ -301,7 +302,8 @@ export class AntiEntropy implements Disposable {
     if (hasOwnToken && !this.#isNodeInSync && !this.#isClosed) await this.#registerNode(info);
 
     const { removedServices, removedChecks, unsyncedServices, unsyncedChecks } = state;
-    // A later removal can belong to a change of a service that this sync does not write.
+    // Copy the IDs now, because a removal that is marked later can belong to a change of a service
+    // that this sync does not write.
     const checksToRemove = [...removedChecks.keys()];
     for (const id of checksToRemove) {
       this.#outputTimers.get(id)?.[Symbol.dispose]();

@@ -89,8 +89,8 @@ export async function markChecks(
 }
 
 /**
- * Marks the local services and their checks that the catalog has deleted with these, because it
- * ignores the case of IDs.
+ * Marks as unsynced the local services, and their checks, whose IDs differ from a deregistered ID
+ * at most in case. The catalog ignores the case of IDs, so it has deleted them too.
  */
 export function markOtherSpellings(state: LocalState, deregistered: Iterable<string>): void {
   for (const id of new Set([...deregistered].map((one) => foldCase(one)))) {
@@ -140,7 +140,8 @@ export function safeRemovalsOf(
     const checks = serviceId === "" ? [] : state.checksOfService(serviceId);
     if (checks.length === 0 || !checks.every(isUnwritten)) waiting.delete(serviceId);
   }
-  // The check of the maintenance mode has no successor, so its removal never waits for one.
+  // No new check replaces the check of the maintenance mode, so its removal never waits for other
+  // checks to be written.
   const mustWait = (id: string): boolean =>
     waiting.has(serviceOf(id)) && !id.startsWith(SERVICE_MAINTENANCE_PREFIX);
   const successors = successorsOf(state, removedIds);
@@ -148,8 +149,8 @@ export function safeRemovalsOf(
 }
 
 /**
- * Returns the latest local check for each folded ID. An ID can have thousands of spellings, so each
- * is searched once.
+ * Returns the latest local check for each ID, ignoring case. The keys are the results of
+ * `foldCase`, so that an ID is searched only once, even if it has thousands of spellings.
  */
 function successorsOf(
   state: LocalState,

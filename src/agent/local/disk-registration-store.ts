@@ -148,7 +148,10 @@ class DiskRegistrationStore implements RegistrationStore {
    * not have them.
    */
   readonly #unrestored = new Set<string>();
-  /** The lists from before the restart, by queue key, until `replaceMissingChecks`. */
+  /**
+   * The lists of checks that had files before the restart, by the key that `#ownerOf` returns. They
+   * are kept until `replaceMissingChecks`.
+   */
   readonly #restoredLists = new Map<string, CheckList>();
   readonly #restoredTtlStates = new Map<string, PersistedTtlState>();
   /** The latest TTL states, written or to be written. */
@@ -244,7 +247,8 @@ class DiskRegistrationStore implements RegistrationStore {
         if (owner !== undefined) owners.add(owner);
       }
       if (this.#options.state.checks.has(id)) continue;
-      // A new check can have this ID before the file is removed.
+      // Delete the TTL states from memory at once, because a new check can get this ID before the
+      // file of the old one is removed.
       this.#ttlStates.delete(id);
       this.#restoredTtlStates.delete(id);
     }
@@ -265,8 +269,8 @@ class DiskRegistrationStore implements RegistrationStore {
   }
 
   /**
-   * Writes the files of a service and its checks, the checks first. Reads the local state only
-   * once, at startup.
+   * Writes the files of a service and its checks, the checks first. It reads the local state before
+   * the first write, so that the files agree with each other.
    */
   async #saveOwner(owner: string): Promise<void> {
     const { state, platform } = this.#options;

@@ -16,7 +16,10 @@ import {
 } from "../../model/index.ts";
 import { pause, type Clock, type Instant } from "../../platform/index.ts";
 
-/** A reload replaces registrations of the configuration; those of the API stay. */
+/**
+ * The source of a registration. A reload replaces the registrations of the configuration, and keeps
+ * those of the API.
+ */
 export type Origin = "config" | "api";
 
 export interface ServiceEntry {
@@ -118,7 +121,8 @@ export class LocalState {
     const { token } = options;
     const entry = this.services.get(given.ID);
     const registered = withSharedTags(given, entry?.service);
-    // The last settings apply until they are read for the new registration.
+    // A proxy keeps the settings from config entries that were read for its previous registration,
+    // until they are read for the new one.
     const service = this.#settings.get(given.ID)?.(registered) ?? registered;
     if (isProxyKind(service.Kind)) this.unconfiguredProxies.add(service.ID);
     const wasAccepted = !this.refusedServices.delete(service.ID);

@@ -135,7 +135,9 @@ export interface FileFormat {
 }
 
 export type PersistedService = Pick<ServiceEntry, "service" | "token" | "isSidecar">;
-/** The checks that had files. `serviceId` is "" for a check of the node. */
+/**
+ * The IDs of the checks of one service that had files. `serviceId` is "" for a check of the node.
+ */
 export interface CheckList {
   readonly serviceId: string;
   readonly checkIds: readonly string[];
@@ -212,7 +214,10 @@ function fileFormat(
   };
 }
 
-/** The agent derives these fields from the definition, or stores them elsewhere. */
+/**
+ * The fields of a check that its file contains. The agent derives the omitted fields from the
+ * definition, or stores them elsewhere.
+ */
 const { ExposedPort: _port, ...checkFields } = HealthCheck.properties;
 const { Interval: _interval, Timeout: _timeout, ...legacyCheckFields } = checkFields;
 

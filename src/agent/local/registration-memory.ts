@@ -7,8 +7,8 @@ import { memoryUpTo, type Account } from "../../limits/index.ts";
 import type { CheckDefinition, NodeService } from "../../model/index.ts";
 
 /**
- * The entry in the local state with its indexes. A check also has its record, its timers and a
- * usual output.
+ * The estimated memory of an entry in the local state, with its indexes. For a check, it also
+ * covers the record, the timers and an output of the usual size.
  */
 const ENTRY_BYTES = 1024;
 

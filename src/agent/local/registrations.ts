@@ -56,7 +56,8 @@ export function createRegistrations(options: RegistrationsOptions): Registration
     onChange: () => void antiEntropy.syncChanges(),
   });
   const exposedChecks = new ExposedChecks(options);
-  // Every change of a registration starts a sync. Checks are exposed also while no server responds.
+  // This runs in the sync that follows each change of a registration. `finally` exposes the checks
+  // even if the settings cannot be read because no server responds.
   const configureProxies = async (): Promise<void> => {
     try {
       await proxySettings.update();

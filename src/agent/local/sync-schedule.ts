@@ -12,7 +12,7 @@ const FULL_SYNC_MS = 60_000;
  */
 const RETRY_MAX_MS = 15_000;
 const SERVERS_CHANGED_MS = 3000;
-/** The interval grows with each doubling of the pool beyond this size. */
+/** The size of the pool beyond which the sync interval grows with each doubling of the pool. */
 const SCALE_FROM_MEMBERS = 128;
 
 export interface SyncScheduleOptions {

@@ -20,7 +20,10 @@ import { Deadline, hashableKeyOf, onThreads, type Platform } from "../../platfor
 import { isOutage, type Delegate, type Methods } from "../../rpc/index.ts";
 import type { CaRootsCache } from "./ca-roots.ts";
 
-/** Renewals are spread over this share of the lifetime, and over this time after a rotation. */
+/**
+ * The earliest and the latest share of a certificate's lifetime at which it is renewed. After a
+ * rotation of the root, the renewals are spread over `ROTATION_SPREAD_MS` instead.
+ */
 const RENEWAL = { earliest: 0.6, latest: 0.9 } as const;
 const ROTATION_SPREAD_MS = 30_000;
 /**
@@ -85,7 +88,10 @@ export class LeafCertificates implements Disposable {
   /** The cached certificates, by token and service. */
   readonly #entries = new Map<string, Entry>();
   readonly #pendingCountByToken = new Map<string, number>();
-  /** Doubles with the entries, so that the search for expired ones takes linear time in all. */
+  /**
+   * The number of entries at which the expired ones are next removed. It is twice the number that
+   * remained, so that all removals together take linear time.
+   */
   #sweepAtSize = 1;
   #pendingCount = 0;
   #signingCount = 0;
@@ -171,8 +177,8 @@ export class LeafCertificates implements Disposable {
     if (leaf === undefined || leaf.renewal.leftMs === 0) return false;
     const { clock } = this.#options.platform;
     const hasBegun = wallMsOf(leaf.certificate.ValidAfter) <= clock.wallMs();
-    // If this agent has the wrong clock, no new certificate has begun either. So the requests are
-    // spaced.
+    // A certificate that is not valid yet is replaced. But if this agent's clock is wrong, the new
+    // one is not valid yet either, so the requests are at least `RETRY_MS` apart.
     return hasBegun || clock.now() - leaf.requestedAt < RETRY_MS;
   }
 

@@ -54,7 +54,10 @@ const TRANSLATORS: Readonly<Record<string, Translate>> = {
   "mesh-gateway": meshGatewayResources,
 };
 
-/** Collects changes that come together. */
+/**
+ * The delay before the configuration is rebuilt, so that changes that come together cause only one
+ * rebuild.
+ */
 const REBUILD_DELAY_MS = 50;
 /**
  * The delay after which a configuration that did not fit into memory is built again. Other proxies
@@ -69,8 +72,8 @@ const RETRY_MS = 60_000;
 const WAIT_MS = 10_000;
 
 /**
- * Returns why a service cannot have an Envoy. Thousands of streams without a token can wait for the
- * same large registration.
+ * Returns why a service cannot have an Envoy. The result is cached for each registration, because
+ * thousands of streams without a token can wait for the same large one.
  */
 export const faultOf = oncePer(findFault);
 
@@ -249,14 +252,16 @@ export class ProxyConfiguration implements Disposable {
     if (entry === undefined || translate === undefined || faultOf(entry.service)) return;
     const resourcesOf = withSharedSettings(translate);
 
-    // An Envoy can have a configuration from before a restart of the agent. It closes the
-    // connections of all that the first one omits.
+    // An Envoy can have a configuration from before a restart of the agent, and closes the
+    // connections of everything that the next configuration omits. So the first configuration waits
+    // until the proxy's settings have been read from the config entries.
     const last = this.#encoded?.resources;
     if (last === undefined && state.unconfiguredProxies.has(id)) return;
     const read = this.#readSnapshot(entry);
     if (read === undefined) return;
-    // The first configuration continues the generations that Envoy reports. With new ones, Envoy
-    // would close its connections.
+    // The first configuration waits until an Envoy has reported its versions, in order to reuse the
+    // generations in them (connect/xds/generations.ts). With new generations, Envoy would close its
+    // connections.
     if (last === undefined && this.#reportedVersions() === undefined) return;
     const { snapshot, refusal, generations } = read;
     const mustWait = refusal === undefined && this.#mustWaitForServices();
@@ -385,7 +390,7 @@ export class ProxyConfiguration implements Disposable {
   #refuseServices(error: LimitError): void {
     const { id: proxy, logger, limitLog } = this.#options;
     limitLog.report(error, proxy);
-    // The warning about a limit names only one proxy in a minute.
+    // `limitLog` names only one proxy in a minute, so each affected proxy also logs an error.
     if (this.#previous !== undefined || this.#encoded === undefined) {
       logger.error("A proxy keeps its clusters and routes, or gets none: reduce its services", {
         proxy,
@@ -426,8 +431,8 @@ export class ProxyConfiguration implements Disposable {
     }
     yield;
     const messages = resourcesOf(snapshot);
-    // The messages refer to repeated settings, and only their encoding copies them. Intentions have
-    // their own limit.
+    // Check the size before encoding, because the messages share repeated settings, and only the
+    // encoding copies them. `extension` contains the intentions, which have their own limit.
     const maxBytes = memory.poolBytes("mesh");
     if (memoryUpTo({ ...messages, extension: [] }, maxBytes) > maxBytes) throw tooLarge();
     let isComplete = true;

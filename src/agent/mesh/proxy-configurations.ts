@@ -41,7 +41,10 @@ export class ProxyConfigurations implements ProxySource, Disposable {
   readonly #sources: SharedSources;
   readonly #recent: ProxyConfigurationOptions["recent"] = { rebuilds: new SerialQueue() };
   readonly #proxies = new Map<string, ProxyConfiguration>();
-  /** Ends the checks of a configuration that no Envoy uses, by proxy ID. */
+  /**
+   * The configurations that no Envoy uses, but that are kept during an outage, by proxy ID. Each
+   * function stops the timer and the listener that would remove the configuration.
+   */
   readonly #unused = new Map<string, () => void>();
 
   constructor(options: ProxyConfigurationsOptions) {
@@ -73,7 +76,8 @@ export class ProxyConfigurations implements ProxySource, Disposable {
       const entry = state.services.get(proxy.id);
       if (entry === undefined) return;
       const refusal = faultOf(entry.service) ?? (await this.#refusalOf(entry.service, proxy.token));
-      // The listener below handles a change in the meantime.
+      // If the registration has changed during the check of the token, stop here: the listener
+      // below handles that change.
       if (isClosed || !hasSameIdentity(entry.service, state.services.get(proxy.id)?.service)) {
         return;
       }

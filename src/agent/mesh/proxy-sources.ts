@@ -156,7 +156,8 @@ export const optionalSource = <M extends QueryName>(
 const MESH = { ...DEFAULT_QUERY, Kind: "mesh", Name: "mesh" };
 
 /**
- * The settings of the whole mesh. Servers of Consul 1.8 do not know them, so that there are none.
+ * Returns the source of the `mesh` config entry. Consul 1.8 servers refuse that kind, which counts
+ * as a missing entry.
  */
 export const meshSource = (options: SourceOptions): Source<ValueOf<"ConfigEntry.Get">> =>
   optionalSource(options, "ConfigEntry.Get", MESH, "invalid config entry kind", { Entry: null });

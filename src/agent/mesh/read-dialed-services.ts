@@ -29,7 +29,10 @@ import {
   type SnapshotContext,
 } from "./read-upstream.ts";
 
-/** A terminating gateway has no address for the services that only its wildcard covers. */
+/**
+ * Returns whether an instance has an address for the service. A terminating gateway has none for
+ * the services that only its wildcard covers.
+ */
 const hasAddressFor = (service: string, { Service }: CheckServiceNode): boolean =>
   Service.Kind !== "terminating-gateway" || virtualIpFor(service, Service) !== undefined;
 

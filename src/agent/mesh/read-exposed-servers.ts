@@ -56,7 +56,8 @@ export function readExposedServers(
   return [
     ...[...remote].map(([datacenter, gateways]) => destination(datacenter, gateways)),
     destination(own, servers),
-    // The sender has chosen this server, also if the catalog does not know yet that it is back.
+    // Each server also gets a destination of its own, without its health checks. A sender that
+    // names a server must reach it, even if the catalog does not know yet that it has recovered.
     ...servers.map((one): GatewayDestination => ({
       ...destination(own, [{ ...one, Checks: null }], one.Node.Node),
       servers: "local_server",

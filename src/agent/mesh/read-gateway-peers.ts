@@ -150,7 +150,10 @@ function readImports(
   return [...byName].map(([name, instances]) => destinationOf(name, "", instances));
 }
 
-/** Returns the servers of the peers that this cluster dials, and the own ones. */
+/**
+ * Returns the destinations for the servers of the peers that this cluster dials, and for the
+ * servers of this cluster.
+ */
 function readServers(
   context: SnapshotContext,
   { datacenter, trustDomain }: ProxySnapshot,

@@ -24,7 +24,10 @@ import type { Source } from "./shared-sources.ts";
 
 const DATACENTERS_EVERY_MS = 30_000;
 
-/** The names of all datacenters. No blocking query returns them. */
+/**
+ * Returns the source of the names of all datacenters. It polls, because no blocking query returns
+ * them.
+ */
 const datacentersSource = (options: SourceOptions): Source<readonly string[]> => ({
   follow: (emit, signal) => {
     let last = "";
@@ -44,7 +47,8 @@ function readMeshServices(context: SnapshotContext, Token: string, read: Read): 
   const names = new Set(readServiceNames(context, Token, read));
   const behindProxies = [...names].flatMap((Name) => {
     const service = Name.replace(/-sidecar-proxy$/, "");
-    // Most names need no further query.
+    // A name that ends with `-sidecar-proxy` contains the name of its service, so it needs no
+    // further query.
     if (service !== Name) return service;
     const proxies = readProxies(context, { service, Filter: "", Token, datacenter: "" }, read);
     const instances = proxies?.length === 0 ? readServices(context, { Name, Token }, read) : [];

@@ -50,7 +50,8 @@ export function readSnapshot(
     readInboundSide(proxyReads, name, dnsNames, identity);
 
   const name = service.Proxy.DestinationServiceName || service.Service;
-  // An extension can restrict each listener, so the proxy gets no upstreams either.
+  // An extension that restricts access can apply to any listener. If such an extension cannot be
+  // applied, the proxy gets only its inbound side, and no upstreams.
   const extensions = extensionsOf(service, readSettings(proxyReads, name) ?? NO_SETTINGS);
   if (extensions.some(isMissingRestriction)) return identify(name, []);
   if (service.Kind === "api-gateway") {

@@ -162,7 +162,8 @@ function readOthers(
   const excluded = new Set(["consul", ...named.map(({ Name }) => Name)]);
   const isTypical = (Name: string): boolean => {
     const all = readServices(context, { Name, Token }, read);
-    // The gateway then keeps its services, which need their certificates and intentions.
+    // The instances are unknown. If the cause is the memory budget, the gateway keeps its previous
+    // services, which still need their certificates and intentions, so the service stays listed.
     if (all === undefined) return context.isTooLarge();
     const isNative = all.length > 0 && all.every(({ Service }) => Service.Connect.Native);
     return !isNative && all.every(({ Service }) => Service.Kind === "");

@@ -270,7 +270,10 @@ export function readGateways(
   return readQuery(context, "Internal.ServiceDump", query, read)?.Nodes;
 }
 
-/** Thousands of targets can have the same instances. */
+/**
+ * Returns whether any instance is healthy. The result is cached for each list, because thousands of
+ * targets can have the same instances.
+ */
 const hasHealthy = oncePer((instances: readonly CheckServiceNode[]) =>
   instances.some((one) => isHealthy(one, { OnlyPassing: false })),
 );
@@ -278,7 +281,10 @@ const hasPassing = oncePer((instances: readonly CheckServiceNode[]) =>
   instances.some((one) => isHealthy(one, { OnlyPassing: true })),
 );
 
-/** Gateways of the own datacenter are reached at their LAN address. */
+/**
+ * Returns the gateways without their tagged addresses, so that those of this datacenter are reached
+ * at their LAN address.
+ */
 const withoutWanAddresses = oncePer((gateways: readonly CheckServiceNode[]) =>
   gateways.map(({ Node, Service, Checks }): CheckServiceNode => ({
     Node: { ...Node, TaggedAddresses: null },

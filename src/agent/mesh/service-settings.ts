@@ -97,8 +97,8 @@ export function extensionsOf(
 }
 
 /**
- * A registration can refuse connections without TLS. It can accept them only while the `mesh` entry
- * allows that.
+ * Returns whether a proxy accepts connections without mutual TLS. Its registration can always
+ * refuse them, but can enable them by itself only while the `mesh` entry allows that.
  */
 export const isPermissive = (
   { Proxy: { MutualTLSMode } }: NodeService,

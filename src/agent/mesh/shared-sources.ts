@@ -103,8 +103,8 @@ export class SharedSources {
   }
 
   /**
-   * Sources start and stop as jobs: proxies that disconnect together can have hundreds of
-   * thousands.
+   * Starts a source in a job of the scheduler. Sources also stop in jobs, because proxies that
+   * disconnect together can have hundreds of thousands of them.
    */
   #start(entry: Entry): void {
     const { scheduler } = this.#options;
@@ -146,7 +146,10 @@ export class SharedSources {
   }
 }
 
-/** The log contains the names of clients, so they must not reveal a token. */
+/**
+ * Returns a name for a token that contains only a part of its hash, because such names appear in
+ * the log.
+ */
 const nameOfToken = (token: string): string =>
   `token ${createHash("sha256").update(token).digest("hex").slice(0, 8)}`;
 

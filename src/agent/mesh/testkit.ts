@@ -107,7 +107,8 @@ export async function agentWith(
     },
   };
   const certificate = { ...(await Mesh.create(clock.wallMs())).leaf("web"), ModifyIndex: 1 };
-  // Real keys are created in threads, outside of virtual time.
+  // A fake that always returns the same certificate, because real keys are created on other
+  // threads, outside of virtual time.
   const get = async ({ minIndex, waitMs }: LeafRequest, signal: AbortSignal) => {
     if (minIndex > 0) await pause(clock, waitMs, signal);
     return { certificate };

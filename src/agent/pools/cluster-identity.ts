@@ -63,10 +63,14 @@ export class ClusterIdentity {
   #unseenPeers: readonly StoredMember[] = [];
   readonly #writes = new KeyedQueue();
   #own = NO_CLUSTER;
-  /** The cluster that this agent belongs to: by its own ID, or by rule 3. */
+  /**
+   * The ID of the cluster that this agent belongs to: its own ID, or else that of most live servers
+   * (rule 3 at the top of this file).
+   */
   #currentId = "";
   /**
-   * The cluster of most servers in the member list that is being merged, until its first server.
+   * The cluster ID of most servers in the member list that a join is merging. It stands in for
+   * `#currentId` while that is empty.
    */
   #joiningId = "";
   /** Called when `isForeign` may have changed for servers that have not changed themselves. */
@@ -100,7 +104,7 @@ export class ClusterIdentity {
     this.#currentId = this.#own.id;
   }
 
-  /** Takes each change of another member. */
+  /** Updates the known servers after a change of another member. */
   memberChanged(member: SerfMember, event: MemberEventKind): void {
     const { name, tags, status } = member;
     const nodeId = tags["id"] ?? "";
@@ -249,7 +253,8 @@ export class ClusterIdentity {
       .run("file", () => writeClusterFile(platform, config.dataDir, this.#own))
       .catch(warn);
     this.#updateCurrentId();
-    // A server with another ID is foreign only while it is no Raft peer.
+    // A server with another cluster ID is foreign only while it is not a Raft peer. So a change of
+    // the peers can change which servers are foreign.
     if ([...this.#serverCounts.keys()].some((id) => id !== next.id)) this.onClusterChange();
     if (next.id === previous.id) return;
 

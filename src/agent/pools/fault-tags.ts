@@ -75,8 +75,8 @@ export function announceFaults(
   });
   announceTag(base, lan, {
     name: DNS_TAG,
-    // The tags of a server do not always have room for this one beside a conflict, which is more
-    // urgent.
+    // The size of a server's tags is limited, and the DNS tag does not always fit beside the tag of
+    // a name conflict. The conflict is more urgent, so it suppresses the DNS tag.
     read: () => (dnsAccess.isLost && nameConflict.liveAddress === "" ? "lost" : ""),
     delayMs: { announce: 0, withdraw: 0 },
   });
@@ -87,7 +87,8 @@ export function announceFaults(
     announceTag(base, lan, {
       name: CLOCK_TAG,
       read: readClock,
-      // Longer than one comparison, in which a server with the right time may not have responded.
+      // The delay is longer than one comparison of the clocks, because a server with the right time
+      // may not have responded in a single comparison.
       delayMs: { announce: 35_000, withdraw: 0 },
     });
   }
@@ -95,13 +96,14 @@ export function announceFaults(
   for (const pool of wan === undefined ? [lan] : [lan, wan]) {
     announceTag(base, pool, {
       name: INDIRECT_TAG,
-      // The 512 bytes of a server's tags have room for the names, or for a conflict, a clock and
-      // DNS, but not always for all of them.
+      // All tags of a server share 512 bytes. The names of the members do not always fit beside the
+      // tags for a name conflict, the clock and DNS, so only their number is announced then.
       read: () =>
         pool === lan && (nameConflict.liveAddress !== "" || readClock() !== "" || dnsAccess.isLost)
           ? formatIndirectTag([], pool.indirectMembers.length)
           : formatIndirectTag(pool.indirectMembers),
-      // A single ack ends the fault, also on a link that loses most packets.
+      // A single ack ends the fault, even on a link that loses most packets. So the tag is only
+      // withdrawn after a delay.
       delayMs: { announce: 0, withdraw: 30_000 },
     });
   }

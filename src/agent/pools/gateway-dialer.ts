@@ -99,7 +99,7 @@ export class GatewayDialer {
     throw new RollcallError("net/dial", `cannot reach ${serverName}: ${reason}`);
   }
 
-  /** Returns them in the order in which they are tried. */
+  /** Returns the addresses of the mesh gateways, in the order in which they are tried. */
   async #gatewaysTo(isPrimary: boolean, signal: AbortSignal): Promise<readonly IpAddress[]> {
     const { local, primary } = this.known();
     const groups: (readonly IpAddress[])[] = [addressesOf(local, "lan")];

@@ -47,7 +47,8 @@ export async function readKeyring(
   if (content === undefined) {
     const expected = new ExpectedFile(disk, dataDir, keyringFile);
     if (await expected.hasExisted()) {
-      // With auto-config, the key comes from the servers, after the validation.
+      // With `auto_config`, an empty `encrypt` is no error, because the key comes from the servers
+      // after the configuration has been validated.
       if (encrypt === "" && !autoConfig.isEnabled) {
         throw invalidConfig(
           `the keyring file ${keyringFile} is missing. Set encrypt to the primary key of the cluster. To run without encryption, delete ${expected.marker}`,

@@ -35,8 +35,8 @@ export class NameConflict {
   readonly #name: string;
   #lan: Serf | undefined;
   /**
-   * The last claim of the name. It can be outdated: the pool also reports the former address of
-   * this agent.
+   * The member that was last reported with this agent's name, and when. It can be outdated, because
+   * the pool also reports the former address of this agent.
    */
   #claim: { readonly member: Claimant; readonly atMs: number } | undefined;
   #isPinging = false;
@@ -127,7 +127,7 @@ export class NameConflict {
     void this.#watchClaimant();
   }
 
-  /** Takes a member that is not this agent, and ignores it unless it has this agent's name. */
+  /** Starts to ping another member if it has this agent's name, and ignores all other members. */
   report(member: Claimant): void {
     if (foldCase(member.name) !== foldCase(this.#name)) return;
     this.#claim = { member, atMs: this.#clock.now() };

@@ -127,7 +127,8 @@ export class PoolJoiner implements Disposable {
       const aliveCount = members.filter(({ status }) => status === "alive").length;
       return isSelected(wasLost, aliveCount);
     };
-    // Events that were fired while this agent was disconnected are delivered.
+    // "deliver" makes the join deliver the user events that were fired while this agent was
+    // disconnected.
     const join = async (): Promise<number> =>
       pools.join(await findTargets(signal), pool, signal, "deliver");
     await rejoinWhenLost({ ...options, join }, shouldJoin, signal);
@@ -139,7 +140,8 @@ function retriedAddresses(config: RuntimeConfig, pool: PoolName): readonly strin
   if (pool === "lan" || !gatewayFederation.isEnabled) {
     return [...gossip[pool].retryJoin, ...gossip[pool].startJoin.filter(isDiscovery)];
   }
-  // A gateway selects any server by this name. The address is not used (RFC 5737).
+  // For the name `*.<datacenter>`, a mesh gateway selects any server. The address is only a
+  // placeholder from the range for documentation (RFC 5737).
   return datacenter === primaryDatacenter ? [] : [`*.${primaryDatacenter}/192.0.2.2`];
 }
 
@@ -243,7 +245,10 @@ export interface PoolView {
   readonly members: readonly Pick<SerfMember, "tags" | "status">[];
   readonly datacenter: string;
   readonly isServer: boolean;
-  /** The previous result: failed members are eventually removed from the list. */
+  /**
+   * The previous result of `hasLostServers`. It is needed because failed members are eventually
+   * removed from the list.
+   */
   readonly wasLost: boolean;
 }
 

@@ -30,10 +30,14 @@ import { discardUnconfirmedKey } from "./keyring-file.ts";
 import { toApiMember, toPoolMember } from "./members.ts";
 import { NameConflict } from "./name-conflict.ts";
 
-/** The survey before a bootstrap. It asks all addresses, and outlasts the loss of a packet. */
+/**
+ * The limits of the survey before a bootstrap; a survey asks other agents for their members without
+ * joining them. It asks all addresses, and waits long enough for a lost packet.
+ */
 const BOOTSTRAP_SURVEY = { timeoutMs: 3000, addressCount: { min: 1, max: Infinity } };
 /**
- * The survey before a first join. It is small, because each answer can have thousands of members.
+ * The limits of the survey before a first join. It asks few addresses, because each answer can have
+ * thousands of members.
  */
 const JOIN_SURVEY = { timeoutMs: 1000, addressCount: { min: 2, max: 5 } };
 

@@ -131,13 +131,14 @@ function findServerFault({ config, nodeId }: Base, { role }: Cluster): string | 
   if (role.kind !== "server") return undefined;
 
   const { condition, isLeader, isStarved = false, leader, members } = role.consensus;
-  // A stalled server leads only if no other one can. A starved leader still answers, and as
-  // unready would block a rolling update.
+  // A stalled server leads only if no other server can, so it counts as ready. So does a leader
+  // that gets too little processor time (`isStarved`): it still responds, and reporting it as not
+  // ready would block a rolling update.
   const isUsable =
     condition.kind === "current" || isStarved || (condition.kind === "stalled" && isLeader);
   if (!isUsable) return `This server is ${condition.kind}: ${condition.reason}`;
 
-  // Nobody gets a vote without a leader, and the caller reports that cause.
+  // Without a leader, no server can become a voter. The caller reports the missing leader.
   if (leader === undefined || config().isReadReplica) return undefined;
   // A rolling update stops the next server once this one is ready. The quorum then needs this
   // vote.

@@ -16,11 +16,11 @@ export interface MetricsSink extends AsyncDisposable {
 export interface MetricsSinkOptions {
   readonly platform: Pick<Platform, "clock" | "network">;
   readonly logger: Logger;
-  /** The host can be a name. */
+  /** The address of the receiver. Its host can be a name. */
   readonly remote: IpAddress;
 }
 
-/** Fits into an Ethernet frame with all its headers. */
+/** The maximum size of a packet's payload. With all headers, it fits into an Ethernet frame. */
 const PACKET_MAX_BYTES = 1400;
 
 export class DatagramSink implements MetricsSink {

@@ -180,8 +180,8 @@ export function dumpMetrics(interval: MetricsInterval): string {
 }
 
 /**
- * Appends the values of the labels. They can contain the input of clients, which must not start a
- * line.
+ * Returns the name of a metric with the values of its labels. The values can contain the input of
+ * clients, so control characters and separators are replaced.
  */
 const nameOf = ({ name, labels }: Aggregate): string =>
   [name, ...labels.map(([, value]) => value.replace(/[: \p{Cc}]/gu, "_"))].join(".");

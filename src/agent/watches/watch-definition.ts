@@ -151,7 +151,7 @@ function flagAt(config: WatchConfig, name: string): boolean {
   throw invalidConfig(`Expecting ${name} to be a boolean`);
 }
 
-/** A single string is a list of one. */
+/** Returns a field as a list of strings. A single string counts as a list with one item. */
 const stringsAt = (config: WatchConfig, name: string): readonly string[] =>
   toStrings(config[name], name);
 

@@ -28,7 +28,7 @@ import {
 import { Policy } from "./policy-kind.ts";
 import { formatTokenHead, Token } from "./token-kind.ts";
 
-/** The policies include those of the roles. */
+/** A token with its policies and roles. `ExpandedPolicies` includes the policies of the roles. */
 const ExpandedToken = struct("ACLTokenExpanded", {
   ExpandedPolicies: list(Policy),
   ExpandedRoles: list(AclRole),

@@ -19,7 +19,10 @@ const INDEXES = { CreateIndex: int(), ModifyIndex: int() };
 const Hash = omitEmpty(bytes());
 const { Rules, ...TOKEN } = AclToken.properties;
 const { AccessorID, SecretID: _secret, Legacy: _legacy, ...STUB } = AclTokenListStub.properties;
-/** The fields have the order of Consul's client, which -format=json prints. */
+/**
+ * A token, with its fields in the order of Consul's Go client, because -format=json prints them in
+ * that order.
+ */
 export const Token = struct("ACLToken", { ...INDEXES, ...TOKEN, Hash, Rules });
 const TokenEntry = struct("ACLTokenListEntry", {
   ...INDEXES,

@@ -178,7 +178,8 @@ function keptLinks(
   const has = (links: readonly unknown[] | null): boolean => (links ?? []).length > 0;
   const keep = <K extends keyof PermissionLinks>(kind: K, merge: string, isKept: boolean) =>
     flags.bool(merge) || isKept ? current[kind] : null;
-  // Consul 1.16.4 removes the identities even then.
+  // A flag that appends links keeps the existing identities. Consul 1.16.4 removes them even with
+  // such a flag.
   const isAppending = appendFlags.some(({ name }) => flags.has(name));
   return {
     Policies: keep("Policies", "merge-policies", !has(given.Policies)),
@@ -285,7 +286,8 @@ Usage: rollcall acl token list [options]
 });
 
 /**
- * The last use needs a flag, because scripts read the lines that Consul prints by their position.
+ * `rollcall acl token list`. It prints the time at which each token was last used only with
+ * `-last-use`, because scripts read the lines that Consul prints by their position.
  */
 export const aclTokenList: Command = {
   ...plainList,

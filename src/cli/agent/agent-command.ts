@@ -58,7 +58,8 @@ export const agent: Command = {
 };
 
 async function run(given: CommandContext): Promise<number> {
-  // The agent has queues of its own, so that a hung data directory does not stop the log file.
+  // The disk gets deadlines with queues that are separate from the agent's, so that a hung data
+  // directory does not stop the writes to the log file.
   const context = { ...given, platform: withDiskDeadlines(given.platform) };
   const { platform, argv } = context;
   // The agent continues if the program that reads its log exits.

@@ -336,7 +336,7 @@ function redirectTarget({ status, headers }: HttpResponse, origin: string): stri
 /** Names the flags that are missing for a failed handshake. */
 function withTlsAdvice(message: string, tls: ApiConfig["tls"]): string {
   const { ca, cert } = tls?.context ?? {};
-  // Servers of Go send the alert "bad certificate" too if there is none.
+  // A server written in Go also sends the alert "bad certificate" if the client has no certificate.
   if (
     cert === undefined &&
     /tls: (certificate required|bad certificate|handshake f)/.test(message)

@@ -108,7 +108,7 @@ async function readHeaders(
 ): Promise<Record<string, string>> {
   const headers: Record<string, string> = {};
   let token = setting("token", "CONSUL_HTTP_TOKEN") || (host.env("CONSUL_HTTP_TOKEN") ?? "");
-  // Each flag overrides both variables.
+  // Each of the flags `-token` and `-token-file` overrides both environment variables.
   const tokenFile =
     flags.text("token") === ""
       ? setting("token-file", "CONSUL_HTTP_TOKEN_FILE")

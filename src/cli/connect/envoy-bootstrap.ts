@@ -108,7 +108,8 @@ function defaultBootstrap(options: BootstrapOptions) {
         partition: "default",
       },
     },
-    // The default refuses the regular expressions of many routes and intentions.
+    // Raise Envoy's limit on the size of regular expressions, because its default refuses those of
+    // many routes and intentions.
     layered_runtime: {
       layers: [{ name: "base", static_layer: { "re2.max_program_size.error_level": 1_048_576 } }],
     },
@@ -419,7 +420,8 @@ function fillTemplate(template: string, options: BootstrapOptions): string {
     PrometheusKeyFile: prometheus.tls?.key ?? "",
   };
 
-  // A registration chooses its ID and its name, which must not end their text.
+  // Escape the texts for JSON. A registration chooses its ID and its name, and a quote in them must
+  // not end a string of the template.
   const escaped = Object.entries(texts).map(([name, text]) => [name, innerJson(text)] as const);
   const { static_resources, stats_sinks = [], stats_config } = defaultBootstrap(options);
   const { clusters, listeners, secrets = [] } = static_resources;

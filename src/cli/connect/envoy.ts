@@ -333,7 +333,7 @@ async function bootstrapOptions(
     proxyId: ID,
     nodeName: flags.text("node-name"),
     service: Proxy.DestinationServiceName || name,
-    // Agents of Consul 1.8 omit the field.
+    // Consul 1.8 agents omit `Datacenter`, so it then needs a request of its own.
     datacenter: Datacenter || (await readDatacenter(api)),
     token: headers["X-Consul-Token"] ?? "",
     grpc: await findGrpcAddress(context, api),
@@ -423,7 +423,8 @@ async function runEnvoy(
 ): Promise<number> {
   const { flags, platform, args } = context;
   const binary = flags.text("envoy-binary") || "envoy";
-  // Envoy reads no pipes, and other users could read its arguments.
+  // Pass the configuration in a file that only this user can read, because Envoy cannot read it
+  // from a pipe, and other users could read it in Envoy's arguments.
   const unique = Buffer.from(platform.random.bytes(8)).toString("hex");
   const path = `${platform.host.env("TMPDIR") || "/tmp"}/envoy-${unique}-bootstrap.json`;
   await platform.disk.replace(path, Buffer.from(json), { mode: 0o600 });

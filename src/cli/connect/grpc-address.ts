@@ -47,7 +47,8 @@ export async function findGrpcAddress(
       "gRPC with TLS needs the CA certificate: set -ca-file, or enable ports.grpc of the agent, which has no TLS",
     );
   }
-  // Schedulers call -bootstrap with their own key, and pass the output to the service.
+  // With `-bootstrap`, omit the client certificate and key. Schedulers run that command with their
+  // own key, and pass the output to the service.
   if (cert === undefined || key === undefined || flags.bool("bootstrap")) {
     return { address, authorities };
   }

@@ -12,7 +12,8 @@ import { painterFor, styledTerminal, type Paint } from "../output/terminal.ts";
 const WIDTH = 78;
 const MENU_COLUMN_WIDTH = 22;
 /**
- * The panel is erased by its number of lines, so a narrow terminal must cut them, not wrap them.
+ * The escape sequences that turn the wrapping of lines off and on. The panel is erased by its
+ * number of lines, so a narrow terminal must cut long lines instead of wrapping them.
  */
 const [WRAP_OFF, WRAP_ON] = ["\u001b[?7l", "\u001b[?7h"];
 const eraseLines = (count: number): string => (count > 0 ? `\u001b[${count}A\u001b[J` : "");

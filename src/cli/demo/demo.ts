@@ -17,7 +17,7 @@ const PORT_MAX = 65_535;
 const PANEL_INTERVAL_MS = 500;
 /** The number of lines from the agents' logs that are printed after a failure. */
 const LOG_LINES_MAX = 10;
-/** The last two are Ctrl-C and Ctrl-D. */
+/** The keys that end the demo: q, Ctrl-C and Ctrl-D. */
 const QUIT_KEYS = new Set(["q", "\u0003", "\u0004"]);
 
 export const demo: Command = {

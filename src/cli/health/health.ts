@@ -20,8 +20,8 @@ import { painterFor, styledTerminal, type Paint, type Style } from "../output/te
 import { readHealth, type HealthReport, type HealthResult } from "./read-health.ts";
 
 /**
- * The wait time of blocking queries. It is short, because faults of agents and sidecars do not end
- * them.
+ * The wait time of blocking queries. It is short, because a new fault of an agent or a sidecar does
+ * not make such a query return.
  */
 const WAIT = "5s";
 const TIMEOUT_MS = 20_000;

@@ -188,7 +188,7 @@ function cellsOf(row: StateChange): readonly string[] {
 function* describeSource({ Server, Since, Gaps, Next }: HistoryPage): Generator<string> {
   yield `History of ${Server}, since ${formatSeconds(Since)}`;
   for (const { FromIndex, ToIndex, From, To, Kinds, Reason } of Gaps ?? []) {
-    // The first line has the start of the history.
+    // Skip a gap that only marks the start of the history, because the first line shows that start.
     if (ToIndex === 0 || (FromIndex === 0 && formatSeconds(To) === formatSeconds(Since))) continue;
     const range = `${FromIndex} (${formatSeconds(From)}) to ${ToIndex} (${formatSeconds(To)})`;
     yield `Gap from index ${range}, ${Kinds?.join(", ") || "all kinds"}: ${Reason}`;

@@ -118,7 +118,10 @@ export async function runUndo(
   return 0;
 }
 
-/** The client wraps the errors of `send`, which name the real address. */
+/**
+ * Returns the printable message of an error. If the client library has wrapped an error of `send`,
+ * it uses that inner error, which names the agent's real address.
+ */
 const describe = (error: unknown): string =>
   printable(
     messageOf(error instanceof Error && error.cause instanceof RollcallError ? error.cause : error),

@@ -72,8 +72,8 @@ export function createKeyLock({ api, clock, prefix, nextWaitMs }: LockOptions): 
           lastIndex = 0n;
           continue;
         }
-        // Servers of Consul do not wait. Those of a cluster that elects another leader end the
-        // wait.
+        // The request has returned early without the lock: Consul servers do not wait for a lock,
+        // and the election of another leader ends the wait. Read the key to find its holder.
         const now = await prefixMessage("failed to read lock", readKey(api, key, { signal }));
         lastIndex = now.index;
         if (holderOf(now.entry) === "") {

@@ -118,7 +118,8 @@ Usage: rollcall lock [options] prefix child...
         ? 1
         : await runProgram(context, words, acquired, { lost, interrupted });
       monitor[Symbol.dispose]();
-      // A release would wait for the agent without a limit.
+      // After the lease has expired, skip the release, which would wait for the agent without a
+      // limit.
       if (lease.expired.aborted) {
         throw new Failure(
           `Lock lost: no renewal of the session was confirmed for ${LEASE_MS / 1000}s. Check the agent and its servers`,
@@ -215,7 +216,8 @@ async function runProgram(
   }
 
   log(`${reason}, killing child`);
-  // Forwards the signal that interrupted this process before SIGTERM.
+  // If a signal has interrupted this process, forward it to the child before `stopChild` sends
+  // SIGTERM.
   const caught = stop.interrupted.caught();
   if (caught !== undefined) child.kill(caught);
   await stopChild(context, child, exited);

@@ -70,7 +70,7 @@ async function readDatacenter(context: CommandContext): Promise<Omit<Facts, "con
   using api = await createApiClient(context);
   const snapshot = await takeInventory(await downloadSnapshot(api));
   const alive = [...snapshot.agents].filter(([, isAlive]) => isAlive).map(([name]) => name);
-  // Last, so that the state of the servers is as recent as possible.
+  // The cluster is read last, so that the state of the servers is as recent as possible.
   return { snapshot, cluster: await readCluster(api, alive) };
 }
 
@@ -88,7 +88,7 @@ async function checkConfig({ args, platform }: CommandContext): Promise<Facts["c
     const { config, warnings } = await loadConfig({ platform, argv, received: USUAL_FLAGS });
     settings = config;
     const all = [...warnings, ...(await requireStartable(platform, config))];
-    // The warnings about bootstrapping are Consul's too.
+    // Omit the warnings about bootstrapping, because Consul prints them too.
     const own = all.filter((text) => !/^bootstrap/i.test(text));
     return { errors: [], warnings: own, settings, memoryLimitBytes };
   } catch (error) {

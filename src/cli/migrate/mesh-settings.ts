@@ -23,7 +23,7 @@ export const withSetting = (matches: (settings: Settings) => unknown): Find =>
     proxies(({ Proxy }) => matches(Proxy)),
   );
 
-/** The same for the free-form `Config`. */
+/** Names the `proxy-defaults` and the proxies whose free-form `Config` matches. */
 export const withConfig = (matches: (config: Readonly<Record<string, unknown>>) => unknown) =>
   all(
     entries("proxy-defaults", ({ Config }) => matches(Config ?? {})),
@@ -90,7 +90,8 @@ export const overriddenByWildcards =
         const own = (Sources ?? []).filter((one) => one.Peer === Peer);
         const ofAll = own.find((one) => one.Name === WILDCARD);
         if (ofAll === undefined || own.some((one) => one.Name === Name)) return [];
-        // Permissions allow some requests, and deny others.
+        // An empty `Action` means that the intention has permissions. They allow some requests and
+        // deny others, so such an intention counts for both actions.
         return [action, ""].includes(ofAll.Action) ? [`${Name} => ${destination}`] : [];
       }),
     );

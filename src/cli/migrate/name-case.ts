@@ -108,7 +108,10 @@ export const aclChanges = oncePer((state: ReadView): AccessChanges => {
   return changes;
 });
 
-/** Returns a name whose case cannot be folded. It keeps the relation of prefixes. */
+/**
+ * Encodes a name in hexadecimal, so that rules distinguish its upper and lower case. A prefix of a
+ * name remains a prefix after the encoding.
+ */
 const exactName = (name: string): string => Buffer.from(name).toString("hex");
 
 const withExactNames = (policy: NamedPolicy): NamedPolicy => ({

@@ -306,7 +306,10 @@ export function environmentScript(server: string, outputDir: string, token?: str
 
 const shellQuote = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;
 
-/** The agents' configuration already contains the secrets. */
+/**
+ * Returns the shell script that creates the token for DNS, with the secret that the agents'
+ * configuration already contains.
+ */
 const tokenScript = ({ dnsToken }: Secrets): string =>
   `# Creates the tokens in the files of the agents. Run it once, after the servers have elected a leader.
 rollcall acl policy create -name=read-services -rules='node_prefix "" { policy = "read" } service_prefix "" { policy = "read" } query_prefix "" { policy = "read" }'

@@ -15,11 +15,17 @@ export interface Paths {
 
 const STEP_INDENT = "     ";
 
-/** The unit of Consul's packages reads its own directory, with its own group. */
+/**
+ * Returns the group of the agent that reads a directory. The systemd unit of Consul's packages
+ * reads `/etc/consul.d`, and runs with the group `consul`.
+ */
 const groupOf = (configDir: string): string =>
   configDir.startsWith("/etc/consul.d") ? "consul" : "rollcall";
 
-/** Copies keep the mode 0600, with which an agent of another user cannot read them. */
+/**
+ * Returns the step that lets the agent read its files. It is needed because copies keep the mode
+ * 0600, with which an agent that runs as another user cannot read them.
+ */
 const describeAccess = (configDir: string, indent = STEP_INDENT): string =>
   `${indent}On each machine, let only root and the group of the agent read the files:
 ${indent}  chown -R root:${groupOf(configDir)} ${configDir}

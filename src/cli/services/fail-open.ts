@@ -39,7 +39,8 @@ Usage: rollcall services fail-open [options] SERVICE
     if (args.length !== 1 || name === "") throw new Failure("Name one service, after the options");
     const isOn = !flags.bool("disable");
     using api = await createApiClient(context);
-    // The primary datacenter compares the index, and its replicas have other ones.
+    // Use the primary datacenter, because it compares the index of a check-and-set write, and the
+    // replicated entries in other datacenters have other indexes.
     const self = flags.text("datacenter") === "" ? await readSelfIfAllowed(api) : undefined;
     const { Config } = JSON.parse(self ?? "{}") as { Config?: { PrimaryDatacenter?: string } };
     const writing = write(api, { name, dc: Config?.PrimaryDatacenter ?? "" }, isOn);

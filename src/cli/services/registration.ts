@@ -116,7 +116,7 @@ const Registration = struct("AgentServiceRegistration", {
 });
 export type Registration = Static<typeof Registration>;
 
-/** Ends with a newline, as in Go's encoder. */
+/** Returns a registration as JSON. It ends with a newline, like the output of Go's encoder. */
 export function encodeRegistration(registration: Registration): string {
   return `${encode(registration)}\n`;
 }

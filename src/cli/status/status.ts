@@ -11,7 +11,10 @@ import { painterFor, type Paint, type Style } from "../output/terminal.ts";
 import { readFacts } from "./read-facts.ts";
 import { serversOf, topicsOf, worstLevel, type Level, type Server, type Topic } from "./topics.ts";
 
-/** The convention of Nagios, which most monitoring programs understand. */
+/**
+ * The exit code for each level, by the convention of Nagios, which most monitoring programs
+ * understand.
+ */
 const EXIT_CODES: Readonly<Record<Level, number>> = { ok: 0, warning: 1, critical: 2, unknown: 3 };
 const STYLES: Readonly<Record<Level, Style>> = {
   ok: "green",

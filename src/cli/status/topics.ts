@@ -179,7 +179,7 @@ function judgeMembers({ members }: Facts): Findings {
     Problems: [
       ...hidden(members, "members", "node:read for all nodes"),
       ...reported,
-      // The topic of the servers names the failed servers.
+      // Omit failed servers, because the topic about the servers lists them.
       ...failed
         .filter(({ Tags }) => Tags?.["role"] !== "consul")
         .map(({ Name, Addr }) => problem("warning", `${Name} (${Addr}) is unreachable`, runbook)),
@@ -316,7 +316,10 @@ function judgeCertificates(reports: readonly ServerReport[]): Findings {
  * its data, for a snapshot and a backup.
  */
 const DISK_RESERVE_BYTES = 1e9;
-/** The log of the demo stays small, and so may the file system for temporary files. */
+/**
+ * The reserve of free disk space for the demo. It is smaller, because the demo's log stays small,
+ * and the file system for temporary files may be small too.
+ */
 const DEMO_RESERVE_BYTES = 1e8;
 
 function judgeDisks(reports: readonly ServerReport[]): Findings {

@@ -17,7 +17,10 @@ import { clientFlags, serverFlags } from "../client-flags.ts";
 import { Failure, type CommandContext } from "../command.ts";
 import { flag, type CommandFlag } from "../flags.ts";
 
-/** The commands accept the flags for the agent, as in Consul, but connect only to Envoy. */
+/**
+ * The flags of the commands that read Envoy's admin interface. As in Consul, they include the flags
+ * for the agent, although these commands connect only to Envoy.
+ */
 export const adminFlags: readonly CommandFlag[] = [
   ...[...clientFlags, ...serverFlags].map((one) => ({ ...one, help: "Has no effect." })),
   flag(

@@ -265,7 +265,8 @@ export function requireEffects(file: string): void {
       ended.abort();
     }
     omitted = undefined;
-    // A test that cannot run twice fails without any key.
+    // Run the test once more with all keys. A test that cannot run twice fails whichever key is
+    // omitted, and so proves nothing.
     if (needed.length > 0 && (await passes())) for (const key of needed) unproven.delete(key);
   });
   afterAll(() => {

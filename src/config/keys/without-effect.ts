@@ -71,7 +71,8 @@ export const KEYS_WITHOUT_EFFECT: readonly KeyRow[] = [
   ignored("disable_update_check", "flag", NO_UPDATE_CHECK, "DisableUpdateCheck"),
   ignored("disable_anonymous_signature", "flag", NO_UPDATE_CHECK, "DisableAnonymousSignature"),
   unsupported("experiments", "texts", [], "there are no experimental features"),
-  // validations.ts refuses it on a server that would get its protection from there.
+  // validations.ts refuses `cloud.resource_id` on a server, which would otherwise run without the
+  // tokens, keys and certificates that it expects from the cloud.
   unsupported(
     "cloud",
     "block",

@@ -162,7 +162,7 @@ function hasProtocol(entries: ConfigEntries, route: Route, protocol: string): bo
 
 interface Candidate {
   readonly route: Route;
-  /** The same object for all parents. */
+  /** The reference to the route. All parents of the route share this object. */
   readonly reference: ResourceReference;
   readonly isAccepted: boolean;
 }

@@ -157,7 +157,8 @@ function checkAcceptance(
   }
 
   for (const endMs of [notAfterMs, limits.notAfterMs]) {
-    // The clock omits fractions of a millisecond, which are after the end in Go.
+    // Go compares nanoseconds, and `nowMs` omits fractions of a millisecond. So an equal time
+    // counts as after the end.
     if (nowMs >= endMs) {
       const [now, end] = [nowMs, endMs].map((ms) =>
         formatTime(timeAt(Math.floor(ms / 1000) * 1000)),

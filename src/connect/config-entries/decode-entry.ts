@@ -67,13 +67,19 @@ const bad = (text: string): RollcallError => new RollcallError("request/bad", te
 const foldName = (name: string): string => name.replaceAll("_", "").toLowerCase();
 
 interface RecordForm {
-  /** The names of the fields by their folded names and aliases. */
+  /** The names of the fields, by their names and aliases in lower case and without underscores. */
   readonly names: ReadonlyMap<string, string>;
-  /** Folded names of fields that only agents set. Clients send them back, or with zero values. */
+  /**
+   * The names of the fields that only agents set, in lower case and without underscores. Clients
+   * send these fields back, or send them with zero values.
+   */
   readonly computed: ReadonlySet<string>;
   readonly createZero: () => Record<string, unknown>;
 }
-/** An entry can contain thousands of records of the same form. */
+/**
+ * Returns the tables for decoding the records of a schema. They are cached, because an entry can
+ * contain thousands of records with the same schema.
+ */
 const formOf = oncePer((schema: FieldSchema): RecordForm => ({
   names: new Map(
     Object.entries(schema.properties ?? {}).flatMap(([name, field]) =>

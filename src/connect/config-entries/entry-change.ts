@@ -47,10 +47,16 @@ export const CHAIN_KINDS = ["service-router", "service-splitter", "service-resol
 export const chainEntries = (entries: ConfigEntries): readonly ConfigEntry[] =>
   CHAIN_KINDS.flatMap((kind): readonly ConfigEntry[] => entries.list(kind));
 
-/** The names of datacenters do not decide whether a chain is valid. */
+/**
+ * Compiles the discovery chain of a service for validation. It uses a fixed datacenter, because the
+ * names of datacenters do not decide whether a chain is valid.
+ */
 export const compileChain = (find: FindEntry, service: string): DiscoveryChain =>
   compileDiscoveryChain({ service, datacenter: "dc1", trustDomain: "" }, find);
 
-/** Differs from `compileChain` only if entries spell a name in two ways. */
+/**
+ * Compiles a chain from the entries that Consul would find. The result differs from that of
+ * `compileChain` only if entries spell a name in two ways.
+ */
 export const compileLikeConsul: typeof compileChain = (find, service) =>
   compileChain(findLikeConsul(find, service), service);

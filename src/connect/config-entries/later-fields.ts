@@ -73,7 +73,7 @@ export function unsupportedPartOf(entry: ConfigEntry): string | undefined {
  */
 export const validateScopesAndRanges = (entry: ConfigEntry): string | undefined =>
   findInFields(entry, ({ name, parent, schema, value }) => {
-    // A consumer in a partition gets nothing.
+    // `Consumers` may name another partition. Such a consumer is accepted, but gets no services.
     if (isScopeField(name) && name !== "Peer" && parent !== "Consumers") {
       requireLocalScope({ [name]: value });
     }

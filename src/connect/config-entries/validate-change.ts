@@ -252,11 +252,13 @@ function* affectedServices(
 ): Generator<void, ReadonlySet<string>> {
   const names = chainEntries(entries).map(({ Name }) => Name);
   if (isGlobal) return withOtherSpellings(entries, new Set(names));
-  // A service without such an entry refers to no other service.
+  // Only the services in `names` can refer to other services, because the others have no router,
+  // splitter or resolver.
   const referrers = yield* referrersOf(entries, [changed, ...names], foldCase);
   const affected = new Set([changed]);
   let count = 0;
-  // Also the services that refer to it through others: the set grows during the loop.
+  // The set grows during the loop, so it also gets the services that refer to the changed service
+  // indirectly.
   for (const service of affected) {
     for (const referrer of referrers.get(foldCase(service)) ?? []) {
       affected.add(referrer);

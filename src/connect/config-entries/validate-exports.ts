@@ -66,7 +66,7 @@ export function exportTest(
   { name, next }: ConfigEntryChange,
 ): (service: string) => boolean {
   const names = new Set(exportedNames(find("exported-services", "default")));
-  // Consul takes the changed entry for one of a chain, whatever its kind.
+  // Consul treats the changed entry as an entry of a discovery chain, whatever its kind.
   const hasChain = (service: string): boolean =>
     service === name
       ? next !== undefined

@@ -96,7 +96,10 @@ function validateFailover(entry: ServiceResolver): string | undefined {
   return undefined;
 }
 
-/** Targets replace all other fields of a failover. */
+/**
+ * Returns the first error in the `Targets` of a subset's failover. They cannot be combined with
+ * `Datacenters`, `ServiceSubset` or `Service`.
+ */
 function validateTargets(entry: ServiceResolver, subset: string): string | undefined {
   const { Service = "", ServiceSubset = "", Datacenters, Targets } = entry.Failover?.[subset] ?? {};
   if (Datacenters?.length) return ": Targets cannot be set with Datacenters";

@@ -27,7 +27,10 @@ const normalizeRule = (rule: HttpRouteRule): HttpRouteRule => ({
     null,
 });
 
-/** The Go client always sends `ResponseFilters`, which Consul 1.16 does not know. */
+/**
+ * Replaces empty `ResponseFilters` with null. The Go client always sends that field, which Consul
+ * 1.16 does not know.
+ */
 const normalizeFilters = <T extends Filtered>(one: T): T =>
   one.ResponseFilters?.Headers?.length ? one : { ...one, ResponseFilters: null };
 

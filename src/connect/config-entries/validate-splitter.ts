@@ -4,7 +4,8 @@ import { roundWeight } from "../discovery-chain/index.ts";
 import { validateHeaderChanges } from "./validate-headers.ts";
 
 /**
- * The state machine of Consul 1.16 panics if it merges the headers of nested splits into a nil map.
+ * Replaces missing maps of headers with empty ones, because the state machine of Consul 1.16 panics
+ * if it merges the headers of nested splits into a nil map.
  */
 const withMaps = (headers: HeaderModifiers | null): HeaderModifiers | null =>
   headers && { ...headers, Add: headers.Add ?? {}, Set: headers.Set ?? {} };
@@ -32,7 +33,7 @@ export function validateSplitter({ Name, Splits }: ServiceSplitter): string | un
     if (key.length > HASHED_MAX_CHARS) {
       return `Splits[${i}] has a destination whose names are too long`;
     }
-    // As in Consul, a split with changes of headers equals no other one.
+    // As in Consul, a split that changes headers never counts as a duplicate of another split.
     const hasHeaders = split.RequestHeaders !== null || split.ResponseHeaders !== null;
     if (!hasHeaders && destinations.has(key)) {
       return `split destination occurs more than once: service="${Service || Name}", subset="${ServiceSubset}", namespace="${Namespace}", partition="${Partition}"`;

@@ -175,7 +175,8 @@ function readRequest(bytes: Uint8Array): CertificateRequest {
 }
 
 /**
- * Checks the algorithm first: OpenSSL can need seconds to parse a key that defines its own curve.
+ * Parses the public key of a request. It checks the algorithm first, because OpenSSL can need
+ * seconds to parse a key that defines its own curve.
  */
 function readPublicKey(spki: DerValue): KeyObject {
   const [algorithm, bits] = contentOf(spki, TAG.sequence);

@@ -10,7 +10,8 @@ import { bytesOf, contentOf, readDer, TAG, type DerValue } from "./der.ts";
 /** The content of an `AlgorithmIdentifier`, in hexadecimal (RFC 3279 §2.3.1). */
 export const RSA_ALGORITHM = "06092a864886f70d0101010500";
 /**
- * The same for the curves that Consul supports: P-224, P-256, P-384 and P-521 (RFC 5480 §2.1.1).
+ * The contents of the `AlgorithmIdentifier` for the curves that Consul supports, in hexadecimal:
+ * P-224, P-256, P-384 and P-521 (RFC 5480 §2.1.1).
  */
 export const EC_ALGORITHMS: ReadonlySet<string> = new Set(
   ["06052b81040021", "06082a8648ce3d030107", "06052b81040022", "06052b81040023"].map(

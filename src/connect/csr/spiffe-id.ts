@@ -48,7 +48,10 @@ const encodePart = (part: string): string =>
     .replace(/%(?:24|26|2B|2C|3A|3B|3D|40)/g, decodeURIComponent)
     .replace(/[!'()*]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`);
 
-/** Partitions and namespaces other than `default` exist only in Consul Enterprise. */
+/**
+ * Matches a SPIFFE ID, and captures its trust domain and its path. Partitions and namespaces other
+ * than `default` exist only in Consul Enterprise, and do not match.
+ */
 const URI = /^spiffe:\/\/([^/?#@]+)(?:\/ap\/default)?(\/[^?#]*)$/i;
 const PATHS = [
   ["service", /^\/ns\/default\/dc\/([^/]+)\/svc\/([^/]+)$/],

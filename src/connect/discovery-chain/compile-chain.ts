@@ -350,7 +350,10 @@ class ChainCompiler {
     return connectTimeout;
   }
 
-  /** Targets of failover have no failover of their own. */
+  /**
+   * Returns the failover of a target; null if it has none. The failover targets get no failover of
+   * their own.
+   */
   #failover(target: DiscoveryTarget, entry: ServiceResolver | undefined): Resolver["Failover"] {
     const failover = entry?.Failover?.[target.ServiceSubset] ?? entry?.Failover?.["*"];
     if (failover === undefined) return null;
@@ -388,7 +391,10 @@ class ChainCompiler {
   }
 }
 
-/** Requests that no other route matches go to the service itself. */
+/**
+ * Returns the last route of a router, which sends all requests that no other route matches to the
+ * service itself.
+ */
 const routeToAll = ({ Service, Namespace, Partition }: Destination): ServiceRoute => ({
   Match: {
     HTTP: {

@@ -41,7 +41,10 @@ export function normalizeIntention(given: Intention): Intention {
 /** The error text for a namespace. Terraform's provider matches this text, with its grammar. */
 export const NO_NAMESPACES = "Namespaces is a Consul Enterprise feature";
 
-/** An intention in another namespace would never apply. */
+/**
+ * Returns whether a name is neither the local namespace nor the wildcard. An intention in such a
+ * namespace would never apply.
+ */
 export const isOtherNamespace = (name: string): boolean =>
   name !== WILDCARD && !isLocalScope("namespace", name);
 

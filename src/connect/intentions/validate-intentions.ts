@@ -39,7 +39,8 @@ export function normalizeIntentions(
       ? { LegacyMeta: source.LegacyMeta ?? {} }
       : {
           LegacyID: "",
-          // Validation refuses metadata, which the write would lose.
+          // Keep metadata that is not empty, so that the validation refuses it. The write would
+          // lose it.
           LegacyMeta: countOf(source.LegacyMeta) === 0 ? null : source.LegacyMeta,
           LegacyCreateTime: null,
           LegacyUpdateTime: null,

@@ -47,7 +47,7 @@ const upstreamName = (Name: string, Peer = ""): PeeredServiceName => ({
   ServiceName: { Name },
 });
 
-/** The case of the name is ignored. */
+/** Returns the key that identifies an upstream in maps. It ignores the case of the name. */
 export const keyOfUpstream = (name: string, peer: string): string => `${peer}/${foldCase(name)}`;
 
 type Upstream = NonNullable<NodeService["Proxy"]["Upstreams"]>[number];
@@ -119,7 +119,7 @@ function upstreamConfigs(
     ...gateway(request.MeshGateway.Mode),
   };
 
-  // Of several with the same name, the last one applies.
+  // If several overrides have the same name, the last one applies.
   const overrides = new Map(
     (Overrides ?? []).map((one) => [keyOfUpstream(one.Name, one.Peer), one]),
   );

@@ -21,8 +21,8 @@ export interface AuthorizerOptions {
 }
 
 /**
- * Decisions are also repeated at this interval, since the default policy and the rights of the
- * token can change too.
+ * The interval at which decisions are repeated even without a change of the intentions, because the
+ * default policy and the permissions of the token can change too.
  */
 const REPEAT_MS = 30_000;
 const REQUEST_TIMEOUT_MS = 10_000;
@@ -36,7 +36,7 @@ const decodeAnswer = jsonDecoder(
 
 interface Caller {
   decision: Promise<Decision>;
-  /** Functions that close its connections. */
+  /** The functions that close the caller's open connections. */
   readonly connections: Set<() => void>;
 }
 

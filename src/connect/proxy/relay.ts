@@ -50,7 +50,8 @@ function copy(from: Duplex, to: Duplex, clock: Clock, count: (byteCount: number)
   from.on("end", () => to.end());
   from.on("error", abort);
   from.on("close", () => {
-    // After an "end", the target still sends what is left.
+    // If `from` has ended normally, `to` must still send its buffered bytes. So only a close
+    // without an "end" aborts the relay.
     if (!from.readableEnded) abort();
   });
 }

@@ -106,7 +106,10 @@ export function settingsOf({ Kind, Port, Proxy }: Registration): ProxySettings {
   };
 }
 
-/** Operators write numbers also as text. */
+/**
+ * Returns a setting as a positive number, or undefined. It accepts strings, because operators also
+ * write numbers as text.
+ */
 function numberOf(value: unknown): number | undefined {
   const number = typeof value === "string" && value !== "" ? Number(value) : value;
   return typeof number === "number" && Number.isFinite(number) && number > 0 ? number : undefined;

@@ -120,8 +120,8 @@ async function readTargets(
   upstream: Pick<Upstream, "DestinationPeer" | "MeshGateway"> & Partial<Upstream>,
 ): Promise<readonly Targets[]> {
   const { DestinationPeer: Peer, MeshGateway, Datacenter = "", Config } = upstream;
-  // The chain of an imported service is the peer's. Servers without a certificate authority compile
-  // none.
+  // There is no discovery chain to read in two cases: the chain of an imported service is in the
+  // peer's cluster, and servers without a certificate authority compile no chains.
   if (Peer !== "" || (await reads.activeRoot()) === undefined) {
     const place = { Service: Name, Peer, Datacenter: Datacenter || reads.datacenter };
     return [[{ ...zeroValue(DiscoveryTarget), ...place, MeshGateway }]];
@@ -139,7 +139,10 @@ async function readTargets(
   return value.Chain ? usedTargets(value.Chain) : [];
 }
 
-/** Leaves out the targets of splits without a weight. */
+/**
+ * Returns the targets of each resolver that receives requests, in the order of failover. Splits
+ * with the weight 0 receive none.
+ */
 function usedTargets({ StartNode, Nodes, Targets }: DiscoveryChain): readonly Targets[] {
   const found: Targets[] = [];
   const names = new Set([StartNode]);

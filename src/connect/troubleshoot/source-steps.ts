@@ -133,8 +133,8 @@ export async function checkAuthority({ reads, nowMs, destination }: StepContext)
     );
   }
   const root = new X509Certificate(active.RootCert);
-  // A cross-signed certificate has the key of the root, and may expire. The last of the others
-  // signs.
+  // The signing certificate is the last intermediate whose key differs from the root's. One with
+  // the root's key is a cross-signed certificate, whose expiry does not matter.
   const signing = (active.IntermediateCerts ?? [])
     .map((pem) => new X509Certificate(pem))
     .findLast(({ publicKey }) => !publicKey.equals(root.publicKey));

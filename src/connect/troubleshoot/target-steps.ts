@@ -120,7 +120,8 @@ export const checkTrust: TargetCheck = async (context, { target: { Peer: Name } 
 };
 
 /**
- * The proxy of the target decides, so an intention for a name that redirects has no effect on it.
+ * Checks whether intentions allow the source to reach a target. The proxy of the target decides, so
+ * an intention for a name that redirects to the target has no effect.
  */
 export const checkIntention: TargetCheck = async (context, { target }) => {
   const { reads, source, destination } = context;

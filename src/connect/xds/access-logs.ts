@@ -54,7 +54,10 @@ export const listenerLog = (proxy: Proxy): Message =>
 /** Returns the field `access_log` of a filter; no field if the proxy logs nothing. */
 export const accessLog = ({ service }: Proxy): Message => filterLog(service);
 
-/** Thousands of filters share the result. */
+/**
+ * Returns the access log settings of a proxy's filters. The result is cached, because thousands of
+ * filters share it.
+ */
 const filterLog = oncePer((service: Proxy["service"]) => createLog({ service }, {}));
 
 function createLog(proxy: Proxy, fields: Message): Message {

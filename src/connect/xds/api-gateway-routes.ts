@@ -59,7 +59,10 @@ export function virtualHostsOf(
   });
 }
 
-/** The longest path comes first, then the most headers, then the most parameters. */
+/**
+ * Orders the matches of routes by precedence: the longest path first, then the most headers, then
+ * the most query parameters.
+ */
 const comparePrecedence = (a: Match, b: Match): number =>
   b.Path.Value.length - a.Path.Value.length ||
   (b.Headers?.length ?? 0) - (a.Headers?.length ?? 0) ||
@@ -117,8 +120,8 @@ function routesOf(match: Message, actions: readonly Action[]): readonly Message[
 }
 
 /**
- * Requests without a known service get an error. They must not reach the service of a less specific
- * rule.
+ * Returns the weighted actions of a rule. Requests without a known service get status 503, because
+ * they must not reach the service of a less specific rule.
  */
 function actionsOf(rule: HttpRouteRule, find: FindUpstream): readonly Action[] {
   const fail = (weight: number): Action => ({

@@ -203,12 +203,13 @@ function unreadableRequests(conditions: readonly HttpPermission[]): readonly Mes
 }
 
 /**
- * Listeners merge slashes only while there are permissions. On a connection from before, `//admin`
- * would pass a refusal of `/admin`.
+ * Matches a path with repeated slashes. Listeners merge slashes only while there are permissions,
+ * so on a connection from before the first permission, `//admin` would bypass a refusal of
+ * `/admin`.
  */
 const UNMERGED: Message = { url_path: { path: { contains: "//" } } };
 
-/** Matches requests that all of the first matchers match, and none of the others. */
+/** Returns a matcher for the requests that match all of `matchers`, and none of `except`. */
 const allOf = (matchers: readonly Message[], except: readonly Message[]): Message => ({
   and_rules: { rules: [...matchers, ...except.map((not_rule) => ({ not_rule }))] },
 });
@@ -251,7 +252,8 @@ function losesAccessOfOrigin(old: AccessBySource, current: AccessBySource): bool
     const next = current.get(source) ?? currentRest;
     const last = old.get(source) ?? oldRest;
     if (next === "all" || last === "none") return false;
-    // Whether some permissions allow more than others is not evaluated.
+    // Any other change counts as a loss, because this function does not evaluate whether one list
+    // of permissions allows more than another.
     return last !== next;
   });
 }

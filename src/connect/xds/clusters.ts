@@ -44,7 +44,7 @@ export interface TargetCluster {
  */
 export function isDefaultChain({ chain }: UpstreamSnapshot): boolean {
   const { Default = false, Target = "" } = chain.Nodes?.[chain.StartNode]?.Resolver ?? {};
-  // Servers of Consul 1.8 do not send `Default` of the chain.
+  // Consul 1.8 servers do not send `chain.Default`, so the first resolver is checked too.
   return chain.Default || (Default && chain.Targets?.[Target]?.Service === chain.ServiceName);
 }
 
@@ -128,7 +128,8 @@ function targetCluster(
       ...outlierDetection(Config),
       ...(upstream.DestinationPeer !== "" && { max_ejection_percent: 100 }),
     },
-    // With too few healthy instances, requests would also go to the others.
+    // Disable Envoy's panic mode, in which it also sends requests to unhealthy instances when too
+    // few are healthy.
     common_lb_config: { healthy_panic_threshold: { value: 0 } },
     ...balancing(resolver.LoadBalancer),
     transport_socket: tls,
@@ -197,7 +198,8 @@ export function localCluster(proxy: ProxySnapshot): TypedMessage {
   const { Config, LocalServicePort } = proxy.service.Proxy;
   const custom = customMessage(Config, "envoy_local_cluster_json");
   if (typeof custom === "object") return custom;
-  // The standard cluster could bypass what the custom one leads to, such as TLS or another proxy.
+  // The custom cluster is invalid, so return a cluster without endpoints. The standard cluster
+  // could bypass what the custom one leads to, such as TLS or another proxy.
   if (custom !== undefined) return typed(CLUSTER, { name: LOCAL_APP, type: "STATIC" });
   return serviceCluster(proxy, LOCAL_APP, LocalServicePort, protocolIn(Config));
 }

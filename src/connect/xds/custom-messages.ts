@@ -21,13 +21,14 @@ const SETTINGS = {
   envoy_local_cluster_json: [CLUSTER, "the proxy does not reach its service"],
   envoy_listener_tracing_json: [`${HTTP_CONNECTIONS}.Tracing`, "the proxy ignores it"],
   envoy_listener_json: [LISTENER, CLOSED],
-  // The standard cluster has the same TLS, and the same intentions apply.
+  // Falling back to the standard cluster is safe here, because it has the same TLS, and the same
+  // intentions apply.
   envoy_cluster_json: [CLUSTER, "the upstream has its standard cluster"],
 } as const;
 type Key = keyof typeof SETTINGS;
 const KEYS = Object.keys(SETTINGS) as readonly Key[];
 
-/** Replaces the JSON of a setting beyond the limit. */
+/** The error text that replaces the JSON of a setting that exceeds `envoy_json_values`. */
 const TOO_LARGE = `the custom messages have more than ${LIMITS.envoy_json_values.value} values together`;
 
 function parse(key: Key, json: string): TypedMessage | string {
@@ -41,7 +42,10 @@ function parse(key: Key, json: string): TypedMessage | string {
   }
 }
 
-/** Thousands of filters can use the same setting. */
+/**
+ * Returns the cache of a configuration's parsed settings, because thousands of filters can use the
+ * same setting.
+ */
 const parsedIn = oncePer((_config: object) => new Map<Key, TypedMessage | string>());
 
 /** Returns the message of a setting, or why it is invalid; undefined if it is not set. */

@@ -136,7 +136,7 @@ function splitRefused({ last, parts, sent }: Subscription): void {
   if (changed.length === 0 || changed.length + removed.length === 1) return;
   for (const name of [...changed, ...removed]) sent.set(name, UNCERTAIN);
   const half = Math.ceil(changed.length / 2);
-  // A new listener can have the address of a removed one.
+  // Send the removals first, because a new listener can have the address of a removed one.
   parts.unshift(removed, changed.slice(0, half), changed.slice(half));
 }
 
@@ -161,8 +161,9 @@ export class DeltaStream {
     if (type === undefined) return undefined;
     const isFirst = this.#subscriptions.size === 0;
     const subscription = this.#subscribe(type, request);
-    // A new Envoy has nothing to report. Other types prove nothing: an Envoy that awaits endpoints
-    // postpones its request for clusters.
+    // If the first request is a wildcard subscription without versions, the Envoy is new, and has
+    // no versions to report. Other requests do not prove that, because an Envoy that awaits
+    // endpoints postpones its request for clusters.
     if (isFirst && subscription.isWildcard && subscription.sent.size === 0) {
       this.#hasReported = true;
     }

@@ -191,7 +191,10 @@ export function changeFilters(
   return changeChains(listener, (chain) => changeField(chain, "filters", changeOnce));
 }
 
-/** The listeners of exposed paths have neither direction. */
+/**
+ * Returns "inbound" or "outbound" for the listener at an index of a sidecar's list; undefined for
+ * the listeners of exposed paths.
+ */
 export const directionOfListener = (listener: Message, index: number): string | undefined =>
   index === 0 ? "inbound" : listener["traffic_direction"] === "INBOUND" ? undefined : "outbound";
 

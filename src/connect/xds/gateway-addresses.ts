@@ -43,7 +43,8 @@ function boundAddresses(service: ProxySnapshot["service"]): readonly BoundAddres
   const own = { name: "default", address: Address || "0.0.0.0", port: Port };
   const all = [...(isSet("no_default_bind") ? [] : [own]), ...tagged, ...additional];
   all.sort((a, b) => (a.name < b.name ? -1 : 1));
-  // A tagged address is often the default one. The first name applies.
+  // Remove repeated addresses, because a tagged address often equals the default one. The name that
+  // sorts first is kept.
   const seen = new Set<string>();
   return all.filter(({ address, port }) => seen.size < seen.add(`${port} ${address}`).size);
 }

@@ -27,7 +27,10 @@ const hashOf = (text: string): string =>
   createHash("sha256").update(text).digest("hex").slice(0, 12);
 const PARTS = ["intentions", "isAllowedByDefault", "trustBundles"] as const;
 
-/** Keeps the ID as long as every source keeps the access that it had. */
+/**
+ * Returns the generation for a new state of access. It keeps the previous ID as long as every
+ * source keeps the access that it had.
+ */
 export function nextGeneration(previous: Generation | undefined, access: Access): Generation {
   const before = previous?.access;
   if (previous && before && PARTS.every((part) => before[part] === access[part])) return previous;
@@ -35,7 +38,8 @@ export function nextGeneration(previous: Generation | undefined, access: Access)
   if (previous && (previous.digest === digest || (before && !losesAccess(before, access)))) {
     return { id: previous.id, digest, access };
   }
-  // The access can be that with which the previous generation has started.
+  // The previous ID is part of the hash, so that the ID changes even if the access has returned to
+  // what it was when the previous generation started.
   return { id: hashOf(`${previous?.id ?? ""} ${digest}`), digest, access };
 }
 

@@ -6,7 +6,10 @@ import { oncePer, type HeaderChanges, type HeaderModifiers } from "../../model/i
 import type { Message } from "./messages.ts";
 import { CLIENT_CERTIFICATE_HEADER } from "./principals.ts";
 
-/** Thousands of routes and hosts can have the same changes, and share the result. */
+/**
+ * Returns the fields of a route or host that change headers. The result is cached, because
+ * thousands of routes and hosts can have the same changes.
+ */
 export const headerFields = (changes: HeaderChanges | null | undefined): Message =>
   changes?.RequestHeaders || changes?.ResponseHeaders ? translateChanges(changes) : {};
 

@@ -24,7 +24,7 @@ type Providers = Pick<ProxySnapshot, "jwtProviders">;
 const FILTER = "envoy.filters.http.jwt_authn";
 const DEFAULT_TIMEOUT_MS = 5000;
 const DEFAULT_BACKOFF_MS = 1000;
-/** The parser needs a depth. A key set (RFC 7517) has five levels at most. */
+/** The limit of nesting for the JSON parser. A key set (RFC 7517) has five levels at most. */
 const KEY_SET_DEPTH_MAX = 16;
 
 /**

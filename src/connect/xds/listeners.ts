@@ -116,7 +116,10 @@ function localRoutes(name: string, { service }: ProxySnapshot): Message {
   return { name, virtual_hosts: [{ name, domains: ["*"], routes: [route] }] };
 }
 
-/** Thousands of filters share the result. */
+/**
+ * Returns the settings in `envoy_listener_tracing_json`; undefined without valid ones. The result
+ * is cached, because thousands of filters share it.
+ */
 export const tracingOf = oncePer((service: ProxySnapshot["service"]): Message | undefined => {
   const custom = customMessage(service.Proxy.Config, "envoy_listener_tracing_json");
   if (typeof custom !== "object") return undefined;

@@ -49,7 +49,7 @@ function forwardingChains(gateway: ProxySnapshot, address: string): readonly Mes
     if ([gateway.datacenter, ""].includes(datacenter)) return [];
     return [chain(`*.${name}`, `remote.${address}.${datacenter}`, name)];
   });
-  // All other names are those of clusters.
+  // The last chain matches all other server names, and uses the name as that of the cluster.
   return [
     ...chains,
     { filters: [SNI_CLUSTER, tcpProxy(`mesh_gateway_local.${address}`, "", log)] },

@@ -94,12 +94,12 @@ function meshChains(
 ): FilterChains {
   const log = accessLog(proxy);
   const chains = new FilterChains();
-  // Without filters, Envoy closes the connection. One to the listener itself would be forwarded in
-  // a loop.
+  // Close the connections to the listener's own address, which would be forwarded in a loop. Envoy
+  // closes a connection whose chain has no filters.
   chains.add([LOOPBACK], []);
 
-  // Proxies keep their copy of a virtual IP after it is freed. So a copy counts last, and only
-  // without an address from the servers.
+  // The registration of a proxy keeps its copy of a virtual IP after the IP is freed. So the copies
+  // are used only if the servers have sent no address, and such services are added last.
   const hasOnlyCopies = ({ upstream: { upstream, chain } }: DialedService): number =>
     Number(upstream.DestinationPeer === "" && !chain.AutoVirtualIPs?.length);
   for (const { upstream, instances } of dialed.toSorted(
@@ -202,7 +202,10 @@ class FilterChains {
   }
 }
 
-/** The addresses of a terminating gateway are not those of its services. */
+/**
+ * Returns whether the addresses of an instance belong to the service itself. Those of a terminating
+ * gateway do not.
+ */
 const isOwn = ({ Service }: CheckServiceNode): boolean => Service.Kind !== "terminating-gateway";
 
 /** Returns the target that is the service itself, unless its chain leads only to others. */

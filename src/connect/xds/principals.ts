@@ -49,7 +49,10 @@ function matchSource({ origin, name, except }: Source, match: (id: string) => Me
 const allOf = (ids: readonly Message[]): Message =>
   ids.length === 1 ? (ids[0] as Message) : { and_ids: { ids } };
 
-/** Names of services are equal if they differ only in case. */
+/**
+ * Returns the regular expression for the SPIFFE IDs of a service, or of all services for `*`. It
+ * ignores the case of the service's name.
+ */
 function idPattern(origin: string, service: string): string {
   return withName(origin, service === WILDCARD ? "[^/]+" : escapeRegex(nameInUri(service)));
 }
@@ -61,8 +64,9 @@ const nameInUri = (service: string): string =>
   spiffeUri({ kind: "service", trustDomain: "", datacenter: "", service }).split("/svc/")[1] ?? "";
 
 /**
- * The time for which Envoy compiles the pattern grows quadratically: 8,192 characters took 1.8 s.
- * SECURITY.md names both limits.
+ * The maximum length of all exceptions in a pattern, and below that of a single one. The time for
+ * which Envoy compiles the pattern grows quadratically: 8,192 characters took 1.8 s. SECURITY.md
+ * names both limits.
  */
 const EXCEPTIONS_MAX_CHARS = 4096;
 const EXCEPTION_MAX_CHARS = 256;

@@ -85,7 +85,8 @@ function protectHttp(proxy: ProxySnapshot, clients: Clients, settings: Message):
     ...header.filters,
   ];
   return withFields(
-    // The filters of gRPC also count and translate the refusals.
+    // The filters go before the last one, and so after the gRPC filters, which then also count and
+    // translate the refusals. In a custom listener, they go first.
     changeHttpFilters(normalized, (all) => all.toSpliced(clients.isCustom ? 0 : -1, 0, ...first)),
     {
       ...header.settings,
@@ -106,7 +107,10 @@ const ROUTE_RULES = {
   typed_config: typed("envoy.extensions.filters.http.rbac.v3.RBAC"),
 };
 
-/** Routes from another source are unknown. */
+/**
+ * Returns whether the routes of an HTTP filter may have settings for `ROUTE_RULES`. Routes that are
+ * not part of the filter's own settings are unknown, so they may.
+ */
 function mayHaveRouteRules(settings: Message): boolean {
   const routes = settings[keyIn(settings, "route_config")];
   return routes === undefined || JSON.stringify(routes).includes(`"${ROUTE_RULES.name}":`);
@@ -127,7 +131,8 @@ function certificateHeader(
   if (!isSanitized && !(protocol === "grpc" && isSidecar(proxy))) {
     return { settings: forwarding("APPEND_FORWARD"), filters: [] };
   }
-  // Intentions for peers need the header.
+  // Intentions for peers need the `x-forwarded-client-cert` header, so a filter removes it only
+  // after the authorization.
   if (proxy.trustBundles?.length && isHttpLike(protocol)) {
     return { settings: { forward_client_cert_details: "FORWARD_ONLY" }, filters: [REMOVE_HEADER] };
   }

@@ -27,7 +27,8 @@ export type Translate = (proxy: ProxySnapshot) => ResourceMessages;
 export function sidecarResources(proxy: ProxySnapshot): ResourceMessages {
   const { dialed } = proxy;
   const upstreams = allUpstreams(proxy);
-  // The upstreams of a transparent proxy need no address of their own.
+  // A transparent proxy reaches its upstreams through its outbound listener. So an upstream has a
+  // listener of its own only if it has a port, a socket or a custom listener.
   const hasListener = (one: UpstreamSnapshot): boolean =>
     dialed === undefined ||
     one.upstream.LocalBindPort > 0 ||
@@ -64,7 +65,10 @@ export function sidecarResources(proxy: ProxySnapshot): ResourceMessages {
   };
 }
 
-/** Listeners use one of them, depending on their protocol. */
+/**
+ * Returns the authorization rules for HTTP and for TCP. Each listener uses one of them, depending
+ * on its protocol.
+ */
 const authorizationConfigs = (proxy: ProxySnapshot): readonly TypedMessage[] => [
   authorizationConfig("http", proxy),
   authorizationConfig("tcp", proxy),
@@ -225,7 +229,8 @@ function* encodeAll(
       resources.set(name, known ?? { version, bytes: yield* encodeInSteps(message), ...notes });
     } catch (error) {
       onInvalid(error);
-      // Previous rules could allow more. Without rules, Envoy denies everything.
+      // An invalid resource keeps its previous version. The authorization rules ("extension") do
+      // not, because the previous rules could allow more. Without rules, Envoy denies everything.
       const kept = type === "extension" ? undefined : reusable[0]?.get(name);
       if (kept !== undefined) resources.set(name, kept);
     }

@@ -110,7 +110,10 @@ export function matchOf(http: HttpMatch | null | undefined): Message {
   };
 }
 
-/** A negative duration disables the timeout, as in Consul 1.18. Envoy needs 0 for that. */
+/**
+ * Converts a timeout to Envoy's format. A negative duration disables the timeout, as in Consul
+ * 1.18, and Envoy needs 0 for that.
+ */
 const toTimeout = (nanoseconds: number): string => milliseconds(Math.max(0, nanoseconds) / 1e6);
 
 export function settingsOf(destination: Partial<ServiceRoute["Destination"]> | undefined): Message {

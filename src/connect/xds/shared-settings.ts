@@ -27,7 +27,10 @@ export const withSharedSettings =
     return applyExtensions({ ...messages, cluster, routes }, proxy);
   };
 
-/** The services of a terminating gateway can share providers. */
+/**
+ * Returns the JWT providers of a proxy without repetitions, because the services of a terminating
+ * gateway can share providers.
+ */
 const providersOf = (proxy: ProxySnapshot) => [
   ...new Set([proxy, ...(proxy.identities ?? [])].flatMap((one) => one.jwtProviders ?? [])),
 ];

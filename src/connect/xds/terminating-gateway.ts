@@ -91,7 +91,7 @@ function targetsOf(linked: LinkedService): readonly Linked[] {
     ...(destination ? addressesOf(proxy, chain.ServiceName, destination) : []).map((one) => ({
       ...linked,
       instances: [instanceAt(one.address, one.port)],
-      // The client has chosen this address.
+      // The client has dialed this address itself, so its `Host` header is not rewritten.
       settings: { ...linked.settings, DisableAutoHostRewrite: true },
       target: { Datacenter, Name: one.name, SNI: one.name, Subset: all },
     })),

@@ -86,7 +86,10 @@ export function trustSecret(
 
 type TlsConfig = NonNullable<NonNullable<ProxySnapshot["mesh"]>["TLS"]>["Incoming"];
 
-/** Thousands of clusters and listeners share the result. */
+/**
+ * Returns Envoy's names for cipher suites. The result is cached, because thousands of clusters and
+ * listeners share it.
+ */
 const translateSuites = oncePer((names: readonly string[]) =>
   names.flatMap((name) => ENVOY_CIPHER_SUITES[name] ?? []),
 );
@@ -131,7 +134,8 @@ export const serverTls = (
         ...tlsParameters(proxy.mesh?.TLS?.Incoming),
         tls_certificate_sds_secret_configs: [secretConfig(leafName(proxy))],
         validation_context_sds_secret_config: secretConfig(roots),
-        // The protocol of a terminating gateway is not that of its services.
+        // A terminating gateway, which has an `identity`, offers no ALPN protocols, because the
+        // protocol in its own settings is not that of its services.
         ...(proxy.identity === undefined && alpnOf(protocolIn(proxy.service.Proxy.Config))),
       },
       require_client_certificate: true,
@@ -183,7 +187,10 @@ export interface ServerIdentity {
   readonly sni: string;
   /** Matches the URI in the server's certificate. */
   readonly uri: Message;
-  /** Replaces `uri` and the local authorities. */
+  /**
+   * The identities and authorities of a target in a peer. They replace `uri` and the local
+   * authorities.
+   */
   readonly peered?: PeeredTarget | undefined;
 }
 

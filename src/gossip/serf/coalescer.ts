@@ -11,7 +11,10 @@ import type { Clock } from "../../platform/index.ts";
 import type { MemberEvent, MemberEventKind, SerfEvent, SerfUserEvent } from "./events.ts";
 import type { SerfMember } from "./member.ts";
 
-/** The Serf command uses 3 seconds and 1 second. */
+/**
+ * The times for which events are collected before they are delivered together. The Serf command
+ * uses a period of 3 seconds, and a quiet time of 1 second.
+ */
 export interface CoalesceTiming {
   readonly periodMs: number;
   readonly quietMs: number;

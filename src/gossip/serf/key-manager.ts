@@ -24,7 +24,10 @@ export interface KeyOutcome {
   readonly failure: string | undefined;
 }
 
-/** A change that fails on some members is not rolled back on the others: repeat it. */
+/**
+ * Changes and lists the keys of all members. A change that fails on some members is not rolled back
+ * on the others, so the caller has to repeat it.
+ */
 export class KeyManager {
   readonly #queries: Queries;
   readonly #logger: Logger;

@@ -104,7 +104,8 @@ export class SerfMemberTable {
     const times: Record<string, number> = Object.create(null) as Record<string, number>;
     for (const [name, { member, statusLTime, leaveLTime }] of this.#entries) {
       // A member that left may have sent a join intent since, before memberlist found it again.
-      // With that time its leave would look as new as its return.
+      // Send the time of its leave, because with the time of that intent, the leave would look as
+      // new as the return.
       times[name] = member.status === "left" ? leaveLTime : statusLTime;
     }
     return times;

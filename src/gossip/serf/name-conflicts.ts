@@ -24,7 +24,10 @@ export class NameConflicts {
   readonly lost: Promise<void>;
   readonly #options: NameConflictsOptions;
   #lose: () => void = () => {};
-  /** Conflicts are reported repeatedly; only one vote runs at a time. */
+  /**
+   * Whether a vote about the name is running. Conflicts are reported repeatedly, but only one vote
+   * runs at a time.
+   */
   #isVoting = false;
 
   constructor(options: NameConflictsOptions) {

@@ -182,7 +182,7 @@ export class Serf implements AsyncDisposable {
     return this.#components.membership.table.get(name);
   }
 
-  /** The primary key first; none if the pool is not encrypted. */
+  /** The keys of the keyring, the primary key first; none if the pool is not encrypted. */
   get encryptionKeys(): readonly Uint8Array[] {
     return this.#options.keyring?.keys.map(({ bytes }) => bytes) ?? [];
   }

@@ -105,7 +105,10 @@ export function replaySnapshot(
 }
 
 const FLUSH_DELAY_MS = 500;
-/** The member clock does not report its changes. */
+/**
+ * The interval at which the Lamport clock of member events is read, because that clock does not
+ * report its changes.
+ */
 const CHECK_INTERVAL_MS = 1000;
 const RETRY_AFTER_MS = 30_000;
 const BYTES_PER_MEMBER = 128;

@@ -248,8 +248,8 @@ export type StreamMessage =
 /** The memory that one decoded node can use. Its encoding can be as short as one byte. */
 const NODE_BYTES = 512;
 /**
- * The members of a pool. Limits the memory that forged messages can use, and is far above the size
- * of any real cluster.
+ * The maximum number of members of a pool. It limits the memory that forged messages can use, and
+ * is far above the size of any real cluster.
  */
 export const MEMBERS_MAX = 131_072;
 

@@ -301,7 +301,8 @@ export class Connections implements AsyncDisposable {
     connection.inFlight--;
     connection.isBlocking = false;
     connection.abortsAtEnd = false;
-    // It refers to the request, which an idle connection must not keep in memory.
+    // Release a complete `body`, because it refers to the request, which an idle connection must
+    // not keep in memory.
     if (connection.body?.isComplete() === true) connection.body = undefined;
     connection.bytesAtLastResponse = bytesConsumed(stream);
     if (this.#isClosing && connection.inFlight === 0) stream.end();

@@ -192,7 +192,8 @@ export class NodeHttpServer {
       hasResponse: () => response.headersSent,
     });
     response.once("close", () => {
-      // The rest of a body that no handler has read follows later.
+      // The rest of a body that no handler has read can arrive after the response. So the request
+      // stays in `#latest` until its body has ended.
       const release = (): void => {
         if (this.#latest.get(socket) === request) this.#latest.delete(socket);
       };

@@ -15,7 +15,10 @@ const SMALL_CHUNKS_MAX = 4096;
 const SMALL_CHUNK_BYTES = 64;
 const CHUNKS_TEXT = "Request body in too many small chunks.";
 
-/** Stays on the request. A closure would keep the body in memory. */
+/**
+ * The listener that ignores the errors of a request. It stays on the request, so it must not be a
+ * closure, which would keep the body in memory.
+ */
 const ignore = (): void => {};
 
 interface ReadOptions {

@@ -64,7 +64,7 @@ export function responseFormatter(wallMs: () => number): FormatResponse {
   };
 }
 
-/** The most frequent ones, which then do not load Node's HTTP module. */
+/** The status lines of the most frequent responses, which then need not load Node's HTTP module. */
 const STATUS_LINES = new Map([
   [200, "HTTP/1.1 200 OK\r\n"],
   [404, "HTTP/1.1 404 Not Found\r\n"],

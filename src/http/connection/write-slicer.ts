@@ -6,8 +6,8 @@
 import type { Writable } from "node:stream";
 
 /**
- * The streams of a connection share this. Each write gets half of what is free, so that a blocked
- * stream does not slow down others.
+ * The limit of the unsent bytes of all streams of one connection. Each write gets half of what is
+ * free, so that a blocked stream does not slow down others.
  */
 const CONNECTION_MAX_BYTES = 128 * 1024;
 /**

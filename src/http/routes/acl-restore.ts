@@ -17,7 +17,8 @@ const readBody = jsonBodyReader(AclRestore, {
 });
 
 async function restore(request: HttpRequest): Promise<HttpResponse> {
-  // Otherwise this endpoint would make the changes that the operator has blocked at the others.
+  // If the operator has blocked ACL endpoints, refuse this one too, because it can make the same
+  // changes.
   if (blockedChangeKinds(request.config.http.blockEndpoints, "").includes("acl")) {
     throw new RollcallError("request/forbidden", BLOCKED_TEXT);
   }

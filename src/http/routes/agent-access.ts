@@ -58,7 +58,8 @@ export async function authorizeService(
 ): Promise<void> {
   const { permissions } = request.context;
   if (permissions === undefined) return;
-  // Both tokens are resolved first: another client can register the same ID meanwhile.
+  // Resolve both tokens before any permission is checked, because another client can register the
+  // same ID while a token is being resolved.
   const caller = await callerOf(request);
   const sidecarToken = service.Connect?.SidecarService?.Token ?? "";
   const sidecarCaller = sidecarToken === "" ? caller : await permissions.resolve(sidecarToken);

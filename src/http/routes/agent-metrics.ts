@@ -34,7 +34,7 @@ import {
 } from "../response.ts";
 import { defineRoute } from "../route.ts";
 
-/** The fields that all kinds of metrics have. */
+/** The descriptions of the fields that all kinds of metrics have. */
 const MEANINGS = {
   Name: "The name of the metric, including the prefix of `telemetry.metrics_prefix`.",
 };

@@ -216,7 +216,10 @@ const auditRegistration: Audit<RegisterRequest> = ({ body }) => [
   ...[body.Check, ...(body.Checks ?? [])].map((check) => check && checkObject(check)),
 ];
 
-/** The request deletes only the first of these objects that it names. */
+/**
+ * Returns the object of a deregistration for the audit log. The request deletes only the first that
+ * it names of a service, a check and a node.
+ */
 const auditDeregistration: Audit = ({ body: { Node: node, ServiceID, CheckID } }) => [
   (ServiceID && { kind: "service", id: ServiceID, node }) ||
     (CheckID && { kind: "check", id: CheckID, node }) || { kind: "node", name: node },

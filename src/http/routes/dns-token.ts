@@ -28,8 +28,8 @@ export async function withDnsToken(
 
   let reasonOf: (instance: CheckServiceNode) => string | undefined;
   try {
-    // With all statuses, a check that changes between both reads does not look like a missing
-    // permission.
+    // Read the instances of all statuses, so that a check that changes between the two reads does
+    // not look like a missing permission.
     const all = { ...query, Token, Status: "any", Filter: "", MinQueryIndex: 0 } as const;
     const { value } = await context.delegate.call(method, all, { signal });
     const readable = new Set(value.Nodes.map(keyOf));

@@ -161,13 +161,14 @@ async function listInstances(request: HttpRequest, method: InstancesMethod): Pro
     ...catalogOptions(request),
     ...nearOf(request),
     ServiceName: requireParameter(request, "Missing service name"),
-    // With a tag, a server would list the service instead of its gateways.
+    // Ignore the tags for ingress gateways, because with a tag, a server would list the service
+    // instead of its gateways.
     ServiceTags: method === "Health.IngressNodes" ? [] : query.all("tag"),
     MergeCentralConfig: request.query.has("merge-central-config"),
     NodeMetaFilters: nodeMetaFilters(request),
     Status: requestedStatus(request),
   };
-  // `?passing` alone stays strict, because deployments wait for it.
+  // `?passing` alone never fails open, because deployments use it to wait for healthy instances.
   const mayFailOpen = isForDns(request) || isSet(request, "fail-open");
   const { reply, cache } = await (method === "Health.ServiceNodes" && mayFailOpen
     ? readFailingOpen(request, args)
@@ -213,7 +214,8 @@ async function readFailingOpen(request: HttpRequest, args: HealthServiceQuery): 
   };
   let found = await readWith({ MinQueryIndex: 0 });
   const { value, meta } = found.reply;
-  // The index can decrease when the config entry no longer counts, so each other one is a change.
+  // Block only if the index equals the client's. Any other index is a change, even a lower one,
+  // because the index can decrease when the config entry no longer contributes to the result.
   if (Math.max(meta.Index, 1) === args.MinQueryIndex) {
     const isHealthy = value.Nodes.length > 0 && value.FailOpen !== true;
     const MaxQueryTimeMs = Math.min(args.MaxQueryTimeMs || Infinity, FAIL_OPEN_WAIT_MS);
@@ -239,7 +241,8 @@ async function requireServiceRead(
   const isAllowed = PeerName
     ? authorizer.allowsImported("service")
     : authorizer.allows("service", ServiceName, "read");
-  // While no server responds, the permissions are unknown, and the empty list is a saved result.
+  // While no server responds, the permissions are unknown (`isUnresolved`), and the empty list
+  // comes from the saved agent cache. So it is no sign of a missing permission.
   if (!isAllowed && !isUnresolved) throw new RollcallError("request/forbidden");
 }
 

@@ -90,7 +90,7 @@ function timeOf({ query, context }: HttpRequest, name: string): number {
 
 async function purge(request: HttpRequest): Promise<HttpResponse> {
   const { query, context } = request;
-  // A caller that names a filter would expect the other changes to remain.
+  // Refuse filters, because a caller that names one would expect the other changes to remain.
   const filter = Object.keys(FILTERS).find((name) => query.has(name));
   if (filter !== undefined) throw badRequest(`Invalid ${filter}: a purge deletes all changes`);
   const args = { Datacenter: query.get("dc"), Token: tokenOf(request), Index: 0 };

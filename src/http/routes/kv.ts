@@ -60,7 +60,8 @@ async function get(request: HttpRequest): Promise<HttpResponse> {
     const versions = await sendRead(request, "KVS.Versions", args);
     return respond(versionsBody(versions.value), indexHeaders(versions.meta));
   }
-  // Before the read: after a blocking query, the request is no longer in the CPU cache.
+  // Read the parameter before the query, because after a blocking query the request is no longer in
+  // the CPU cache.
   const isJson = recurse || !request.query.has("raw");
   const { value, meta } = await sendRead(request, recurse ? "KVS.List" : "KVS.Get", args);
   const headers = indexHeaders(meta);
@@ -142,7 +143,8 @@ async function readCount(
   args: QueryOptions & { readonly Key: string },
 ): Promise<{ readonly meta: QueryMeta; readonly count: number }> {
   try {
-    // Returns the number of all entries, and none of them. Servers of Consul return them all.
+    // With the highest `Since`, a Rollcall server returns the number of entries without the
+    // entries. A Consul server returns all entries, which are then counted here.
     const all = { ...args, Since: Number.MAX_SAFE_INTEGER };
     const { value, meta } = await sendRead(request, "KVS.List", all);
     return { meta, count: value.Count || value.Entries.length };

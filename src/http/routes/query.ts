@@ -212,8 +212,8 @@ function otherMethods(method: string, path: string): HttpResponse {
 const TAG = "Prepared Queries";
 
 /**
- * The ID of a query lets anyone run it with its token, so the log gets no ID that the path does not
- * have.
+ * Returns the objects of a write of a prepared query for the audit log. The ID of a query lets
+ * anyone run it with its token, so the log gets an ID only if the path has it.
  */
 const auditQuery: Audit<PreparedQuery> = ({ pathParameter: id, body }) => [
   { kind: "query", id, name: body.Name },

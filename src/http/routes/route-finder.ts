@@ -14,8 +14,9 @@ import { statusRoutes } from "./status.ts";
  */
 const NAME_PARAMETERS = new Set(["service", "check", "node", "gateway", "kindAndName"]);
 /**
- * Issues a certificate for any name. With `..`, a reverse proxy that allows only some paths would
- * take the request for another one.
+ * The path of the endpoint that issues a certificate for any name. `..` is not accepted as a part
+ * of that name, because a reverse proxy that allows only some paths would take the request for one
+ * to another endpoint.
  */
 const LEAF_PREFIX = "/v1/agent/connect/ca/leaf/";
 

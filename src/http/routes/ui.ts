@@ -85,7 +85,10 @@ async function getOverview(request: HttpRequest): Promise<HttpResponse> {
 const readRequest = jsonBodyReader(ManualVirtualIps, { unknown: "refuse" });
 const resultBody = jsonBody(ManualVirtualIpsResult);
 
-/** Kubernetes gives services the addresses that they have in its cluster. */
+/**
+ * Assigns manual virtual IPs to a service. On Kubernetes, these are the addresses that the service
+ * has in the Kubernetes cluster.
+ */
 async function assignVirtualIps(request: HttpRequest): Promise<HttpResponse> {
   const args = { ...(await readRequest(request)), Token: tokenOf(request) };
   const { delegate } = request.context;

@@ -14,7 +14,10 @@ import { defineRoute, type Parameters, type Route } from "../route.ts";
 type Question = UsageRequest["Question"];
 
 const LISTED_KINDS = ["token", "service", "key"] as const;
-/** A report can name records of these kinds, whatever its question. */
+/**
+ * The kinds of records that any report can name. If the endpoints of one of these kinds are
+ * blocked, reports are refused too.
+ */
 const NAMED_KINDS: ReadonlySet<string> = new Set(["key", "service", "node", "acl"]);
 
 const reportBody = jsonBody(UsageReport);

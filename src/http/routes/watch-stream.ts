@@ -172,7 +172,9 @@ export interface SharedWatchOptions {
    */
   readonly read: (minIndex: number, signal: AbortSignal) => Promise<WatchResult>;
   readonly memory: MemoryBudget;
-  /** The IP address of the first subscriber, whose account has the result. */
+  /**
+   * The IP address of the first subscriber. The memory of the result is charged to this address.
+   */
   readonly host: string;
   /** Called after the last subscriber has left, or the first read has failed. */
   readonly onEnd: () => void;
@@ -181,7 +183,7 @@ export interface SharedWatchOptions {
    * thousands of watches can be due together.
    */
   readonly scheduler: Scheduler;
-  /** The watches of one client share their time in the scheduler. */
+  /** The name of the client in the scheduler. All watches of one client share their time there. */
   readonly client: string;
 }
 
@@ -312,7 +314,8 @@ export class SharedWatch {
   }
 
   /**
-   * Replaces the last result in the account. A single watch can have any size.
+   * Charges the memory of a new result to the account, and releases that of the last result. A
+   * single watch can have any size.
    *
    * @throws {LimitError}
    */
@@ -329,7 +332,8 @@ export class SharedWatch {
   #update(next: WatchResult): void {
     const before = this.#last;
     this.#last = next;
-    // The items can differ at the same index, after a change of permissions.
+    // Discard the cached state event even if the index is the same, because the items can differ
+    // after a change of permissions.
     this.#state = undefined;
     // A lower index means that an older snapshot was restored: changes from the known state could
     // be wrong.

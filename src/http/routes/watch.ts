@@ -89,7 +89,8 @@ function encodeItems<V>(
   let sizeChars = 0;
   for (const [key, item] of itemsOf(value)) {
     sizeChars += item.length;
-    // Starts again, so that a waiting result keeps no text in memory.
+    // The result is large. Discard the items so far, and encode all again in portions, so that a
+    // result that waits for its turn keeps no text in memory.
     if (sizeChars > AT_ONCE_MAX_CHARS) {
       return request.encodeLarge(
         (pause) => encodeLargeItems(itemsOf(value), pause),
@@ -201,7 +202,10 @@ async function watch<M extends ListMethod>(
   };
 }
 
-/** Browsers send Last-Event-ID when they reconnect. */
+/**
+ * Returns the index that the client already has, from `?index` or from the `Last-Event-ID` header,
+ * which browsers send when they reconnect.
+ */
 function knownIndexOf(request: HttpRequest): number {
   const text = request.header("last-event-id") || request.query.get("index");
   if (!/^\d*$/.test(text)) throw badRequest("Invalid index");

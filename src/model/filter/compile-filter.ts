@@ -189,7 +189,8 @@ class WorkBudget {
    * @throws {LimitError}
    */
   take(count: number): void {
-    // All records are filtered in one turn: it ends before the microtask runs.
+    // The first subtraction schedules the refill. All records are filtered synchronously, so the
+    // microtask runs only after the last of them.
     if (this.#left === LIMITS.filter_work.value) {
       queueMicrotask(() => (this.#left = LIMITS.filter_work.value));
     }

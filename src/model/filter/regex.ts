@@ -176,8 +176,8 @@ export function submatchFinder(pattern: string): (text: string) => readonly stri
   const { addedGroups } = compiled();
   const stepsPerChar = compiled().regex.programSize() * (1 + groupCount / GROUPS_PER_STEP);
   return (text) => {
-    // Each text is a request, which must not use up the budget of others. An empty text needs steps
-    // too.
+    // Each text comes from a separate request, so it gets a budget of its own. The `+ 1` counts the
+    // steps that even an empty text needs.
     new RegexBudget().takeSteps(stepsPerChar * (text.length + 1));
     const groups = compiled().regex.exec(text) as readonly (string | undefined)[] | null;
     if (groups === null) return undefined;

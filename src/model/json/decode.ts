@@ -194,7 +194,7 @@ function compileStruct(
     for (const key of Object.keys(value)) {
       const fieldKey = exact.get(key) ?? folded.get(key.toLowerCase());
       if (fieldKey === undefined) {
-        // Consul's struct has the field, which says nothing while it is empty.
+        // Ignore a field that only Consul's struct has (`x-wire-only`) if it is empty.
         if (value[key] === "" && Object.hasOwn(schema["x-wire-only"] ?? {}, key)) continue;
         if (unknown === "refuse") context.error ??= unknownField(struct, key);
         continue;

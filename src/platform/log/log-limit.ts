@@ -36,7 +36,8 @@ export class LogLimit {
       bucket.omitted += 1;
       return undefined;
     }
-    // Can become negative: then the next records wait longer.
+    // A long record costs several tokens. The count can become negative, so that the next records
+    // are omitted for longer.
     bucket.tokens -= Math.max(1, Math.ceil(chars / RECORD_CHARS));
     const { omitted } = bucket;
     bucket.omitted = 0;

@@ -227,7 +227,10 @@ function withoutControl(text: string): string {
  */
 const VALUE_MAX = 8192;
 
-/** Returns the approximate length of a record. Only texts are long. */
+/**
+ * Returns the approximate length of a record. It counts only strings, because other values are
+ * short.
+ */
 function lengthOf(message: string, fields: LogFields): number {
   let chars = Math.min(message.length, VALUE_MAX);
   for (const value of Object.values(fields)) {

@@ -32,7 +32,7 @@ export class RepeatLimit {
    */
   admit(...parts: readonly string[]): { readonly omitted?: number } | undefined {
     const now = this.#clock.now();
-    // A copy: the part of a string keeps the whole string in memory.
+    // `JSON.stringify` copies the parts. A slice alone would keep its whole string in memory.
     const key = JSON.stringify(parts.map((part) => part.slice(0, KEY_PART_CHARS)));
     const last = this.#logged.get(key);
     if (last !== undefined && now - last.loggedAt < this.#intervalMs) {

@@ -130,7 +130,7 @@ export interface MetricsOptions {
 }
 
 interface LabelLimit {
-  /** The labels in all label sets of one metric. */
+  /** The maximum number of labels in all label sets of one metric together. */
   readonly value: number;
   readonly onExceeded?: (metric: string) => void;
 }
@@ -353,7 +353,7 @@ interface TreeNode {
 
 /** The aggregates of one metric. */
 class LabelSets {
-  /** The one without labels is first. */
+  /** The aggregates of all label sets. The aggregate without labels is first. */
   readonly all: RunningAggregate[] = [];
   labelCount = 0;
   /**

@@ -13,7 +13,8 @@ function labelMap(labels: Labels): Record<string, string> {
 }
 
 /**
- * Counters are totals since the start. Samples are summaries with quantiles of the last seconds.
+ * Returns the metrics in the text format of Prometheus. Counters are totals since the start.
+ * Samples are summaries with quantiles of the last seconds.
  */
 export function prometheusText({ gauges, counters, samples }: MetricsInterval): string {
   const series: readonly Series[] = [

@@ -118,7 +118,10 @@ const questionCountOf = (message: Buffer): number => message.readUInt16BE(COUNT_
 const isTruncated = (response: Buffer): boolean =>
   decodeUpTo("questions", response)?.flag_tc === true;
 
-/** Compares the ID and the question, so that a forged datagram must guess them. */
+/**
+ * Returns whether a message is the response to the query. It compares the ID and the question, so
+ * that a forged datagram must guess them.
+ */
 function isResponseTo(query: Buffer, response: Buffer): boolean {
   // Thousands of questions with compressed names would take long to decode, so a message with
   // another number of questions is refused by its header alone.

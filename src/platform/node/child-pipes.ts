@@ -66,7 +66,9 @@ export async function spawnPiped(
   }
 }
 
-/** Loads the module on first use: most commands start no processes. */
+/**
+ * Calls Node's `spawn`. It loads the module on first use, because most commands start no processes.
+ */
 const spawn = (program: string, args: readonly string[], options: SpawnOptions): ChildProcess =>
   process.getBuiltinModule("node:child_process").spawn(program, args, options);
 

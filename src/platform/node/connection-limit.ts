@@ -10,7 +10,10 @@ import { largestOf } from "../largest-of.ts";
 import type { ClosedConnection } from "../platform.ts";
 import { readOpenFilesMax } from "./process-resources.ts";
 
-/** The limit of the process is read only above this number of connections. */
+/**
+ * The number of connections that are always accepted. The process's limit of open files is read
+ * only above this number.
+ */
 const ALWAYS_ALLOWED = 128;
 /**
  * Descriptors that remain for files and outgoing connections: this share, and at least this number.
@@ -18,8 +21,8 @@ const ALWAYS_ALLOWED = 128;
 const RESERVED_SHARE = 0.1;
 const RESERVED_MIN = 256;
 /**
- * Addresses with up to this number of connections count as equal. A server has fewer connections to
- * another server.
+ * When a connection must be closed, all addresses with up to this number of connections count as
+ * equal. A server has fewer connections than this to another server.
  */
 const FEW_CONNECTIONS = 16;
 
@@ -75,7 +78,8 @@ export class ConnectionLimit {
     if (oldest === undefined) return;
     listener.byHost.delete(host);
     listener.byHost.set(host, connections);
-    // Its "close" event follows later, and the next connection can arrive before it.
+    // Remove the connection from the counts now, because its "close" event follows later, and the
+    // next connection can arrive before that event.
     this.#remove(server, host, oldest);
     oldest.destroy();
     for (const report of this.#reports) report({ host, limit: this.#count + 1 });

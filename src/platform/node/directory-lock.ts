@@ -20,7 +20,10 @@ import { diskError, errnoOf } from "../go-errors.ts";
 const LOCK_DIRECTORY = "agent.lock";
 const SOCKET_SUFFIX = ".sock";
 const ID_BYTES = 8;
-/** The shortest limit of the supported systems is 104 bytes with the final zero. */
+/**
+ * The maximum length of a socket's path. The shortest limit of the supported systems is 104 bytes,
+ * including the final zero.
+ */
 const SOCKET_PATH_BYTES_MAX = 103;
 const BOOT_ID = "/proc/sys/kernel/random/boot_id";
 
@@ -28,7 +31,7 @@ const BOOT_ID = "/proc/sys/kernel/random/boot_id";
 const TIMING = {
   /** Interval at which a holder looks at its file, which takes three calls on other threads. */
   answerIntervalMs: 2000,
-  /** A holder that does not answer for so long has ended. */
+  /** The time after which a holder that has not answered counts as ended. */
   answerTimeoutMs: 6000,
 };
 const POLL_MS = 100;
@@ -47,7 +50,7 @@ const RETRY_TOTAL_MS = 10_000;
 interface Process {
   readonly pid: number;
   readonly hostname: string;
-  /** Differs between machines, and on Linux between starts of a machine. */
+  /** An ID that differs between machines, and on Linux also between boots of one machine. */
   readonly machine: string;
   readonly startedAt: string;
   /** Whether the process holds the lock. It is false while the process looks for other holders. */
@@ -193,7 +196,7 @@ class Announcement {
 
   async remove(): Promise<void> {
     await fs.rm(this.#path, { force: true }).catch(ignore);
-    // Also deletes the socket's file.
+    // Closing the server also deletes the socket's file.
     await new Promise<void>((resolve) => this.#server.close(() => resolve()));
   }
 
@@ -227,7 +230,7 @@ async function findOther(
     const state = await socketState(socketPath(locks, id));
     const hasEnded = state === "closed" && other.machine === own.machine;
     if (state === "open" || (!hasEnded && (await answers(path, answerTimeoutMs)))) {
-      // It may have become the holder meanwhile.
+      // Read the file again, because the other process may have become the holder meanwhile.
       return (await readProcess(path)) ?? other;
     }
     await fs.rm(join(locks, `${id}${SOCKET_SUFFIX}`), { force: true });

@@ -72,7 +72,10 @@ export class NodeDiskFile implements DiskFile {
     }
   }
 
-  /** The error of a durable write can be that of its sync, which the kernel reports only once. */
+  /**
+   * Records a failed write, and throws its error. With durable writes, EIO also counts as a failed
+   * sync, because the kernel reports that failure only once.
+   */
   readonly #writeFailed = (error: unknown): never => {
     this.#needsSync = true;
     if (this.#hasDurableWrites && errnoOf(error) === "EIO") {

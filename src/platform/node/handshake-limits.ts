@@ -35,7 +35,9 @@ export function withHandshakeLimits(
   const limited = new LimitedStream(stream, peer === "CLIENT");
   const secured = create(limited);
   protectTlsSocket(secured);
-  // Only the `TLSSocket` may end one direction after the other.
+  // The `TLSSocket` takes over the stream's `allowHalfOpen`. The stream below always allows a
+  // half-open connection, so that only the `TLSSocket` decides whether the end of one direction
+  // ends the other.
   secured.allowHalfOpen = stream.allowHalfOpen;
   stream.allowHalfOpen = true;
   let bytes: Buffer | undefined;
@@ -101,8 +103,8 @@ class LimitedStream extends Duplex implements Job {
     this.#reader = new HandshakeReader(secretOf);
     this.#fail = (error) => void secured.destroy(error);
     secured.once("secure", () => (this.#reader = undefined));
-    // After the first `_read`, OpenSSL handles each record within `push`. The next record can
-    // depend on it.
+    // Pause until the first `_read`. From then on, OpenSSL handles each record synchronously within
+    // `push`, and the check of the next record can depend on that result.
     stream.pause();
     stream.on("data", (bytes: Buffer) => {
       this.#unread = this.#unread.length === 0 ? bytes : Buffer.concat([this.#unread, bytes]);
@@ -168,7 +170,8 @@ class LimitedStream extends Duplex implements Job {
     const unread = this.#unread;
     let at = this.#recordRestBytes;
     while (at + RECORD_HEADER_BYTES <= unread.length) {
-      // OpenSSL would refuse each of the thousands of messages in such a record, and continue.
+      // A handshake record after the handshake asks for a renegotiation. Refuse it here, because
+      // OpenSSL would refuse each of the thousands of messages in it, and then continue.
       if (unread[at] === RECORD_TYPES.handshake) {
         this.#refuse(new Error("tls: no renegotiation"));
         return;

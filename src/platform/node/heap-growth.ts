@@ -28,7 +28,7 @@ const GROWTH_STEP_PERCENT = 50;
  * factor of the heap to buffers too.
  */
 const BUFFER_GROWTH_BYTES = 512 * 1024 * 1024;
-/** An idle heap up to this size gets the limit of V8, which needs less memory. */
+/** The size up to which the growth of an idle heap is left to V8, whose limit needs less memory. */
 const SMALL_HEAP_BYTES = 64 * 1024 * 1024;
 /**
  * The size above which an idle heap keeps its free pages, and may double. V8 blocks for 50 to 260

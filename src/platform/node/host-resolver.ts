@@ -44,7 +44,7 @@ export async function resolveHost(host: string, options: LookupOptions): Promise
 }
 
 interface ServerAnswer extends Answer {
-  /** The last one that was asked. */
+  /** The last DNS server that was asked. */
   readonly server: string;
 }
 

@@ -41,7 +41,7 @@ export function listInterfaces(): readonly NetworkInterface[] {
       Number(index),
     ]),
   );
-  // Some sandboxes lack the table.
+  // Some sandboxes lack /proc/net/igmp. Then the list is returned as it is.
   if (upIndexes.size === 0) return listed;
   const running = new Set(listed.map(({ name }) => withoutLabel(name)));
   const loopback = listed.find(({ internal }) => internal)?.name ?? "lo";
@@ -56,7 +56,8 @@ export function listInterfaces(): readonly NetworkInterface[] {
       address,
       prefixBits,
       internal: name === withoutLabel(loopback),
-      // A container host has hundreds of interfaces, and few callers need this.
+      // A getter reads the link only on demand, because a container host has hundreds of
+      // interfaces, and few callers need their links.
       get link(): Link {
         const kind: LinkFlag[] = this.internal ? ["loopback"] : ["broadcast", "multicast"];
         const link = readLink(name, index) ?? {
@@ -72,7 +73,10 @@ export function listInterfaces(): readonly NetworkInterface[] {
 
 const withoutLabel = (name: string): string => name.split(":", 1)[0] ?? name;
 
-/** The DNS server lists the addresses every few seconds, so `ip` runs again only after a change. */
+/**
+ * The cached result of the last run of `ip`. The DNS server lists the addresses every few seconds,
+ * so `ip` runs again only after a change.
+ */
 let lastRun: { readonly key: string; readonly addresses: readonly Address[] } | undefined;
 
 /** Adds the addresses that Node omits, and replaces labels. */
@@ -146,7 +150,7 @@ function readIpv6Addresses(): Address[] {
  */
 function readRoutes(): { name: string; network: number; mask: number; hasGateway: boolean }[] {
   const lines = /^(\S+)\t(\w{8})\t(\w{8})\t(?:\S+\t){4}(\w{8})\t/gm;
-  // The bytes of an address are printed as a number of this machine.
+  // The kernel prints the bytes of an address as a hexadecimal number in the machine's byte order.
   const parse = (digits = ""): number =>
     Buffer.from(Uint32Array.of(Number.parseInt(digits, 16)).buffer).readInt32BE();
   return Array.from(

@@ -29,7 +29,10 @@ import { dial, dialAny, enableKeepalive, exchange, sourceAddressFor } from "./ou
 import { setSocketAccess } from "./socket-file.ts";
 import { secure, secureAccepted } from "./tls.ts";
 
-/** Buffers bursts while this thread is busy. The kernel may reduce it. */
+/**
+ * The size of a UDP socket's buffer, which holds bursts of packets while this thread is busy. The
+ * kernel may reduce it.
+ */
 const DATAGRAM_BUFFER_BYTES = 2 * 1024 * 1024;
 /** Limit of pending connections. The kernel reduces it to its own limit. */
 const BACKLOG = 4096;

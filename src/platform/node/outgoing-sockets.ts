@@ -125,7 +125,8 @@ export async function exchange(
       socket.on("message", (response) => {
         if (accepts(response)) resolve(response);
       });
-      // A callback of `connect` would also receive its error, which then is not emitted.
+      // Listen for the event instead of passing a callback to `connect`. With a callback, Node
+      // would pass a failure to the callback, and would not emit "error".
       socket.once("connect", () => {
         describe = (error) => refusedDatagramError(peer, error);
         socket.send(bytes, (error) => {

@@ -25,7 +25,10 @@ for second in 1 2 3 4 5; do exists || exit; sleep 1; done
 kill -s KILL -- $target`;
 
 export interface Watchdog {
-  /** Belongs in the environment of the child. */
+  /**
+   * The variables to add to the child's environment. With them, the watchdog finds the child even
+   * if this process dies before it calls `watch`.
+   */
   readonly env: Readonly<Record<string, string>>;
   /** @param target a process ID, or the negative ID of a process group */
   watch(target: number): void;

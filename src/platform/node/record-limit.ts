@@ -6,7 +6,10 @@
 import type { Duplex } from "node:stream";
 import { interceptPush, readingHandleOf } from "./internals.ts";
 
-/** Records in one iteration that directly follow another record of the same socket. */
+/**
+ * The maximum number of TLS records in one iteration of the event loop. Only records that directly
+ * follow another record of the same socket count.
+ */
 export const RECORDS_MAX = 3000;
 /**
  * The count of records at which a reset is scheduled for the next iteration. Resetting only then
@@ -15,7 +18,9 @@ export const RECORDS_MAX = 3000;
 const UNTIMED_MAX = 100;
 
 export class RecordLimit {
-  /** Sockets that have exceeded the limit are at the end, and resume last. */
+  /**
+   * The sockets, in the order in which they resume. Those that have exceeded the limit are last.
+   */
   readonly #sockets = new Set<Duplex>();
   #last: Duplex | undefined;
   #count = 0;

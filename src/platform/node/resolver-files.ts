@@ -24,7 +24,7 @@ export interface ResolverSettings {
   /** Whether each query starts at the next server. */
   readonly rotates: boolean;
   readonly usesTcp: boolean;
-  /** The query for AAAA records waits for that for A records. */
+  /** Whether the query for AAAA records waits until the query for A records has ended. */
   readonly isSequential: boolean;
 }
 

@@ -126,8 +126,8 @@ function handshake(secured: TLSSocket, signal: AbortSignal): Promise<void> {
 /** Returns Go's text for an error of Node's TLS. */
 export function errorText(error: unknown): string {
   const code = errnoOf(error) ?? "";
-  // The code of a peer that closed the connection. After a TCP reset the error also has a
-  // `syscall`.
+  // Node reports ECONNRESET also if the peer has just closed the connection. Only after a real TCP
+  // reset does the error have a `syscall`.
   const isClosed = code === "ECONNRESET" && !("syscall" in (error as object));
   return isClosed ? "EOF" : (TLS_TEXTS[code] ?? alertText(code) ?? errnoText(error));
 }
@@ -219,7 +219,8 @@ async function createContext(options: TlsContext, level: SecurityLevel): Promise
       // As in Go. Clients could use much CPU time with renegotiation. Without it, servers need not
       // support RFC 5746.
       secureOptions: constants.SSL_OP_NO_RENEGOTIATION | constants.SSL_OP_LEGACY_SERVER_CONNECT,
-      // OpenSSL refuses to resume the session of a client with a certificate without it.
+      // Without a session ID context, OpenSSL refuses to resume the session of a client that has a
+      // certificate.
       sessionIdContext: "rollcall",
     });
   } catch (error) {
@@ -258,7 +259,8 @@ function limitRecords(secured: TLSSocket): void {
   recordLimit.add(secured);
   // After an invalid record or an alert, Node buffers all further bytes.
   onTlsError(secured, (error) => {
-    // A client's socket emits this object as its `error` next, before the one of `destroy`.
+    // Change the message in place, because a client's socket next emits this same object as its
+    // "error" event, before the error that is passed to `destroy` below.
     error.message = errorText(error);
     if (!secured.destroyed) secured.destroy(new RollcallError("net/dial", error.message));
   });
@@ -311,7 +313,8 @@ function serverHandshake(
 ): Promise<void> {
   return new Promise((resolve, reject) => {
     let isSettled = false;
-    // The connection closes after each successful handshake too.
+    // `fail` is also called when the connection closes after a successful handshake. It then
+    // creates no error.
     const fail = (text: string): void => {
       if (!isSettled) reject(new RollcallError("net/dial", text));
       isSettled = true;

@@ -77,7 +77,7 @@ export class SimHost implements Host {
   readonly os = "linux";
   readonly arch = "amd64";
   readonly cpuCount = 1;
-  /** A test can change it before it starts an agent. */
+  /** The simulated memory limit. A test can change it before it starts an agent. */
   memoryLimitBytes = 2 ** 32;
   /** The result of `heapBytes`. A test can change it at any time. */
   usedBytes = 2 ** 24;

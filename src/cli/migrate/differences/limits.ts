@@ -34,7 +34,10 @@ function exceededLimit(work: () => unknown): LimitName | undefined {
   }
 }
 
-/** A name can be the reason why its record is listed. */
+/**
+ * Cuts a name to 100 characters, because a record can be listed for the very reason that its name
+ * is too long.
+ */
 const shorten = (name: string): string => (name.length > 100 ? `${name.slice(0, 100)}…` : name);
 
 /**
@@ -258,7 +261,8 @@ export const LIMIT_ROWS: Readonly<Record<LimitName, Detection>> = {
         const hosts = (Listeners ?? [])
           .filter((listener) => TLS.Enabled || listener.TLS?.Enabled)
           .flatMap(({ Services }) => (Services ?? []).flatMap(({ Hosts }) => Hosts ?? []));
-        // Each name has a tag and a length, and PEM adds a third.
+        // Estimate the size of the certificate request: each name has two more bytes for its DER
+        // tag and length, and the Base64 of PEM makes the request a third longer.
         return (hosts.join("..").length * 4) / 3 > LIMITS.certificate_request_size.value;
       }),
     ],

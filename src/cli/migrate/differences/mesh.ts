@@ -23,7 +23,8 @@ function proxiesOfConsul(facts: Facts): string[] {
 /** Names the entries that `PUT /v1/config` refuses, unless another row names them. */
 const refusedEntries = ({ snapshot }: Facts): string[] =>
   snapshot.state.configEntries.stored().flatMap((entry) => {
-    // Only the leader writes bindings, and the row of the case of names covers intentions.
+    // Skip `bound-api-gateway`, which only the leader writes, and intentions, which the row about
+    // upper and lower case in names covers.
     if (
       ["bound-api-gateway", "service-intentions"].includes(entry.Kind) ||
       unsupportedPartOf(entry) ||

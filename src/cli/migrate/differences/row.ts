@@ -12,7 +12,7 @@ export interface Detectors {
   readonly allows?: Detector;
   /** The user must change something. */
   readonly blocker?: Detector;
-  /** Ends when the servers are ready. */
+  /** The detector for a condition that ends by itself when the servers are ready. */
   readonly wait?: Detector;
   /** The detector for a difference that does not prevent the move. */
   readonly difference?: Detector;

@@ -67,8 +67,8 @@ const imageInputs = (): string[] => [
 ];
 
 /**
- * A program for `node -e` that takes the path of oci-image.ts, an executable, a version and the
- * path of the archive.
+ * A program for `node -e` that takes the path of scripts/release/oci-image.ts, an executable, a
+ * version and the path of the archive.
  */
 const BUILD_IMAGE = `
   const [script, executable, version, output] = process.argv.slice(-4);

@@ -1,12 +1,12 @@
 /** Installs npm packages for the scripts of package.json, so that a bare clone needs no setup. */
-import { existsSync, statSync, writeFileSync } from "node:fs";
+import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { NPM, runOrExit } from "../run-program.mjs";
 
 const FLAGS = ["--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"];
 
-/** Marks an installation without the development packages. Each `npm ci` deletes this file. */
-const PARTIAL_MARK = "node_modules/.without-dev-packages";
+/** Matches the mark of a development package in npm's record of the installed packages. */
+const DEV_PACKAGE = /"dev": true/;
 
 /**
  * Installs the packages of a lock file, unless they are up to date. Exits if npm fails.
@@ -16,21 +16,19 @@ const PARTIAL_MARK = "node_modules/.without-dev-packages";
  *   the bundle needs none of them. `all` includes them also if `NODE_ENV` is `production`.
  */
 export async function installPackages(folder, selection = "all") {
+  const record = join(folder, "node_modules/.package-lock.json");
+  const installed = statSync(record, { throwIfNoEntry: false });
   const locked = statSync(join(folder, "package-lock.json"));
-  const installed = statSync(join(folder, "node_modules/.package-lock.json"), {
-    throwIfNoEntry: false,
-  });
   const isCurrent = installed !== undefined && installed.mtimeMs >= locked.mtimeMs;
-  const isPartial = existsSync(join(folder, PARTIAL_MARK));
-  if (isCurrent && !(isPartial && selection === "all")) return;
-
+  const hasDev = installed !== undefined && DEV_PACKAGE.test(readFileSync(record, "utf8"));
   // A contributor who has the development packages keeps them when the lock file changes.
-  const omitsDev = selection === "without-dev" && (installed === undefined || isPartial);
+  const wantsDev = selection === "all" || hasDev;
+  if (isCurrent && hasDev === wantsDev) return;
+
   console.error("Installing the npm packages …");
   // The standard output belongs to the caller, such as `npm pack --json`.
-  await runOrExit([...NPM, "ci", omitsDev ? "--omit=dev" : "--include=dev", ...FLAGS], {
+  await runOrExit([...NPM, "ci", wantsDev ? "--include=dev" : "--omit=dev", ...FLAGS], {
     cwd: folder,
     stdio: ["ignore", 2, 2],
   });
-  if (omitsDev) writeFileSync(join(folder, PARTIAL_MARK), "");
 }

@@ -1,7 +1,7 @@
 /**
  * Runs the fuzz tests with many more inputs than the test suite, one kind after the other. Prints
  * the number of inputs, the duration, and the memory of the process before and after.
- * `hostile-inputs.ts` attacks running servers.
+ * `scripts/hostile/hostile-inputs.ts` attacks running servers.
  *
  *     nice -n 10 npm run fuzz -- [count] [kind …]     default: 1000000 of each kind
  */

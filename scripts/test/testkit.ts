@@ -10,9 +10,12 @@ const RECORDER = `#!/bin/sh
   call="\${0##*/} $*"; echo "$call" >>"$CALLS"; echo "output of $call"
   case $call in *"\${FAILING:-nothing}"*) exit 3 ;; esac`;
 
-/** Like npm, `ci` replaces the files in which an earlier installation was recorded. */
+/** Like npm, `ci` records whether it has installed the development packages. */
 const NPM = `${RECORDER}
-  if [ "$1" = ci ]; then /bin/rm -f node_modules/.[!.]*; echo {} >node_modules/.package-lock.json; fi`;
+  case $2 in
+    --include=dev) echo '{ "dev": true }' >node_modules/.package-lock.json ;;
+    --omit=dev) echo '{}' >node_modules/.package-lock.json ;;
+  esac`;
 
 /** Also records some variables, and reports the tests in `TESTS`. */
 const VITEST = `
@@ -39,7 +42,7 @@ const FILES = {
   "package-lock.json": "{}",
   "tsconfig.json": "{}",
   LICENSE: "",
-  "node_modules/.package-lock.json": "{}",
+  "node_modules/.package-lock.json": '{ "dev": true }',
   "node_modules/vitest/vitest.mjs": VITEST,
   "path/npm": NPM,
   "bin/rollcall": RECORDER,

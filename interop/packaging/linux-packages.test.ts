@@ -9,7 +9,7 @@
 import { chmodSync, existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { createDirectory, run, type CommandResult } from "../harness/index.ts";
+import { AGENT_NODE, createDirectory, run, type CommandResult } from "../harness/index.ts";
 import { buildExecutable } from "./release-files.ts";
 
 const UNIT = "/usr/lib/systemd/system/rollcall.service";
@@ -42,7 +42,7 @@ beforeAll(async () => {
     import { buildLinuxPackages } from "${new URL("../../scripts/release/linux-packages.ts", import.meta.url).href}";
     const [executable, release] = process.argv.slice(-2);
     buildLinuxPackages({ executable, target: "linux-x64", version: "1.0.0", release, run, report: () => {} });`;
-  const node = [process.execPath, "--input-type=module", "-e", script];
+  const node = [AGENT_NODE, "--input-type=module", "-e", script];
   const built = await run([...node, await buildExecutable(), join(root, "opt")]);
   expect(built.code, built.stderr).toBe(0);
 });

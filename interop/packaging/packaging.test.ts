@@ -1,6 +1,6 @@
 /** The packages and the image of a release: the same contents give the same bytes. */
 import { expect, test } from "vitest";
-import { createDirectory, run } from "../harness/index.ts";
+import { AGENT_NODE, createDirectory, run } from "../harness/index.ts";
 
 test(
   "the Linux packages and the container image depend only on their contents",
@@ -17,7 +17,7 @@ test(
     buildOciImage({ ...common, output: release + "/image.tar", level: 0 });`;
     const checksums: string[] = [];
     for (const release of [createDirectory(), createDirectory()]) {
-      const node = [process.execPath, "--input-type=module", "-e", script, release];
+      const node = [AGENT_NODE, "--input-type=module", "-e", script, release];
       const built = await run(["env", "SOURCE_DATE_EPOCH=1700000000", ...node]);
       expect(built.code, built.stderr).toBe(0);
       checksums.push((await run(["sh", "-c", `cd ${release} && sha256sum *`])).stdout);

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { VERSION } from "../../src/model/version.ts";
 import { PREVIOUS_RELEASE, SKIPPED_STEPS } from "../cluster/previous-release.ts";
-import { run } from "../harness/programs.ts";
+import { AGENT_NODE, run } from "../harness/programs.ts";
 
 const CHECKOUT = fileURLToPath(new URL("../..", import.meta.url));
 const CACHE = join(CHECKOUT, ".cache/release");
@@ -77,7 +77,7 @@ const BUILD_IMAGE = `
 /** Returns the path of the archive with the container image `rollcall:VERSION`. */
 export async function buildImageArchive(): Promise<string> {
   const command = `"$1" --input-type=module -e "$2" ./scripts/release/oci-image.ts "$3" ${VERSION} "$out/image.tar"`;
-  const args = [process.execPath, BUILD_IMAGE, await buildExecutable()];
+  const args = [AGENT_NODE, BUILD_IMAGE, await buildExecutable()];
   return join(await buildOnce("archive", imageInputs(), [command, ...args]), "image.tar");
 }
 

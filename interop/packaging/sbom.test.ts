@@ -14,7 +14,7 @@ type Component = Readonly<{ name: string; version?: string }>;
 
 test("lists all that has a license in the bundle, all dependencies, Node and OpenSSL", async () => {
   const script = path("scripts/release/sbom.ts");
-  const { code, stdout, stderr } = await run([process.execPath, script, `linux-${process.arch}`]);
+  const { code, stdout, stderr } = await run([AGENT_NODE, script, `linux-${process.arch}`]);
   expect(code, stderr).toBe(0);
   const { metadata, components } = JSON.parse(stdout) as {
     metadata: { component: Component };

@@ -6,7 +6,13 @@ import { VERSION } from "../../src/model/version.ts";
 import { PREVIOUS_RELEASE } from "../cluster/previous-release.ts";
 import { blocksOf } from "../docs/page-blocks.ts";
 import { readGuide } from "../docs/read-guide.ts";
-import { createDirectory, eventually, run, type CommandResult } from "../harness/index.ts";
+import {
+  AGENT_NODE,
+  createDirectory,
+  eventually,
+  run,
+  type CommandResult,
+} from "../harness/index.ts";
 import { findProgram } from "../harness/requirements.ts";
 import { buildExecutable, buildPreviousFiles } from "../packaging/release-files.ts";
 import { Box } from "./box.ts";
@@ -119,7 +125,7 @@ const BUILD_PACKAGES = `
 
 async function build(script: string, executable: string, version: string, tools: string) {
   const directory = createDirectory();
-  const node = [process.execPath, "--input-type=module", "-e", BUILD_PACKAGES];
+  const node = [AGENT_NODE, "--input-type=module", "-e", BUILD_PACKAGES];
   const built = await run([...node, script, executable, version, directory, tools]);
   expect(built.code, built.stderr).toBe(0);
   return directory;

@@ -7,7 +7,7 @@
  * @module-tag ip
  */
 import { expect, test } from "vitest";
-import { DEADLINE_MS, IS_FULL_SIZE, run, TEST_TIMEOUT_MS } from "../harness/index.ts";
+import { AGENT_NODE, DEADLINE_MS, IS_FULL_SIZE, run, TEST_TIMEOUT_MS } from "../harness/index.ts";
 
 const RUNS = Number(process.env["FUZZ_RUNS"] ?? (IS_FULL_SIZE ? 3000 : 1000));
 const SEED = process.env["SEED"] ?? "1";
@@ -20,7 +20,7 @@ test(
   async () => {
     const options = [`--count=${RUNS}`, `--deadline=${DEADLINE_MS / 1000}`, `--seed=${SEED}`];
     const { code, stdout, stderr } = await run([
-      process.execPath,
+      AGENT_NODE,
       "scripts/hostile/hostile-inputs.ts",
       ...options,
     ]);

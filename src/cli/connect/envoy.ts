@@ -192,10 +192,8 @@ Usage: rollcall connect envoy [options] [-- envoy options]
   ],
   async run(context) {
     const { flags, stdout } = context;
-    using api = await createApiClient(context);
     const isBootstrap = flags.bool("bootstrap");
-    const service = await findService(context, api);
-    const options = await bootstrapOptions(context, api, service);
+    const options = await fetchBootstrapOptions(context);
     const json = await prefixErrors(
       "Error",
       Promise.resolve().then(() => bootstrap(options)),
@@ -319,6 +317,12 @@ async function findId(
   throw new Failure(
     `More than one proxy registered. Start Envoy with -proxy-id and one of: ${ids}`,
   );
+}
+
+/** Asks the agent for the proxy's settings, and closes the connection before Envoy starts. */
+async function fetchBootstrapOptions(context: CommandContext): Promise<BootstrapOptions> {
+  using api = await createApiClient(context);
+  return await bootstrapOptions(context, api, await findService(context, api));
 }
 
 async function bootstrapOptions(

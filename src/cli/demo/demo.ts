@@ -202,7 +202,7 @@ async function serve(session: Session, quit: () => void): Promise<void> {
   });
   if (keys === undefined) {
     screen.print("", "The demo is running. In a terminal, it has keys that cause failures.");
-    return pause(clock, Infinity, signal);
+    return await pause(clock, Infinity, signal);
   }
 
   screen.showMenu(running);

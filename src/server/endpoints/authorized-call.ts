@@ -136,7 +136,12 @@ async function waitAuthorized<M extends MethodName>(
   }
   const caller = await resolveCaller(call);
   if (caller.authorizer !== first.authorizer) {
-    return callAs(caller, { ...call, args: { ...call.args, MinQueryIndex: 0 } }, rule, signal);
+    return await callAs(
+      caller,
+      { ...call, args: { ...call.args, MinQueryIndex: 0 } },
+      rule,
+      signal,
+    );
   }
   const filter = rule(caller, call.args, call.context);
   if (filter === undefined) return reply;

@@ -60,8 +60,9 @@ const serviceFilters = new FilterCache(NodeServiceSchema);
 
 /**
  * Proposes a command that deletes instances. Before it, proposes the commands that correct the
- * spelling of `ServiceID` in their checks, which Consul needs (check-spelling.ts). It does not wait
- * in between, because the caller's permissions could change meanwhile.
+ * spelling of `ServiceID` in their checks, which Consul needs
+ * (server/state/catalog/check-spelling.ts). It does not wait in between, because the caller's
+ * permissions could change meanwhile.
  */
 export function applyDeletion(
   context: EndpointContext,

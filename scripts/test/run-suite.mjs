@@ -26,13 +26,16 @@ const { FUZZ_RUNS = "2000", SEED = "1", SEEDS = "4", FULL_SIZE = "1" } = process
 
 /**
  * Returns a stage that runs vitest. Tests of the sources run on the Node of the executable. Those
- * in interop/ start programs, and run on the installed Node.
+ * in interop/ start programs, and run on the installed Node, so that the npm packages are tested on
+ * that version. The folders of the gate are an exception, because the Node of the executable loads
+ * their many files much faster.
  *
  * @type {(name: string, args: readonly string[], options?: Partial<Stage>) => Stage}
  */
 function vitest(name, args, options = {}) {
   const isInterop = args.some((word) => word.includes("interop"));
-  const node = isInterop ? process.execPath : checkoutNode();
+  const isGate = GATE_FOLDERS.every((folder) => args.includes(folder));
+  const node = isInterop && !isGate ? process.execPath : checkoutNode();
   const folders = [...(isInterop ? [] : [dirname(node)]), join(ROOT, ".cache/peers/bin")];
   return {
     ...options,

@@ -5,6 +5,12 @@ import { NPM, runOrExit } from "../run-program.mjs";
 
 const FLAGS = ["--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"];
 
+/**
+ * Some development packages, such as gRPC, are also optional peers of other packages. npm would
+ * install those despite `--omit=dev`, unless it ignores all peers.
+ */
+const WITHOUT_DEV = ["--omit=dev", "--omit=peer", "--legacy-peer-deps"];
+
 /** Matches the mark of a development package in npm's record of the installed packages. */
 const DEV_PACKAGE = /"dev": true/;
 
@@ -27,7 +33,7 @@ export async function installPackages(folder, selection = "all") {
 
   console.error("Installing the npm packages …");
   // The standard output belongs to the caller, such as `npm pack --json`.
-  await runOrExit([...NPM, "ci", wantsDev ? "--include=dev" : "--omit=dev", ...FLAGS], {
+  await runOrExit([...NPM, "ci", ...(wantsDev ? ["--include=dev"] : WITHOUT_DEV), ...FLAGS], {
     cwd: folder,
     stdio: ["ignore", 2, 2],
   });

@@ -110,7 +110,9 @@ export function nodeProgram(target, version = packageOf(target).version) {
   const unfinished = mkdtempSync(`${folder}.`);
   const npm = ["pack", "--silent", "--pack-destination=.", `${name}@${version}`];
   execFileSync("npm", npm, { cwd: unfinished, shell: process.platform === "win32" });
-  execFileSync("tar", ["xzf", `${name}-${version}.tgz`], { cwd: unfinished });
+  // The thousands of headers are only for native addons.
+  const tar = ["xzf", `${name}-${version}.tgz`, "--exclude=package/include"];
+  execFileSync("tar", tar, { cwd: unfinished });
   verifyProgram(unfinished, program, pinned);
   try {
     renameSync(unfinished, folder);

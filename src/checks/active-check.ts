@@ -20,7 +20,7 @@ export const DEFAULT_SCRIPT_TIMEOUT_MS = 30_000;
  */
 const ABORT_GRACE_MS = 1_000;
 /**
- * The room in a check's output, beyond `outputMaxBytes`, for the URL, the status text and errors.
+ * The space in a check's output, beyond `outputMaxBytes`, for the URL, the status text and errors.
  * The response can contain a status text of 1 MB.
  */
 const DESCRIPTION_MAX_BYTES = 9000;

@@ -22,7 +22,7 @@ import type {
  */
 const ALIAS_REFRESH_MS = 60_000;
 /**
- * The room in an alias check's output, beyond the usual limit, for the text before the aliased
+ * The space in an alias check's output, beyond the usual limit, for the text before the aliased
  * check's output.
  */
 const ALIAS_PREFIX_MAX_CHARS = 1_024;

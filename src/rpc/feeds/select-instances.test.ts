@@ -63,7 +63,7 @@ test("returns failing instances for any status, and names the service of an excl
   });
 });
 
-test("finds the first pair that the metadata of a node lacks, for each filter anew", () => {
+test("finds the first pair that the metadata of a node lacks, again for each filter", () => {
   const meta = { rack: "1", zone: "a" };
   expect(missingMeta(meta, {})).toBeUndefined();
   expect(missingMeta(meta, { rack: "1", zone: "a" })).toBeUndefined();

@@ -146,5 +146,5 @@ async function waitAuthorized<M extends MethodName>(
   const filter = rule(caller, call.args, call.context);
   if (filter === undefined) return reply;
   const filterReply = selectsByContent(call.args) ? hidingMatches(caller, filter) : filter;
-  return filterReply(reply, call.acl.filtered);
+  return await filterReply(reply, call.acl.filtered);
 }

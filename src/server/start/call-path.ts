@@ -17,6 +17,7 @@ import { datacenterForwardingDelegate } from "../routing/datacenter-router.ts";
 import { forwardingDelegate } from "../routing/forwarding.ts";
 import { LocalReads } from "../routing/local-reads.ts";
 import { secondaryDelegate } from "../routing/primary-datacenter.ts";
+import { remoteWatchDelegate } from "../routing/remote-watches.ts";
 import { noLeaderText } from "../routing/server-lookup.ts";
 import { withAppliedPermissions, type TokenCatchUp } from "../token-catch-up.ts";
 import type { Wan } from "./connect-servers.ts";
@@ -46,6 +47,7 @@ export function createCallPath(setup: ServerSetup, options: CallPathOptions): De
   const { platform, metrics } = setup;
   const timeouts = new TimerBuckets(platform.clock);
   const wrappers: readonly Wrapper[] = [
+    (next) => remoteWatchDelegate(setup, next),
     toDatacenter(setup, options),
     toLeader(setup, options, timeouts),
     (next) => metrics.countQueries(next),

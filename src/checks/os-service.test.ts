@@ -15,6 +15,7 @@ async function reportOf(os: string, program: string, run: SimProgram) {
     memoryLimitBytes,
     os,
     env: () => undefined,
+    workingDirectory: () => "/",
     zoneOffsetMinutes: () => 0,
     heapBytes: () => 0,
     collectGarbage: () => {},

@@ -509,6 +509,11 @@ export interface Host {
    */
   processResources(): ProcessResources | undefined;
   env(name: string): string | undefined;
+  /**
+   * Returns the absolute path of the directory at which relative paths start. The variable `PWD`
+   * can name another directory, because only shells update it.
+   */
+  workingDirectory(): string;
   /** Returns the offset of local time from UTC at that time, for display only. */
   zoneOffsetMinutes(wallMs: number): number;
 }

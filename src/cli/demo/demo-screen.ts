@@ -23,7 +23,7 @@ export function typedName({ program, platform: { host } }: CliHost): string {
   const isInPath = host.env("PATH")?.split(delimiter).includes(dirname(program));
   if (isInPath || !isAbsolute(program)) return basename(program);
 
-  const path = relative(".", program);
+  const path = relative(host.workingDirectory(), program);
   const name = path.startsWith("..") ? program : path.includes(sep) ? path : `.${sep}${path}`;
   return name.includes(" ") ? `"${name}"` : name;
 }

@@ -1,5 +1,4 @@
 /** `rollcall demo` with all of its agents and services, in virtual time. */
-import { join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { beforeAll, describe, expect, test } from "vitest";
 import { simPlatform } from "../../platform/sim/index.ts";
@@ -159,10 +158,11 @@ test.for([
 test.for([
   ["/usr/bin/rollcall", "rollcall"],
   ["/my work/rollcall", '"/my work/rollcall"'],
-  [join(process.cwd(), "bin/rollcall"), "bin/rollcall"],
-  [join(process.cwd(), "rollcall"), "./rollcall"],
+  ["/home/ann/bin/rollcall", "bin/rollcall"],
+  ["/home/ann/rollcall", "./rollcall"],
 ] as const)("suggests a command that a shell finds (%#)", ([program, expected]) => {
   const platform = simPlatform({ seed: 1 });
   platform.host.setEnv("PATH", "/bin:/usr/bin");
+  platform.host.workingDirectory = () => "/home/ann";
   expect(typedName(createTestHost(platform, { program }).host)).toBe(expected);
 });

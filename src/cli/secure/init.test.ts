@@ -39,6 +39,16 @@ test("writes the files of one server with a host name, and tells where to copy t
   expect(environment).toContain("export CONSUL_CACERT='/out/operator/ca.pem'\n");
 });
 
+test.for([{ PWD: "/elsewhere" }, {}])(
+  "names the files by the real working directory, with the environment %j",
+  async (env) => {
+    const { disk } = await runScripted({ args: ["secure", "init", "10.0.0.1"], env });
+    const script = Buffer.from((await disk.read("secure/operator/environment.sh")) ?? "");
+    // The working directory of the simulated machine is `/`.
+    expect(script.toString()).toContain("CONSUL_CACERT='/secure/operator/ca.pem'\n");
+  },
+);
+
 test("saves backups in a bucket, and says what that needs", async () => {
   const { stdout, disk } = await init("-backups=s3://b/c", "10.0.0.1");
   expect(stdout).toContain("in s3://b/c.\n     Give each server access to the bucket");

@@ -2,6 +2,7 @@
  * `rollcall secure init`: writes the configuration, certificates and keys of a new or an existing
  * cluster.
  */
+import { isAbsolute, join } from "node:path";
 import { clientFlags } from "../client-flags.ts";
 import { Failure, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
@@ -70,7 +71,7 @@ Usage: rollcall secure init [options] SERVER-ADDRESS...
     const paths: Paths = {
       output,
       configDir: flags.text("config-dir") || DEFAULT_CONFIG_DIR,
-      outputDir: output.startsWith("/") ? output : `${platform.host.env("PWD") ?? "."}/${output}`,
+      outputDir: isAbsolute(output) ? output : join(platform.host.workingDirectory(), output),
     };
     if (!flags.bool("existing")) {
       const servers = readServers(args);

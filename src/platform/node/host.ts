@@ -143,6 +143,7 @@ export function nodeHost(): Host {
     loopBusyMs: () =>
       process.getBuiltinModule("node:perf_hooks").performance.eventLoopUtilization().active,
     env: (name) => process.env[name],
+    workingDirectory: () => process.cwd(),
     zoneOffsetMinutes: (wallMs) => -new Date(wallMs).getTimezoneOffset(),
   };
 }

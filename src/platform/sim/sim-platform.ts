@@ -105,6 +105,10 @@ export class SimHost implements Host {
     return 0;
   }
 
+  workingDirectory(): string {
+    return "/";
+  }
+
   uptimeS(): number {
     return 3600;
   }

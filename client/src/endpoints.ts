@@ -1940,7 +1940,7 @@ export interface ACLReplicationStatus {
   readonly ReplicatedRoleIndex: number;
   /** The Raft index of the primary datacenter up to which global tokens are copied. */
   readonly ReplicatedTokenIndex: number;
-  /** The time of the last successful round of the replication. It is in the year 1 if there was none. */
+  /** The time of the last successful round of the replication during which no type of record was failing. It is in the year 1 if there was none. */
   readonly LastSuccess: string;
   /** The time of the last failed round of the replication. It is in the year 1 if there was none. */
   readonly LastError: string;

@@ -395,7 +395,7 @@ export const AclReplicationStatus = struct("ACLReplicationStatus", {
   }),
   LastSuccess: time({
     description:
-      "The time of the last successful round of the replication. It is in the year 1 if there was none.",
+      "The time of the last successful round of the replication during which no type of record was failing. It is in the year 1 if there was none.",
   }),
   LastError: time({
     description:

@@ -76,8 +76,12 @@ export class AclReplicator implements Disposable {
   readonly #indexes = { policies: 0, roles: 0, tokens: 0 };
   /** Whether the last round of replication succeeded, for each type of record. */
   readonly #isWorking = new Map<RecordType<unknown>["name"], boolean>();
+  /** The types of records whose last round has failed. */
+  readonly #failing = new Set<RecordType<unknown>["name"]>();
   /**
    * The last success and the last error. As in Consul, they cover all types of records together.
+   * Unlike there, a success does not count while another type fails, because a copied policy would
+   * otherwise hide that deleted tokens still work.
    */
   #lastResults: Pick<AclReplicationStatus, "LastSuccess" | "LastError" | "LastErrorMessage">;
 
@@ -119,10 +123,13 @@ export class AclReplicator implements Disposable {
     const round = async (signal: AbortSignal, waitMs: number): Promise<void> => {
       await this.#round(type, signal, waitMs);
       this.#isWorking.set(type.name, true);
+      this.#failing.delete(type.name);
+      if (this.#failing.size > 0) return;
       this.#lastResults = { ...this.#lastResults, LastSuccess: timeAt(clock.wallMs()) };
     };
     const onFailure = (failure: unknown): void => {
       this.#isWorking.set(type.name, false);
+      this.#failing.add(type.name);
       const error = messageOf(failure);
       const LastError = timeAt(clock.wallMs());
       this.#lastResults = { ...this.#lastResults, LastError, LastErrorMessage: error };

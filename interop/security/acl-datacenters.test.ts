@@ -7,6 +7,8 @@ import { beforeAll, describe, expect, test } from "vitest";
 import {
   Cluster,
   eventually,
+  PROGRAMS,
+  run,
   tagsOf,
   type HttpResponse,
   type Implementation,
@@ -179,6 +181,26 @@ function defineTests(primary: Implementation, secondary: Implementation): void {
       ({ body }) => body.includes("deploy"),
     );
     expect(events.json()).toMatchObject([{ Name: "deploy" }]);
+  });
+
+  test("rollcall status sees the other datacenters and their replication", async () => {
+    const address = `-http-addr=${serverOf("dc1").address}:8500`;
+    const status = (...flags: string[]) =>
+      run([PROGRAMS.rollcall, "status", address, `-token=${MANAGEMENT}`, ...flags]);
+    // Consul reports only the replication of ACLs, and its agents pass on no other report.
+    const unreported = "Consul does not report the replication of config entries";
+    const { stdout } = await eventually(
+      "the ACLs of both datacenters count as copied",
+      () => status(),
+      (result) => /^Replication/m.test(result.stdout) && !result.stdout.includes("ACLs from"),
+    );
+    expect(stdout).toContain("Datacenters   ok        3 of 3 available\n");
+    expect(stdout).toContain(`  - asking: ${unreported}\n  - replicating: ${unreported}\n`);
+    expect(stdout).not.toContain("Peers");
+    const remote = await status("-datacenter=asking");
+    expect(remote.stdout).toMatch(
+      new RegExp(`^server +${serverOf("asking").address} +leader`, "m"),
+    );
   });
 
   test("/v1/acl/replication reports what is replicated", async () => {

@@ -176,7 +176,8 @@ test.for([
 test("gives a development agent no advice for production", async () => {
   await using agent = await startTestAgent("");
   const { text, exitCode } = await runStatus(agent);
-  expect(text).not.toContain("See docs/");
+  expect(text).not.toMatch(/See docs\/|Datacenters|Peers|Replication/);
+  expect(agent.lines.filter((line) => line.includes("[ERROR]"))).toEqual([]);
   expect(exitCode).toBe(0);
 });
 

@@ -8,8 +8,9 @@ import { Failure, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
 import { formatTable, printable } from "../output/table.ts";
 import { painterFor, type Paint, type Style } from "../output/terminal.ts";
+import { worstLevel, type Level } from "./findings.ts";
 import { readFacts } from "./read-facts.ts";
-import { serversOf, topicsOf, worstLevel, type Level, type Server, type Topic } from "./topics.ts";
+import { serversOf, TOPIC_NAMES, topicsOf, type Server, type Topic } from "./topics.ts";
 
 /**
  * The exit code for each level, by the convention of Nagios, which most monitoring programs
@@ -31,9 +32,11 @@ export const status: Command = {
 Usage: rollcall status [options]
 
   Says whether the cluster is healthy: its servers, members, services, backups,
-  certificates, storage quota and disks. Each problem names its runbook. The
-  command also works without a leader. Needs operator:read, and node:read and
-  service:read for all names. A topic that the token may not see is "unknown".
+  certificates, storage quota and disks. If the cluster has other datacenters or
+  peers, it also names those that are unreachable, and replication that fails.
+  Each problem names its runbook. The command also works without a leader. Needs
+  operator:read, and node:read and service:read for all names. A topic that the
+  token may not see is "unknown".
 
   The exit code is 0 for ok, 1 for a warning, 2 for a critical problem, and 3 if
   a topic is unknown and none is critical.
@@ -46,6 +49,12 @@ Usage: rollcall status [options]
   flags: [
     ...clientFlags,
     flag("bool", "all", "Print all problems. Default: the worst 5 of each topic."),
+    flag(
+      "text",
+      "datacenter",
+      "Datacenter to check. Default: the datacenter of the agent. Only its own agents know its members.",
+      { value: "name" },
+    ),
     flag("text", "format", "Output format: pretty (default) or json, which has all problems."),
     flag(
       "list",
@@ -67,7 +76,9 @@ Usage: rollcall status [options]
       throw new Failure(`Error connecting to the agent: ${messageOf(error)}`, EXIT_CODES.unknown);
     });
     const [Topics, Servers] = [topicsOf(facts), serversOf(facts)];
-    const Ignored = ignoredNames(Topics, flags.list("ignore"));
+    // The members of another datacenter are always unknown, and would hide its other problems.
+    const unseen = facts.remoteDatacenter === undefined ? [] : ["members"];
+    const Ignored = ignoredNames(Topics, [...flags.list("ignore"), ...unseen]);
     const Status = worstLevel(Topics.filter(({ Name }) => !Ignored.includes(Name)));
     if (format === "json") {
       stdout(`${JSON.stringify({ Status, Ignored, Topics, Servers }, null, 2)}\n`);
@@ -85,7 +96,8 @@ Usage: rollcall status [options]
 };
 
 /**
- * Returns the names of the topics that the values of `-ignore` select.
+ * Returns the names of the topics that the values of `-ignore` select. The values may also name
+ * topics that this cluster lacks, so that one command fits all clusters.
  *
  * @throws {Failure} for an unknown name, or if no topic remains
  */
@@ -93,8 +105,10 @@ function ignoredNames(topics: readonly Topic[], values: readonly string[]): stri
   const given = new Set(values.flatMap((value) => value.toLowerCase().split(",")));
   const names = topics.map(({ Name }) => Name);
   const ignored = names.filter((name) => given.has(name.toLowerCase()));
-  if (ignored.length === given.size && ignored.length < names.length) return ignored;
-  const choices = names.join(", ").toLowerCase();
+  const known = TOPIC_NAMES.map((name) => name.toLowerCase());
+  const areAllKnown = [...given].every((name) => known.includes(name));
+  if (areAllKnown && ignored.length < names.length) return ignored;
+  const choices = known.join(", ");
   throw new Failure(`-ignore takes some, but not all, of: ${choices}`, EXIT_CODES.unknown);
 }
 

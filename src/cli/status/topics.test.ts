@@ -13,6 +13,10 @@ const NO_FACTS: Facts = {
   health: UNREAD,
   backup: UNREAD,
   storage: UNREAD,
+  peerings: UNREAD,
+  datacenters: UNREAD,
+  remoteDatacenter: undefined,
+  nowWallMs: 0,
 };
 
 const fact = (value: unknown) => ({ value: value as never, isPartial: false });

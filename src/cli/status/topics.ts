@@ -5,29 +5,26 @@
  */
 import * as rules from "../../health-rules/index.ts";
 import { DATA_SHARE, hasTemporaryData, type ServerReport } from "../../model/index.ts";
+import {
+  LEVELS,
+  problem,
+  unknown,
+  unread,
+  worstLevel,
+  type Findings,
+  type Level,
+  type Problem,
+} from "./findings.ts";
+import {
+  judgeDatacenters,
+  judgePeers,
+  judgeReplication,
+  UNREACHABLE_RUNBOOK,
+} from "./link-topics.ts";
 import type { Fact, Facts } from "./read-facts.ts";
 
-/**
- * The levels of a topic, worst first. An unknown topic can hide a critical problem, so it counts as
- * worse than a warning.
- */
-const LEVELS = ["critical", "unknown", "warning", "ok"] as const;
-export type Level = (typeof LEVELS)[number];
-export const worstLevel = (all: readonly { readonly Status: Level }[]): Level =>
-  LEVELS.find((level) => all.some(({ Status }) => Status === level)) ?? "ok";
-
-type Problem = Readonly<{ Status: Level; Text: string; Runbook: string }>;
-type Findings = Readonly<{ Summary: string; Problems: readonly Problem[] }>;
 export type Topic = Findings & Readonly<{ Name: string; Status: Level }>;
 
-const problem = (Status: Level, Text: string, Runbook: string): Problem => ({
-  Status,
-  Text,
-  Runbook,
-});
-const unknown = (text: string): Problem =>
-  problem("unknown", text, "docs/operate/status.md#a-topic-is-unknown");
-const unread = (error: string): Findings => ({ Summary: "", Problems: [unknown(error)] });
 const hidden = ({ isPartial }: Fact<unknown>, what: string, needs: string): Problem[] =>
   isPartial ? [unknown(`The token may not see all ${what}: it needs ${needs}`)] : [];
 
@@ -37,22 +34,33 @@ function isTrial({ reports }: Facts): boolean {
   return servers.length > 0 && servers.every(hasTemporaryData);
 }
 
+/** The function that judges each topic. It returns undefined if the cluster lacks the topic. */
+const JUDGES: Readonly<Record<string, (facts: Facts) => Findings | undefined>> = {
+  Servers: (facts) => withOtherClusters(facts, judgeServers(facts)),
+  Members: judgeMembers,
+  Services: judgeServices,
+  Backups: judgeBackups,
+  Certificates: (facts) => judgeReports(facts, judgeCertificates),
+  Quota: judgeQuota,
+  Disks: (facts) => judgeReports(facts, judgeDisks),
+  Datacenters: judgeDatacenters,
+  Peers: judgePeers,
+  Replication: judgeReplication,
+};
+export const TOPIC_NAMES: readonly string[] = Object.keys(JUDGES);
+
 export function topicsOf(facts: Facts): readonly Topic[] {
-  const topics = {
-    Servers: withOtherClusters(facts, judgeServers(facts)),
-    Members: judgeMembers(facts),
-    Services: judgeServices(facts),
-    Backups: judgeBackups(facts),
-    Certificates: judgeReports(facts, judgeCertificates),
-    Quota: judgeQuota(facts),
-    Disks: judgeReports(facts, judgeDisks),
-  };
-  return Object.entries(topics).map(([Name, { Summary, Problems }]) => ({
-    Name,
-    Status: worstLevel(Problems),
-    Summary,
-    Problems: LEVELS.flatMap((level) => Problems.filter(({ Status }) => Status === level)),
-  }));
+  return Object.entries(JUDGES).flatMap(([Name, judge]) => {
+    const findings = judge(facts);
+    if (findings === undefined) return [];
+    const { Summary, Problems } = findings;
+    return {
+      Name,
+      Status: worstLevel(Problems),
+      Summary,
+      Problems: LEVELS.flatMap((level) => Problems.filter(({ Status }) => Status === level)),
+    };
+  });
 }
 
 export type Server = Record<"Name" | "Address" | "Role" | "Condition" | "Reason", string>;
@@ -118,7 +126,12 @@ function withOtherClusters({ reports }: Facts, findings: Findings): Findings {
 }
 
 function judgeServers(facts: Facts): Findings {
-  const { leader, health, members } = facts;
+  const { leader, health, members, remoteDatacenter } = facts;
+  if (remoteDatacenter !== undefined && leader.error !== undefined && leader.httpStatus === 500) {
+    const { text } = rules.datacenterVerdict(remoteDatacenter, leader);
+    return { Summary: "", Problems: [problem("critical", text, UNREACHABLE_RUNBOOK)] };
+  }
+
   const isAtRisk = health.value?.FailureTolerance === 0;
   const faults = serversOf(facts)
     .filter(({ Condition }) => Condition !== "current" && Condition !== "unknown")

@@ -1,0 +1,109 @@
+/** The verdicts on other datacenters, on peers, and on the replication between datacenters. */
+import type { ACLReplicationStatus, KvReplicationState, Peering } from "@rollcall/client";
+
+/** A verdict on a connection or a replication, with the text that explains it. */
+export interface LinkVerdict {
+  readonly level: "ok" | "warning" | "critical" | "unknown";
+  readonly text: string;
+}
+
+/**
+ * Returns the verdict on a datacenter, from the result of `/v1/status/leader?dc=`. That request
+ * takes the path of all other requests, so it also fails if only gossip reaches the datacenter.
+ */
+export function datacenterVerdict(
+  name: string,
+  leader: Readonly<{ value?: string | undefined; error?: string | undefined }>,
+): LinkVerdict {
+  if (leader.error !== undefined) {
+    return { level: "warning", text: `${name} is unreachable: ${leader.error}` };
+  }
+  return leader.value
+    ? { level: "ok", text: `${name} is reachable` }
+    : { level: "warning", text: `${name} has no leader` };
+}
+
+/** Returns the verdict on a peer, or undefined if the peering is being deleted. */
+export function peerVerdict({ Name, State, StreamStatus }: Peering): LinkVerdict | undefined {
+  if (State === "DELETING") return undefined;
+  if (State === "ACTIVE") return { level: "ok", text: `${Name} is connected` };
+  if (State === "TERMINATED") return { level: "warning", text: `${Name} has deleted the peering` };
+
+  const lastMs = Math.max(wallMsOf(StreamStatus.LastHeartbeat), wallMsOf(StreamStatus.LastReceive));
+  const last = lastMs > 0 ? `. Last message: ${timeText(lastMs)}` : "";
+  return { level: "warning", text: `${Name} is not connected (${State})${last}` };
+}
+
+/**
+ * Returns the verdict on the ACL replication of a datacenter, or undefined if it copies no ACLs. A
+ * failure is critical, because the datacenter can still accept tokens that were deleted.
+ */
+export function aclReplicationVerdict(
+  datacenter: string,
+  status: ACLReplicationStatus,
+): LinkVerdict | undefined {
+  if (!status.Enabled) return undefined;
+  const subject = `ACLs from ${status.SourceDatacenter}`;
+  const [successMs, errorMs] = [wallMsOf(status.LastSuccess), wallMsOf(status.LastError)];
+
+  // Consul also reports a success if it has copied only the policies, and never a token.
+  const lacksTokens = status.ReplicationType === "tokens" && status.ReplicatedTokenIndex === 0;
+  // Consul rounds both times to seconds, and waits longer than a second after an error. So equal
+  // times do not show a recovery.
+  if (errorMs > 0 && (errorMs >= successMs || lacksTokens)) {
+    // Consul 1.8 does not report the message.
+    const reason = status.LastErrorMessage || "see the log of its leader";
+    const last =
+      successMs > 0 && !lacksTokens
+        ? `Last success: ${timeText(successMs)}`
+        : "No success since its leader was elected";
+    return { level: "critical", text: `${datacenter} cannot copy ${subject}: ${reason}. ${last}` };
+  }
+  return status.Running && successMs > 0
+    ? { level: "ok", text: `${datacenter} copies ${subject}` }
+    : { level: "unknown", text: `${datacenter} has not copied ${subject} yet` };
+}
+
+/** The lag from which a replication without an error counts as behind. */
+const LAG_MAX_MS = 30_000;
+
+/**
+ * Returns the verdict on the replication of keys, config entries or intentions into a datacenter,
+ * or undefined if the source has nothing to copy because its service mesh is disabled.
+ */
+export function replicationVerdict(
+  datacenter: string,
+  { Type, Prefix, From, Index, Lag, LastError }: KvReplicationState,
+  nowWallMs: number,
+): LinkVerdict | undefined {
+  if (LastError.includes("Connect must be enabled")) return undefined;
+  const subject = `${Type === "keys" ? `the keys "${Prefix}"` : Type} from ${From}`;
+  const lagMs = durationMsOf(Lag);
+  if (LastError === "" && lagMs < LAG_MAX_MS) {
+    return { level: "ok", text: `${datacenter} copies ${subject}` };
+  }
+
+  // Without an index, the lag can count from the election of the leader instead of a success.
+  const last = `${Index > 0 ? "Last success:" : "No success since"} ${timeText(nowWallMs - lagMs)}`;
+  const failure =
+    LastError === "" ? `is behind with ${subject}` : `cannot copy ${subject}: ${LastError}`;
+  return { level: "warning", text: `${datacenter} ${failure}. ${last}` };
+}
+
+/** Returns 0 for a missing time, and for the year 1, with which the API says "never". */
+const wallMsOf = (time: string | null | undefined): number =>
+  // oxlint-disable-next-line no-restricted-globals -- Parsing reads no clock.
+  time ? Math.max(0, Date.parse(time)) : 0;
+
+const timeText = (wallMs: number): string =>
+  // oxlint-disable-next-line no-restricted-globals -- This converts a time, and reads no clock.
+  new Date(wallMs).toISOString().replace(/\.\d+/, "");
+
+const UNIT_MS: Readonly<Record<string, number>> = { h: 3_600_000, m: 60_000, s: 1000, ms: 1 };
+
+/** Parses a Go duration such as `1h2m3.4s`. Units below a millisecond count as 0. */
+const durationMsOf = (duration: string): number =>
+  [...duration.matchAll(/([\d.]+)([^\d.]+)/g)].reduce(
+    (sum, [, count, unit = ""]) => sum + Number(count) * (UNIT_MS[unit] ?? 0),
+    0,
+  );

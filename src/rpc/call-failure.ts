@@ -185,6 +185,10 @@ const SILENCES = [KEEPALIVE_TIMEOUT, "connection write timeout", `${NOT_SENT}i/o
 export const isSilence = (error: unknown): boolean =>
   SILENCES.some((cause) => hasCause(error, cause));
 
+/** Whether a call was not sent because connecting took too long, also through a mesh gateway. */
+export const isDialTimeout = (error: unknown): boolean =>
+  outcomeOf(error) === "not sent" && messageOf(error).includes("i/o timeout");
+
 /**
  * Returns the outcome of a call that has failed because of its connection or of an election;
  * undefined for other errors.

@@ -40,26 +40,24 @@ interface RpcPortOptions {
   readonly acceptRaft: (stream: Duplex, connection: IncomingConnection) => void;
   readonly acceptGossip?: GatewayRoutes["acceptGossip"] | undefined;
   readonly isServerAddress: (host: string) => boolean;
-  /**
-   * Whether the port accepts connections yet. Until it does, new connections are closed, and
-   * clients try another server.
-   */
-  readonly isOpen: () => boolean;
 }
 
 export interface RpcPort extends AsyncDisposable {
+  /**
+   * Starts to accept connections. Call it only once the server can answer: a caller whose
+   * connection is refused knows that its write was not sent, and can wait for a leader.
+   *
+   * @throws {RollcallError} `net/bind`
+   */
+  listen(): Promise<void>;
   /**
    * Asks all clients to use other servers. Waits until their calls have ended, for a limited time.
    */
   drain(): Promise<void>;
 }
 
-/**
- * Opens the RPC port, and serves its connections.
- *
- * @throws {RollcallError} `net/bind`
- */
-export async function listenRpc(options: RpcPortOptions): Promise<RpcPort> {
+/** Creates the RPC port, which serves connections after `listen`. */
+export function rpcPort(options: RpcPortOptions): RpcPort {
   const { platform, memory, config, tls, handlers, snapshots, acceptRaft } = options;
   const { clock, scheduler, network } = platform;
   const logger = options.logger.named("rpc");
@@ -111,16 +109,16 @@ export async function listenRpc(options: RpcPortOptions): Promise<RpcPort> {
 
   const subscription = tls.onChange("acceptor", () => connections.replaceConnections());
   const local = { host: config.bindAddr, port: config.ports.server };
-  const listener = await network.listen(local, (stream, peer) => {
-    if (options.isOpen()) connections.accept(stream, peer);
-    else stream.destroy();
-  });
+  let listener: AsyncDisposable | undefined;
 
   return {
+    async listen() {
+      listener = await network.listen(local, (stream, peer) => connections.accept(stream, peer));
+    },
     drain: () => server.drain(),
     async [Symbol.asyncDispose]() {
       subscription[Symbol.dispose]();
-      await listener[Symbol.asyncDispose]();
+      await listener?.[Symbol.asyncDispose]();
       connections[Symbol.dispose]();
       server[Symbol.dispose]();
       grpc.loaded?.[Symbol.dispose]();

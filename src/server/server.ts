@@ -48,11 +48,11 @@ import {
   startRaft,
   type OnApplied,
 } from "./start/create-raft.ts";
+import { createRpcPort } from "./start/create-rpc-port.ts";
 import { createBackups, createSnapshots, createVerifier } from "./start/create-snapshots.ts";
 import { createEndpointContext } from "./start/endpoint-context.ts";
 import { loadGrpcServices } from "./start/grpc-services.ts";
 import { createPeeringContext, type PeerListener } from "./start/peering-context.ts";
-import { openRpcPort } from "./start/open-rpc-port.ts";
 import { recordUsage } from "./start/record-usage.ts";
 import {
   createSetup,
@@ -197,7 +197,6 @@ type Parts = ReturnType<typeof createParts>;
 
 async function start(setup: ServerSetup): Promise<Server> {
   const { scope } = setup;
-  let isOpen = false;
   let isLeaving = false;
   const parts = createParts(setup, () => isLeaving);
   const { raft, rpc, verifier } = parts;
@@ -206,13 +205,7 @@ async function start(setup: ServerSetup): Promise<Server> {
   const { requestLimits, timed } = createEntry(setup, parts);
 
   const port = scope.use(
-    await openRpcPort(setup, {
-      ...parts,
-      delegate: timed,
-      leaderLoop,
-      requestLimits,
-      isOpen: () => isOpen,
-    }),
+    createRpcPort(setup, { ...parts, delegate: timed, leaderLoop, requestLimits }),
   );
   // These stop before the port, so that pending calls get their errors.
   for (const part of [consensus, verifier, leaderLoop]) scope.use(part);
@@ -220,7 +213,7 @@ async function start(setup: ServerSetup): Promise<Server> {
   const hasRaft = consensus instanceof RaftConsensus;
   if (hasRaft) await startRaft(setup, consensus, raft.history);
   await parts.usage.start();
-  isOpen = true;
+  await port.listen();
 
   const bootstrap = hasRaft ? await bootstrapCluster(setup, consensus, rpc) : undefined;
   const established = leaderLoop.start();

@@ -33,7 +33,19 @@ export interface CallOptions {
    * without a timeout, and `interrupt` ends it.
    */
   readonly onPush?: OnPush | undefined;
+  /**
+   * Whether the caller has no other way to get its result. Such a call to another datacenter waits
+   * for the end of a cut of the link. Other calls that may be repeated fail as early as they do
+   * within a datacenter.
+   */
+  readonly isLastResort?: boolean;
 }
+
+/**
+ * The time for which a silent connection to another datacenter stays open, after the 10 s of other
+ * connections. TCP doubles its pauses, so it can need 25 s to recover from a cut of 12 s.
+ */
+export const CUT_GRACE_MS = 20_000;
 
 const DIAL_TIMEOUT_MS = 10_000;
 const IDLE_CONNECTION_MS = 120_000;
@@ -78,6 +90,12 @@ interface ClientConnectionOptions {
   readonly onRefused: (error: string) => void;
 }
 
+interface SendOptions extends Pick<CallOptions, "origin" | "onPush"> {
+  readonly signal: AbortSignal | undefined;
+  readonly isLastResort: boolean;
+  readonly isMovable: boolean;
+}
+
 export class ClientConnection implements Disposable {
   readonly #options: ClientConnectionOptions;
   readonly #closing = new AbortController();
@@ -92,6 +110,8 @@ export class ClientConnection implements Disposable {
   readonly #grpcMethods = new Set<string>();
   /** The streams of the calls in progress that `interrupt` ends. */
   readonly #movable = new Set<ClientStream>();
+  /** The streams of the calls in progress that do not wait for `CUT_GRACE_MS`. */
+  readonly #withAlternative = new Set<ClientStream>();
   #calls = 0;
   /**
    * The number of calls in `#calls` that the server should answer at once, because they do not
@@ -119,6 +139,16 @@ export class ClientConnection implements Disposable {
   /** Whether calls may be sent, now or once the connection is established. */
   get isUsable(): boolean {
     return !this.#isRetired && !this.#closing.signal.aborted && (this.#session?.canOpen ?? true);
+  }
+
+  /** Whether the connection is open only for the calls that wait for the end of a cut. */
+  get isSilent(): boolean {
+    return this.#session?.isSilent === true;
+  }
+
+  /** Whether the server is in another datacenter. */
+  get isDistant(): boolean {
+    return this.#options.serverDatacenter !== this.#options.datacenter;
   }
 
   /** The number of calls in progress. */
@@ -170,15 +200,17 @@ export class ClientConnection implements Disposable {
     this.#calls += 1;
     if (isPrompt) this.#promptCalls += 1;
     const origin = isConsul ? undefined : (options.origin ?? this.#options.ownAddress);
+    const { signal, onPush, isLastResort = false } = options;
     try {
       if (options.timeoutMs === undefined) {
-        return await this.#call(method, args, options.signal, isConsul, origin, options.onPush);
+        return await this.#call(method, args, isConsul, { signal, origin, onPush, isLastResort });
       }
       using deadline = deadlineSignal(this.#options.clock, options.timeoutMs, {
-        signal: options.signal,
+        signal,
         timeoutError: () => new TimedOut(),
       });
-      return await this.#call(method, args, deadline.signal, isConsul, origin);
+      const limited = { signal: deadline.signal, origin, onPush: undefined, isLastResort };
+      return await this.#call(method, args, isConsul, limited);
     } finally {
       this.#calls -= 1;
       if (isPrompt) this.#promptCalls -= 1;
@@ -216,11 +248,15 @@ export class ClientConnection implements Disposable {
       connection.destroy();
       throw signal.reason;
     }
+    const onSilent = (error: Error): void => {
+      for (const stream of this.#withAlternative) stream.fail(error);
+    };
     this.#session = new YamuxSession(connection, {
       clock,
       role: "dialer",
       preface: prefaceOf(connection, CONNECTION_TYPE.multiplexed),
       silenceMs: () => (this.#promptCalls > 0 ? 0 : this.#options.idleSilenceMs()),
+      grace: this.isDistant ? { graceMs: CUT_GRACE_MS, onSilent } : undefined,
       onGoAway: () => {
         this.#options.onGoAway();
         this.retire();
@@ -240,15 +276,14 @@ export class ClientConnection implements Disposable {
   #call<M extends RemoteMethodName>(
     method: M,
     args: RemoteMethods[M]["args"],
-    signal: AbortSignal | undefined,
     isConsul: boolean,
-    origin: CallOptions["origin"],
-    onPush?: OnPush,
+    { signal, origin, onPush, isLastResort }: Omit<SendOptions, "isMovable">,
   ): Promise<RemoteMethods[M]["reply"]> {
     const definition = METHODS[method] as Encoding<typeof args, RemoteMethods[M]["reply"]> &
       Pick<Method<typeof args, RemoteMethods[M]["reply"]>, "fallback">;
     const { fallback } = definition;
-    const limits = { signal, origin, onPush, isMovable: isMovable(method) || onPush !== undefined };
+    const mayMove = isMovable(method) || onPush !== undefined;
+    const limits = { signal, origin, onPush, isLastResort, isMovable: mayMove };
     if (fallback === undefined) return this.#send(method, definition, args, limits);
     const { clock, serverDatacenter } = this.#options;
     const callInstead = () =>
@@ -277,8 +312,7 @@ export class ClientConnection implements Disposable {
     name: string,
     encoding: Encoding<A, R>,
     args: A,
-    limits: Pick<CallOptions, "origin" | "onPush"> &
-      Readonly<{ signal: AbortSignal | undefined; isMovable: boolean }>,
+    limits: SendOptions,
   ): Promise<R> {
     const { signal, origin: Origin, onPush } = limits;
     const session = this.#session ?? (await this.#connected(signal));
@@ -295,6 +329,8 @@ export class ClientConnection implements Disposable {
         ? undefined
         : afterRunningFor(this.#options.clock, waitMs, () => stream.interrupt(new TimedOut()));
     if (limits.isMovable) this.#movable.add(stream);
+    const hasAlternative = this.isDistant && limits.isMovable && !limits.isLastResort;
+    if (hasAlternative) this.#withAlternative.add(stream);
 
     try {
       const read = (from: MsgpackReader): R => decodeReply(encoding, from, args);
@@ -319,6 +355,7 @@ export class ClientConnection implements Disposable {
     } finally {
       timer?.[Symbol.dispose]();
       this.#movable.delete(stream);
+      if (hasAlternative) this.#withAlternative.delete(stream);
     }
   }
 

@@ -169,14 +169,14 @@ export class ClientStream implements StreamEvents {
         sizeBytes: 0,
         unreleasedBytes: 0,
         release: (count) => this.#stream.release(count),
-        fail: (error) => this.#fail(error),
+        fail: (error) => this.fail(error),
       });
       if (this.#incomplete.add(reply, newBytes) && message !== undefined) {
         this.#isReplyComplete = true;
         this.#incomplete.complete(reply, () => this.#decode(message, 0), this.#pending?.isWatch);
       }
     } catch (error) {
-      this.#fail(error);
+      this.fail(error);
     }
   }
 
@@ -193,7 +193,7 @@ export class ClientStream implements StreamEvents {
       this.#pending.onReply(message);
       if (this.#reader.take() !== undefined) throw unexpectedReply();
     } catch (error) {
-      this.#fail(error);
+      this.fail(error);
     }
   }
 
@@ -211,7 +211,7 @@ export class ClientStream implements StreamEvents {
 
   ended(): void {
     if (this.#pending === undefined) this.end();
-    else this.#fail(new RollcallError("net/dial", "EOF"));
+    else this.fail(new RollcallError("net/dial", "EOF"));
   }
 
   /** Does nothing, because the session sends the rest of a request by itself. */
@@ -221,10 +221,11 @@ export class ClientStream implements StreamEvents {
 
   closed(error: Error | undefined): void {
     if (this.#pending === undefined) this.destroy();
-    else this.#fail(error ?? new RollcallError("net/dial", "stream closed"));
+    else this.fail(error ?? new RollcallError("net/dial", "stream closed"));
   }
 
-  #fail(error: unknown): void {
+  /** Closes the stream, and fails the call in progress. */
+  fail(error: unknown): void {
     if (this.#pending === undefined) this.destroy();
     else this.#pending.onError(failureOf(error));
   }

@@ -707,3 +707,33 @@ test("fails the calls to a suspected server that does not respond within 2 s", a
   pool.closeIfSilent(SERVER, "suspected");
   expect((await clock.until(failure, 2000)).message).toContain("suspected");
 });
+
+const DISTANT = { ...SERVER, datacenter: "dc2" };
+
+test.each([
+  ["shares a connection within", SERVER, 1],
+  ["has another connection outside of", DISTANT, 2],
+])("a blocking query of the catalog %s the datacenter", async (_name, server, count) => {
+  const { clock, pool, arrived } = await startPool(() => new Promise(() => {}));
+  const watch = { ...DEFAULT_QUERY, MinQueryIndex: 1, Node: "n" };
+  pool.call(server, "Health.NodeChecks", watch).catch(() => {});
+  pool.call(server, "KVS.Get", query("k", 1)).catch(() => {});
+  await clock.run(100);
+  expect(arrived).toHaveLength(count);
+});
+
+test("only a last resort waits 30 s for a silent datacenter, and new calls connect again", async () => {
+  const { clock, pool, arrived } = await startPool(undefined, (_, connection) => {
+    connection.resume();
+  });
+  const startedAt = clock.now();
+  const call = (isLastResort: boolean) =>
+    errorOf(pool.call(DISTANT, "KVS.Get", query("k"), { isLastResort })).then(() =>
+      Math.round((clock.now() - startedAt) / 1000),
+    );
+  const last = call(true);
+  expect(await clock.until(call(false))).toBe(10);
+  expect(await clock.until(call(false))).toBe(20);
+  expect(arrived).toHaveLength(2);
+  expect(await clock.until(last)).toBe(30);
+});

@@ -1,11 +1,11 @@
 /**
- * Calls to servers, over up to four connections per server. Unused connections are closed after a
- * while.
+ * Calls to servers, over up to four connections per server, and a spare for each that is silent.
+ * Unused connections are closed after a while.
  */
 import type { MemoryBudget } from "../../limits/index.ts";
 import { SizedCache, type Clock, type Logger, type Scheduler } from "../../platform/index.ts";
-import { KEEPALIVE_TIMEOUT, notSent, outcomeOf } from "../call-failure.ts";
-import { ClientConnection, type CallOptions } from "./client-connection.ts";
+import { isDialTimeout, KEEPALIVE_TIMEOUT, notSent, outcomeOf } from "../call-failure.ts";
+import { ClientConnection, CUT_GRACE_MS, type CallOptions } from "./client-connection.ts";
 import { IncompleteReplies } from "./incomplete-replies.ts";
 import { isConsul, type RemoteServer } from "../known-server.ts";
 import { waitsForChange } from "../methods/query.ts";
@@ -77,6 +77,8 @@ const JITTER_FRACTION = 1 / 16;
  * leader arrives before the deadline.
  */
 const ERROR_DELAY_MS = 2000;
+/** The time within which a call with `isLastResort` connects again after a timeout. */
+const REDIAL_MS = 15_000;
 
 export class RpcPool implements AsyncDisposable {
   readonly #options: RpcPoolOptions;
@@ -115,15 +117,20 @@ export class RpcPool implements AsyncDisposable {
     const waits = waitsForChange(args) || given.onPush !== undefined;
     const options = timeoutMs <= 0 || waits ? given : { timeoutMs, ...given };
     options.signal?.throwIfAborted();
-    const connection = this.#connection(server, method, args);
-    const wasOpen = connection.isOpen;
-    try {
-      return await connection.call(method, args, options, isConsul(server));
-    } catch (error) {
-      // The connection was already closed: the server may accept a new one.
-      const canRetry = wasOpen && outcomeOf(error) === "not sent" && !this.#isClosed;
-      if (!canRetry) throw error;
-      return this.#connection(server, method, args).call(method, args, options, isConsul(server));
+    const { clock } = this.#options;
+    const redialUntil = options.isLastResort ? clock.now() + REDIAL_MS : -Infinity;
+
+    for (let isFirst = true; ; isFirst = false) {
+      const connection = this.#connection(server, method, args);
+      const wasOpen = connection.isOpen;
+      try {
+        return await connection.call(method, args, options, isConsul(server));
+      } catch (error) {
+        // If the connection was already closed, the server may accept a new one.
+        const wasClosed = isFirst && wasOpen && outcomeOf(error) === "not sent";
+        const mayBeCut = isDialTimeout(error) && clock.now() < redialUntil;
+        if (this.#isClosed || options.signal?.aborted || !(wasClosed || mayBeCut)) throw error;
+      }
     }
   }
 
@@ -181,8 +188,14 @@ export class RpcPool implements AsyncDisposable {
     let pooled = this.#connections.get(key);
     const { MinQueryIndex = 0 } = args as { readonly MinQueryIndex?: number };
     const isBlocking = MinQueryIndex > 0 || method === "Health.Feed";
-    if (isBlocking && (pooled?.connection.callCount ?? 0) >= SHARED_CALLS_MAX) {
+    const isCrowded = (pooled?.connection.callCount ?? 0) >= SHARED_CALLS_MAX;
+    if (isBlocking && (isCrowded || (this.#isDistant(server.datacenter) && readsCatalog(method)))) {
       key += " blocking";
+      pooled = this.#connections.get(key);
+    }
+    // A new connection works as soon as a cut ends, while a silent one waits for TCP's next attempt.
+    while (pooled?.connection.isSilent) {
+      key += " spare";
       pooled = this.#connections.get(key);
     }
     if (pooled === undefined || !pooled.connection.isUsable) {
@@ -190,6 +203,10 @@ export class RpcPool implements AsyncDisposable {
       this.#connections.set(key, pooled);
     }
     return pooled.connection;
+  }
+
+  #isDistant(datacenter = ""): boolean {
+    return datacenter !== "" && datacenter !== this.#options.datacenter;
   }
 
   #keyOf({ name, address }: RemoteServer, isBulk: boolean): string {
@@ -231,6 +248,17 @@ export class RpcPool implements AsyncDisposable {
     if (blocking === undefined || !waitsForChange(args)) return undefined;
     const { MaxQueryTimeMs = 0, WaitMs = 0 } = args as Readonly<Record<string, number>>;
     const waitMs = MaxQueryTimeMs || WaitMs || blocking.maxQueryTimeMs;
-    return waitMs * (1 + JITTER_FRACTION) + blocking.rpcHoldTimeoutMs + ERROR_DELAY_MS;
+    // This applies on a client agent too, whose server forwards the query over the link.
+    const { Datacenter } = args as { readonly Datacenter?: string };
+    const cutMs = this.#isDistant(Datacenter) ? CUT_GRACE_MS : 0;
+    return waitMs * (1 + JITTER_FRACTION) + blocking.rpcHoldTimeoutMs + ERROR_DELAY_MS + cutMs;
   }
+}
+
+/**
+ * Whether a method reads the catalog. One change can wake many such queries, each with a long list.
+ * Between datacenters they therefore share no connection with other calls and with the replication.
+ */
+function readsCatalog(method: RemoteMethodName): boolean {
+  return method === "Health.Feed" || "readsImports" in METHODS[method];
 }

@@ -194,6 +194,7 @@ export const ACL = {
 
   "ACL.TokenRead": query<TokenQuery, TokenAnswer>({
     ...BLOCKING_READ,
+    failsFast: true,
     // A full heap must not refuse this call, because agents resolve the tokens of deletes with it.
     isVital: true,
     args: convertedQueryArgs(
@@ -319,6 +320,7 @@ export const ACL = {
   /** Returns policies of the caller's token, for an agent that authorizes the caller's request. */
   "ACL.PolicyResolve": query<PolicyIds, Policies>({
     ...READ,
+    failsFast: true,
     isVital: true,
     args: POLICY_IDS,
     reply: listAnswer("Policies", AclPolicy, { index: 0 }),
@@ -355,6 +357,7 @@ export const ACL = {
   /** Returns roles of the caller's token, like `ACL.PolicyResolve`. */
   "ACL.RoleResolve": query<RoleIds, Roles>({
     ...READ,
+    failsFast: true,
     isVital: true,
     args: ROLE_IDS,
     reply: listAnswer("Roles", AclRole, { index: 0 }),

@@ -55,6 +55,11 @@ export type MethodTraits<A> = CallTraits &
     /** Marks a call that is never ended and sent to another server once it is in progress. */
     readonly isPinned?: true;
     /**
+     * Marks a call that does not wait for the end of a cut between datacenters, because its caller
+     * can continue with a cached result.
+     */
+    readonly failsFast?: true;
+    /**
      * Marks a call that even a server with a full heap accepts, because it frees memory, or because
      * its refusal would look like a failure.
      */

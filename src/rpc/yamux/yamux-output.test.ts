@@ -19,6 +19,7 @@ function createOutput(peer: "reads" | "does not read") {
   const output = new YamuxOutput(connection, {
     clock,
     preface: undefined,
+    writeTimeoutMs: 10_000,
     idle: () => {},
     failed: ({ message }) => errors.push(message),
   });
@@ -59,6 +60,7 @@ function createBlockingOutput() {
   const output = new YamuxOutput(connection, {
     clock,
     preface: Uint8Array.of(4),
+    writeTimeoutMs: 10_000,
     idle: () => log.push("idle"),
     failed: () => log.push("failed"),
   });

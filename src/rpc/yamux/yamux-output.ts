@@ -4,7 +4,10 @@
  *
  * Bounds: data stays in its streams while more than `OUT_BYTES_MAX` are being written. If control
  * frames accumulate, the session must stop reading (`isFull`). A connection that accepts no data
- * for `WRITE_TIMEOUT_MS` is closed.
+ * for `writeTimeoutMs` is closed.
+ *
+ * Small messages have room of their own, so they wait for one write, and not for all large messages
+ * before them. On a slow connection, that write has only one large frame.
  */
 import type { Duplex } from "node:stream";
 import { RollcallError } from "../../errors/index.ts";
@@ -13,6 +16,11 @@ import { encodeYamuxHeader, YAMUX_HEADER_BYTES, type YamuxHeader } from "../wire
 import type { YamuxStream } from "./yamux-stream.ts";
 
 const OUT_BYTES_MAX = 262_144;
+/** The replacement of `OUT_BYTES_MAX` after a write that has taken `SLOW_WRITE_MS`. */
+const SLOW_OUT_BYTES_MAX = 16_384;
+const SLOW_WRITE_MS = 100;
+/** The further room for small messages. It exceeds the large frame that can cross the limit. */
+const SMALL_MESSAGES_BYTES = 131_072;
 /**
  * The size of the unsent control frames beyond which the session stops reading. The last received
  * chunk can add 64 KiB.
@@ -33,7 +41,6 @@ const COPIED_BYTES_MAX = 16_384;
  * that the peer can start its work.
  */
 const EARLY_FRAMES = 6;
-const WRITE_TIMEOUT_MS = 10_000;
 
 interface Frame {
   readonly header: YamuxHeader;
@@ -44,6 +51,9 @@ interface OutputOptions {
   readonly clock: Clock;
   /** Bytes that are sent before the first frame, if any. */
   readonly preface: Uint8Array | undefined;
+  readonly writeTimeoutMs: number;
+  /** Called when a connection that accepted no more data does so again. */
+  readonly drained?: (() => void) | undefined;
   /** Called when everything was written. */
   readonly idle: () => void;
   readonly failed: (error: Error) => void;
@@ -60,6 +70,7 @@ export class YamuxOutput {
   /** Encoded frames, to be sent before `#frames`. */
   #chunks: Uint8Array[] = [];
   #outBytes = 0;
+  #outBytesMax = OUT_BYTES_MAX;
   #preface: Uint8Array | undefined;
   #flush: Disposable | undefined;
   /**
@@ -80,7 +91,13 @@ export class YamuxOutput {
 
   /** Whether data frames may be sent; control frames always may. */
   get hasRoom(): boolean {
-    return this.#writeTimeout === undefined && this.#outBytes < OUT_BYTES_MAX;
+    return this.#writeTimeout === undefined && this.#outBytes < this.#outBytesMax;
+  }
+
+  /** Whether a small message may be sent. */
+  get hasRoomForSmall(): boolean {
+    const maxBytes = this.#outBytesMax + SMALL_MESSAGES_BYTES;
+    return this.#writeTimeout === undefined && this.#outBytes < maxBytes;
   }
 
   /** Whether control frames accumulate, since the peer does not read. */
@@ -152,8 +169,9 @@ export class YamuxOutput {
     if (canContinue) {
       this.#resume();
     } else {
-      this.#writeTimeout ??= afterRunningFor(this.#options.clock, WRITE_TIMEOUT_MS, () =>
-        this.#options.failed(new RollcallError("net/dial", "connection write timeout")),
+      const { clock, writeTimeoutMs, failed } = this.#options;
+      this.#writeTimeout ??= afterRunningFor(clock, writeTimeoutMs, () =>
+        failed(new RollcallError("net/dial", "connection write timeout")),
       );
     }
   }
@@ -162,13 +180,16 @@ export class YamuxOutput {
     this.#writeTimeout?.[Symbol.dispose]();
     this.#writeTimeout = undefined;
     if (this.#isClosed) return;
+    const isSlow = this.#options.clock.now() - this.writtenAt >= SLOW_WRITE_MS;
+    this.#outBytesMax = isSlow ? SLOW_OUT_BYTES_MAX : OUT_BYTES_MAX;
+    this.#options.drained?.();
     if (this.#outBytes > 0) this.#flushNow();
     else this.#resume();
   }
 
   #resume(): void {
     this.#options.idle();
-    // Streams with more data than fits wait again, behind the others.
+    // Streams with more data than fits wait again, in the same order.
     const waiting = [...this.#waiting];
     this.#waiting.clear();
     for (const stream of waiting) stream.pump();

@@ -1,4 +1,5 @@
 // Two yamux sessions over a simulated connection that splits data at random.
+import { Duplex } from "node:stream";
 import { expect, test, vi } from "vitest";
 import { simPlatform, SimRandom, type SimClock } from "../../platform/sim/index.ts";
 import type { ByteStream, StreamEvents } from "../connections/byte-stream.ts";
@@ -541,6 +542,29 @@ test("closes a connection that accepts no data for 10 s, and buffers little unti
   expect(ends[0].writableLength).toBeLessThan(500_000);
   await clock.run(1500);
   expect(closed.dialer).toBe("connection write timeout");
+});
+
+test("the acceptor keeps a session open while its peer only reads, however slowly", async () => {
+  const { clock } = simPlatform({ seed: 1 });
+  const connection = new Duplex({
+    read: () => {},
+    writev: (_chunks, done) => void clock.after(15_000, () => done()),
+  });
+  const streams: ByteStream[] = [];
+  using session = new YamuxSession(connection, {
+    clock,
+    role: "acceptor",
+    accept: (stream) => (streams.push(stream), new Listener()),
+  });
+  for (const streamId of [1, 3, 5, 7]) {
+    connection.push(frame({ type: data, flags: syn, streamId, length: 1 }));
+    connection.push("x");
+  }
+  await clock.run(1);
+  expect(streams).toHaveLength(4);
+  for (const stream of streams) stream.write(new Uint8Array(250_000));
+  await clock.run(120_000);
+  expect(session.canOpen).toBe(true);
 });
 
 test("stops reading pings while the peer does not read the replies", async () => {

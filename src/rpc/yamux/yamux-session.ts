@@ -42,7 +42,7 @@ const QUEUED_MAX = 16_384;
  * The timing of keepalive pings for each side. A side that has received nothing for `silenceMs`
  * sends a ping, and closes the session if it receives nothing for `timeoutMs` more. The acceptor
  * has Consul's times. The dialer's are shorter, so that its calls reach another server before the
- * sessions of locks expire.
+ * sessions of locks expire. A write may be stuck for as long as both times together.
  */
 const KEEPALIVE = {
   dialer: { silenceMs: 4000, timeoutMs: 6000 },
@@ -72,6 +72,11 @@ export interface YamuxOptions {
   readonly preface?: Uint8Array;
   /** Returns the silence before a ping, if it may be longer than usual at the moment. */
   readonly silenceMs?: () => number;
+  /**
+   * Keeps the session open for `graceMs` after an unanswered ping, and calls `onSilent` at the
+   * start of that time.
+   */
+  readonly grace?: Readonly<{ graceMs: number; onSilent: (error: Error) => void }> | undefined;
   /** Returns the listener of a stream that the peer opens, or undefined to reset the stream. */
   readonly accept?: (stream: ByteStream) => StreamEvents | undefined;
   /** Called when the peer accepts no more streams. Open ones continue. */
@@ -111,6 +116,7 @@ export class YamuxSession implements Disposable {
    * the last ping.
    */
   #pingDeadline = Infinity;
+  #isSilent = false;
   /** Whether this side has sent data or a ping since it last received anything. */
   #isUnanswered = false;
   /** The silence that the peer allows, once it has asked for signs of life. */
@@ -126,10 +132,15 @@ export class YamuxSession implements Disposable {
     this.#connection = connection;
     this.#options = options;
     this.#nextId = options.role === "dialer" ? 1 : 2;
-    const { clock, preface } = options;
+    const { clock, preface, role, grace } = options;
+    const { silenceMs, timeoutMs } = KEEPALIVE[role];
     this.#output = new YamuxOutput(connection, {
       clock,
       preface,
+      writeTimeoutMs: silenceMs + timeoutMs + (grace?.graceMs ?? 0),
+      // A dialer that receives a long reply has nothing to send, and a ping waits behind that
+      // reply. So the acceptor takes the progress of its writes as an answer.
+      drained: role === "acceptor" ? () => this.#endSilence(clock.now()) : undefined,
       idle: () => resumeReading(connection, this),
       failed: (error) => this.#close(error),
     });
@@ -138,12 +149,12 @@ export class YamuxSession implements Disposable {
         this.#isUnanswered ||= type === YAMUX_TYPE.data || flags === YAMUX_FLAG.syn;
         this.#output.send({ type, flags, streamId, length }, payload);
       },
-      hasRoom: () => this.#output.hasRoom,
+      hasRoom: (isSmall) => (isSmall ? this.#output.hasRoomForSmall : this.#output.hasRoom),
       waitForRoom: (stream) => this.#output.waitForRoom(stream),
       remove: (stream) => this.#remove(stream),
     };
     this.#receivedAt = clock.now();
-    this.#keepalive = clock.after(KEEPALIVE[options.role].silenceMs, () => this.#checkSilence());
+    this.#keepalive = clock.after(silenceMs, () => this.#checkSilence());
     connection.on("data", (chunk: Uint8Array) => this.#read(chunk));
     connection.on("end", () => this.#close(new RollcallError("net/dial", "EOF")));
     connection.on("close", () =>
@@ -154,6 +165,11 @@ export class YamuxSession implements Disposable {
   /** Whether streams can be opened: neither side is closing the session. */
   get canOpen(): boolean {
     return !this.#isClosed && !this.#hasPeerGoAway && !this.#hasSentGoAway;
+  }
+
+  /** Whether a ping is overdue, so that the session is open only for its time of grace. */
+  get isSilent(): boolean {
+    return this.#isSilent;
   }
 
   get streamCount(): number {
@@ -201,7 +217,7 @@ export class YamuxSession implements Disposable {
     this.#pingDeadline = clock.now() + timeoutMs;
     this.#keepalive[Symbol.dispose]();
     this.#keepalive = afterRunningFor(clock, timeoutMs, () => {
-      if (this.#pingDeadline < Infinity) this.#close(new RollcallError("net/dial", errorText));
+      if (this.#pingDeadline < Infinity) this.#onSilent(new RollcallError("net/dial", errorText));
       else this.#checkSilence();
     });
     this.#sender.send(YAMUX_TYPE.ping, YAMUX_FLAG.syn, 0, id);
@@ -284,6 +300,18 @@ export class YamuxSession implements Disposable {
     this.#receivedAt = now;
     this.#pingDeadline = Infinity;
     this.#isUnanswered = false;
+    if (!this.#isSilent || this.#isClosed) return;
+    this.#isSilent = false;
+    this.#keepalive[Symbol.dispose]();
+    this.#checkSilence();
+  }
+
+  #onSilent(error: Error): void {
+    const { clock, grace } = this.#options;
+    if (grace === undefined) return this.#close(error);
+    this.#isSilent = true;
+    this.#keepalive = afterRunningFor(clock, grace.graceMs, () => this.#close(error));
+    grace.onSilent(error);
   }
 
   #onHeader(header: YamuxHeader): void {

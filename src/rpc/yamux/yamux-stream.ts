@@ -8,6 +8,8 @@ import { YAMUX_FLAG, YAMUX_TYPE, YAMUX_WINDOW_BYTES } from "../wire/index.ts";
 
 /** The maximum length of a data frame, so that the frames of other streams are sent in between. */
 const FRAME_BYTES_MAX = 65_536;
+/** The size up to which the unsent data of a stream overtakes that of other streams. */
+const SMALL_MESSAGE_BYTES = 32_768;
 export const WINDOW_MAX_BYTES = 0xffff_ffff;
 /** The window is updated in steps of this size. */
 const UPDATE_FROM_BYTES = YAMUX_WINDOW_BYTES / 2;
@@ -18,8 +20,10 @@ export interface FrameSender {
   /**
    * Whether the session accepts data frames now. If not, only control frames may be sent until
    * `pump` is called.
+   *
+   * @param isSmall whether the stream has little to send
    */
-  hasRoom(): boolean;
+  hasRoom(isSmall: boolean): boolean;
   /** Calls `pump` when data may be sent again. */
   waitForRoom(stream: YamuxStream): void;
   remove(stream: YamuxStream): void;
@@ -87,7 +91,7 @@ export class YamuxStream implements ByteStream {
   pump(): void {
     if (this.id === 0 || this.#events === undefined) return;
     while (this.#queue.length > 0 && this.#sendWindow > 0) {
-      if (!this.#session.hasRoom()) {
+      if (!this.#session.hasRoom(this.#hasSmallMessage)) {
         this.#session.waitForRoom(this);
         return;
       }
@@ -98,6 +102,10 @@ export class YamuxStream implements ByteStream {
     if (!this.#isBlocked) return;
     this.#isBlocked = false;
     this.#events?.drained();
+  }
+
+  get #hasSmallMessage(): boolean {
+    return this.#queue.length === 1 && (this.#queue[0]?.length ?? 0) <= SMALL_MESSAGE_BYTES;
   }
 
   #sendFrame(): void {

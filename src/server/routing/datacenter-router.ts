@@ -13,6 +13,7 @@ import {
   returningEarly,
   serverFaultOf,
   knownServer,
+  METHODS,
   type CallOptions,
   type DatacenterMap,
   type Delegate,
@@ -244,9 +245,10 @@ export function datacenterForwardingDelegate(
       const isHere = Datacenter === "" || Datacenter === forwarding.datacenter;
       if (isHere) return local.call(method, args, options);
       let attemptCount = 0;
-      const call = async (server: RemoteServer) => {
+      const call = async (server: RemoteServer, isLast: boolean) => {
         const current = attemptCount++ === 0 ? args : returningEarly(args);
-        const reply = await forwarding.callRemote(server, method, current, options);
+        const own = { ...options, isLastResort: isLast && !METHODS[method].failsFast };
+        const reply = await forwarding.callRemote(server, method, current, own);
         if (outdatedMetaOf(args, reply) !== undefined) {
           forwarding.datacenters.markFailed(Datacenter, server);
         }
@@ -262,6 +264,7 @@ export function datacenterForwardingDelegate(
  * Calls the datacenter's servers one after the other, each once, until one of them handles the
  * request.
  *
+ * @param call makes one attempt; `isLast` says that no other server remains
  * @param repetition whether it is harmless to send the request again if the outcome of an attempt
  *   is unknown
  * @throws {RollcallError} `dc/unknown`; `request/refused` if no server is reachable; the error of
@@ -270,7 +273,7 @@ export function datacenterForwardingDelegate(
 export async function forwardToDatacenter<R>(
   { logger, meter, datacenters }: ForwardingContext,
   datacenter: string,
-  call: (server: RemoteServer) => Promise<R>,
+  call: (server: RemoteServer, isLast: boolean) => Promise<R>,
   repetition: "harmless" | "harmful" = "harmful",
 ): Promise<R> {
   for (let attemptsLeft = datacenters.aliveCount(datacenter); ; attemptsLeft -= 1) {
@@ -282,7 +285,7 @@ export async function forwardToDatacenter<R>(
     }
     meter.count("rpc.cross-dc", 1, [["datacenter", datacenter]]);
     try {
-      return await call(server);
+      return await call(server, attemptsLeft <= 1);
     } catch (error) {
       const outcome = serverFaultOf(error, "own");
       if (outcome === undefined) throw error;

@@ -15,7 +15,7 @@ import type { StorageQuota } from "../quota/storage-quota.ts";
 import type { LeaderLoop } from "../leader/leader-loop.ts";
 import { datacenterMaps } from "../routing/datacenter-router.ts";
 import type { RequestLimits } from "../routing/request-limits.ts";
-import { listenRpc, type RpcPort } from "../rpc-port.ts";
+import { rpcPort, type RpcPort } from "../rpc-port.ts";
 import { signClientAgent } from "../sign-client-agent.ts";
 import type { Store } from "../state/index.ts";
 import type { Verifier } from "../verify/index.ts";
@@ -34,21 +34,15 @@ interface PortOptions {
   readonly snapshots: Snapshots;
   readonly verifier: Verifier;
   readonly feeds: ServiceFeeds;
-  /** Whether the port accepts connections yet. Until it does, they are closed. */
-  readonly isOpen: () => boolean;
 }
 
-/**
- * Opens the RPC port, and connects it to the handlers of RPC, gRPC, Raft and snapshots.
- *
- * @throws {RollcallError} `net/bind`
- */
-export function openRpcPort(setup: ServerSetup, options: PortOptions): Promise<RpcPort> {
+/** Creates the RPC port, and connects it to the handlers of RPC, gRPC, Raft and snapshots. */
+export function createRpcPort(setup: ServerSetup, options: PortOptions): RpcPort {
   const { platform, logger, meter, memory, config, tls, gateways, recorder, scope } = setup;
-  const { store, raft, delegate, requestLimits, snapshots, feeds, isOpen } = options;
+  const { store, raft, delegate, requestLimits, snapshots, feeds } = options;
   const handlers = createHandlers(setup, options);
 
-  return listenRpc({
+  return rpcPort({
     platform,
     logger,
     meter,
@@ -66,7 +60,6 @@ export function openRpcPort(setup: ServerSetup, options: PortOptions): Promise<R
     acceptGossip: gateways?.acceptGossip.bind(gateways),
     acceptRaft: (stream, connection) => raft.transport.accept(stream, connection),
     isServerAddress: handlers.isServerAddress,
-    isOpen,
   });
 }
 

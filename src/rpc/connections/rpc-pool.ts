@@ -193,7 +193,7 @@ export class RpcPool implements AsyncDisposable {
       key += " blocking";
       pooled = this.#connections.get(key);
     }
-    // A new connection works as soon as a cut ends, while a silent one waits for TCP's next attempt.
+    // A new connection works as soon as a cut ends. A silent one waits for TCP's next attempt.
     while (pooled?.connection.isSilent) {
       key += " spare";
       pooled = this.#connections.get(key);

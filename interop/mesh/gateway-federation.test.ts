@@ -41,6 +41,26 @@ async function send(address: string, path: string, json?: object): Promise<strin
 const until = (description: string, read: () => Promise<string>, part = ""): Promise<string> =>
   eventually(description, read, (text) => text.includes(part));
 
+/**
+ * Follows three changes of a service in another datacenter. Between servers of Rollcall, the second
+ * query starts a feed, and the third is answered from its event.
+ */
+async function expectWatch(agent: string, owner: string, datacenter: string): Promise<void> {
+  const headers = { "X-Consul-Token": MANAGEMENT };
+  let index = "0";
+  for (const Port of [50_001, 50_002, 50_003]) {
+    const Service = { Service: "watched", Port };
+    await send(owner, "/v1/catalog/register", { Node: "far", Address: "10.0.0.1", Service });
+    const watch = async (): Promise<string> => {
+      const path = `/v1/health/service/watched?dc=${datacenter}&index=${index}`;
+      const response = await http(agent, path, { headers });
+      index = String(response.headers["x-consul-index"] ?? index);
+      return response.body;
+    };
+    await until(`${agent} has the port ${Port} of ${datacenter}`, watch, `"Port":${Port}`);
+  }
+}
+
 describe("through mesh gateways", () => {
   for (const programs of PAIRS) {
     test(
@@ -122,6 +142,7 @@ describe("through mesh gateways", () => {
           const state = () => send(server, `/v1/internal/federation-state/dc${to}?dc=dc${to}`);
           await until(`dc${to} has its own state`, state, gatewayOf(to));
           expect((await send(server, `/v1/snapshot?dc=dc${to}`)).length).toBeGreaterThan(500);
+          await expectWatch(gatewayOf(from), serverOf(to), `dc${to}`);
         }
         await eventually(
           "gossip passes in both directions",

@@ -14,6 +14,7 @@ import {
   FeedDelegate,
   isOutdated,
   knownServer,
+  localFeedServers,
   noServers,
   requestRestore,
   RpcPool,
@@ -196,8 +197,8 @@ function createDelegate(
     clientDelegate({ clock, random, logger, datacenter, holdTimeoutMs, servers, pool, isLeaving }),
     { clock, scheduler, random: random.fork("shared queries"), maxQueryTimeMs },
   );
-  const feeds = { clock, scheduler, memory, config, servers, pool, next };
-  return new FeedDelegate({ ...feeds, random: random.fork("feeds") });
+  const feeds = { clock, scheduler, memory, config, pool, next, random: random.fork("feeds") };
+  return new FeedDelegate({ ...feeds, servers: localFeedServers(datacenter, servers) });
 }
 
 /**

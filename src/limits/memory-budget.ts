@@ -25,6 +25,11 @@ const CACHE_SHARES = {
    * shares, because servers rarely fill the pools `mesh` and `local`.
    */
   usage: 0.04,
+  /**
+   * The share of the instances that an agent receives from feeds. A client agent has them in place
+   * of `results`. On a server they are those of other datacenters, and are added as `usage` is.
+   */
+  feeds: 0.05,
 };
 export type Pool = keyof typeof POOL_SHARES;
 type CacheName = keyof typeof CACHE_SHARES;

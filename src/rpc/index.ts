@@ -1,6 +1,6 @@
 /** RPC between servers and agents: the method table, connections, and snapshots. */
 export { UNKNOWN_HEALTH } from "./methods/operator.ts";
-export { DEFAULT_QUERY, isOutdated, outdatedMetaOf, toPeer } from "./methods/query.ts";
+export { DEFAULT_QUERY, isOutdated, isWatch, outdatedMetaOf, toPeer } from "./methods/query.ts";
 export type { Answer, NodeQuery, PeerQuery, QueryMeta, QueryOptions } from "./methods/query.ts";
 export type { AclRecordQuery, TokenListQuery, TokenQuery } from "./methods/acl.ts";
 export type { NodeMetaQuery, ServiceQuery } from "./methods/catalog.ts";
@@ -89,7 +89,7 @@ export * from "./feeds/fail-open.ts";
 export { followQuery } from "./cache/follow-query.ts";
 export { LastReply } from "./cache/last-reply.ts";
 export { filterByStatus, hasFeed } from "./methods/health.ts";
-export { FeedDelegate } from "./feeds/feed-delegate.ts";
+export { FeedDelegate, localFeedServers, type FeedDelegateOptions } from "./feeds/feed-delegate.ts";
 export { FeedEncoder, type ServiceState } from "./feeds/feed-events.ts";
 export {
   missingMeta,

@@ -149,7 +149,7 @@ export const KEYS_WITHOUT_EFFECT: readonly KeyRow[] = [
   ignored(
     "use_streaming_backend",
     "flag",
-    "blocking queries return the same results",
+    "agents use their own feeds or blocking queries, which return the same results",
     "UseStreamingBackend",
   ),
 

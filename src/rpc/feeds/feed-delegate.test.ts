@@ -64,7 +64,9 @@ function startAgent(memory = testMemory()) {
   const demoted: string[] = [];
   const servers = {
     current: S1 as RemoteServer | undefined,
-    demote: ({ name }: RemoteServer) => void demoted.push(name),
+    serverIn: (name: string): RemoteServer | undefined =>
+      name === "unknown" ? undefined : servers.current,
+    markFailed: (_name: string, { name }: RemoteServer) => void demoted.push(name),
   };
   const subscribe = (
     _server: RemoteServer,
@@ -118,7 +120,7 @@ describe("a query goes to a server", () => {
     { MaxQueryTimeMs: 999 },
     { IsVisit: true },
     { Consistency: "consistent" },
-    { Datacenter: "dc2" },
+    { Datacenter: "unknown" },
     { PeerName: "other" },
     { Near: "a" },
     { MergeCentralConfig: true },
@@ -160,7 +162,7 @@ describe("a subscription", () => {
     feed().push(11, [A, B]);
     expect(await clock.until(answers, 0)).toEqual(["11: a,b", "11: a"]);
     expect(feeds.map(({ args }) => args)).toEqual([
-      { ServiceName: "web", Connect: false, Token: "", Index: 0 },
+      { Datacenter: "dc1", ServiceName: "web", Connect: false, Token: "", Index: 0 },
     ]);
   });
 
@@ -183,6 +185,32 @@ describe("a subscription", () => {
     expect((await subscribeTo([A], {}, true)).meta).toEqual(meta);
     feed().push(11, [A, B]);
     expect((await call({ MinQueryIndex: 1, Status: "passing" })).meta.IsFilteredByAcls).toBe(true);
+  });
+
+  test("in another datacenter has a list of its own", async () => {
+    const { watch, feed, subscribeTo } = startAgent();
+    await subscribeTo([A]);
+    await subscribeTo([B], { Datacenter: "dc2" });
+    expect(feed().args).toMatchObject({ Datacenter: "dc2", Index: 0 });
+    expect([await watch(1), await watch(1, { Datacenter: "dc2" })]).toEqual(["10: a", "10: b"]);
+  });
+
+  test("in another datacenter also answers the checks and short waits of its token", async () => {
+    const { clock, watch, servers, feeds, subscribeTo } = startAgent();
+    const check = { Datacenter: "dc2", MaxQueryTimeMs: 1 };
+    const forwarded = "blocking query for 1 ms";
+    expect([await watch(0, check), feeds]).toEqual([forwarded, []]);
+    await subscribeTo([A]);
+    await subscribeTo([A], { Datacenter: "dc2" });
+    expect([await watch(0, check), await clock.until(watch(10, check))]).toEqual([
+      "10: a",
+      "10: a",
+    ]);
+    expect(await watch(0, { Datacenter: "dc2" })).toBe("blocking query for 16000 ms");
+    expect(await watch(0, { ...check, Token: "other" })).toBe(forwarded);
+    expect(await watch(0, { ...check, Datacenter: "" })).toBe(forwarded);
+    servers.current = S2;
+    expect([await watch(0, check), feeds.length]).toEqual([forwarded, 2]);
   });
 
   test("of another token resumes from the same list, and shares its results", async () => {

@@ -1,8 +1,10 @@
 /**
- * Answers a client agent's blocking queries for the instances of a service from the feed of that
- * service, without a request to a server. The agent selects by status, tags and filters itself. It
- * subscribes once for each token, because only the server knows in time when the permissions of a
- * token end. All tokens share one list.
+ * Answers blocking queries for the instances of a service from the feed of that service, without a
+ * request to a server. A client agent does so for its own datacenter, and a server for the others.
+ *
+ * The agent selects by status, tags and filters itself. It subscribes once for each token, because
+ * only the server that owns the data knows in time when the permissions of a token end. All tokens
+ * share one list.
  *
  * Whenever a feed cannot answer, the query goes to a server as a blocking query. So the server
  * still decides about all errors.
@@ -13,19 +15,19 @@ import { compileFilter } from "../../model/filter/index.ts";
 import { CheckServiceNode } from "../../model/index.ts";
 import type { MsgpackReader } from "../../msgpack/index.ts";
 import {
-  clientOfToken,
   hashableKeyOf,
   SizedCache,
   type Clock,
-  type Job,
   type Random,
   type Scheduler,
 } from "../../platform/index.ts";
 import { outcomeOf } from "../call-failure.ts";
 import { applyFeedEvent, feedEventCodec, type FeedItem } from "./feed-events.ts";
+import { Subscription, type FeedState } from "./subscription.ts";
 import { isConsul, type RemoteServer } from "../known-server.ts";
 import { hasFeed, type HealthServiceQuery, type Instances } from "../methods/health.ts";
-import type { Answer } from "../methods/query.ts";
+import { datacenterOr, isWatch, type Answer } from "../methods/query.ts";
+import type { FeedArgs } from "../methods/server-hooks.ts";
 import type { Delegate } from "../methods/table.ts";
 import type { RpcPool } from "../connections/rpc-pool.ts";
 import { selectInstances, selectsByContent } from "./select-instances.ts";
@@ -41,8 +43,6 @@ const WAIT_MIN_MS = 1000;
  * once. Servers use the same fraction.
  */
 const JITTER_FRACTION = 1 / 16;
-/** The time after its last query at which a subscription ends. */
-const IDLE_MS = 30_000;
 /**
  * The time after a server has refused a subscription during which its queries are sent as ordinary
  * blocking queries.
@@ -62,11 +62,25 @@ const SELECTIONS_MAX = 16;
  */
 const SELECTION_MAX_CHARS = 512;
 
+/** Selects the servers at which an agent subscribes. */
+interface FeedServers {
+  /** Returns undefined if this agent cannot subscribe in the datacenter at present. */
+  serverIn(datacenter: string): RemoteServer | undefined;
+  /** Called when the connection of a subscription has failed. */
+  markFailed(datacenter: string, server: RemoteServer): void;
+}
+
 /**
- * The reason with which an unused subscription is aborted. Without a given reason, `abort` would
- * create an error with its stack.
+ * Returns the choice of a client agent, which subscribes only in its own datacenter. Its server
+ * would not forward a subscription, and one of version 1.2.0 would send its local instances.
  */
-const NOT_NEEDED = new RollcallError("request/aborted");
+export const localFeedServers = (
+  datacenter: string,
+  servers: Pick<ServerList, "current" | "demote">,
+): FeedServers => ({
+  serverIn: (name) => (name === datacenter ? servers.current : undefined),
+  markFailed: (_name, server) => servers.demote(server),
+});
 
 export interface FeedDelegateOptions {
   readonly clock: Clock;
@@ -78,24 +92,12 @@ export interface FeedDelegateOptions {
     defaultQueryTimeMs: number;
     maxQueryTimeMs: number;
   }>;
-  readonly servers: Pick<ServerList, "current" | "demote">;
+  readonly servers: FeedServers;
   readonly pool: Pick<RpcPool, "call">;
   /** The delegate that gets all calls that no feed answers. */
   readonly next: Delegate;
 }
 
-interface InstanceList {
-  readonly items: readonly FeedItem[];
-  /**
-   * The results of queries on this list, by the arguments that select instances. Equal queries
-   * share one object, and so its encoding.
-   */
-  readonly selections: Map<string, Instances>;
-}
-interface FeedState {
-  readonly list: InstanceList;
-  readonly index: number;
-}
 interface Service {
   /**
    * The instances after the latest event of any subscription to this service. The next subscription
@@ -107,15 +109,22 @@ interface Service {
 }
 const NO_STATE: FeedState = { list: { items: [], selections: new Map() }, index: 0 };
 
-/**
- * The ways in which a subscription ends:
- *
- * - `interrupted`: another subscription can continue.
- * - `ended`: the server has ended it, for example after a restore. Its queries return at once, as
- *   blocking queries would.
- * - `refused`: as `ended`, but another subscription would have the same result for a while.
- */
-type End = "interrupted" | "ended" | "refused";
+/** The feed that a query needs, and its token. */
+interface Topic {
+  readonly subject: Required<Omit<FeedArgs, "Index">>;
+  /** The key of the list of instances, which all tokens share. */
+  readonly serviceKey: string;
+  /** The key of the subscription. */
+  readonly key: string;
+}
+
+function topicOf(Connect: boolean, query: HealthServiceQuery, ownDatacenter: string): Topic {
+  const { ServiceName, Token } = query;
+  const Datacenter = datacenterOr(query.Datacenter, ownDatacenter);
+  const serviceKey = hashableKeyOf(JSON.stringify([Datacenter, Connect, ServiceName]));
+  const key = hashableKeyOf(JSON.stringify([serviceKey, Token]));
+  return { subject: { Datacenter, ServiceName, Connect, Token }, serviceKey, key };
+}
 
 export class FeedDelegate implements Delegate, Disposable {
   readonly #options: FeedDelegateOptions;
@@ -130,9 +139,7 @@ export class FeedDelegate implements Delegate, Disposable {
 
   constructor(options: FeedDelegateOptions) {
     this.#options = options;
-    // The feeds use the memory that a server has for the cached results of its state store, because
-    // a client agent has no state store.
-    const maxBytes = options.memory.cache("results", () => this.#services.clear());
+    const maxBytes = options.memory.cache("feeds", () => this.#services.clear());
     this.#services = new SizedCache(maxBytes, ({ subscriptions }) => {
       for (const subscription of subscriptions) subscription.stop("refused");
     });
@@ -141,31 +148,48 @@ export class FeedDelegate implements Delegate, Disposable {
   readonly call: Delegate["call"] = (method, args, options) => {
     const { config, next } = this.#options;
     const query = args as HealthServiceQuery;
+    // A query from the web UI (`IsVisit`) gets no subscription, because `rollcall usage` would
+    // count the subscription as a use of the service.
+    if (!isWatch(query) || query.IsVisit || !hasFeed(method, query)) {
+      return next.call(method, args, options);
+    }
     const waitMs = Math.min(
       query.MaxQueryTimeMs || config.defaultQueryTimeMs,
       config.maxQueryTimeMs,
     );
-    const isWatch = query.MinQueryIndex > 0 && waitMs >= WAIT_MIN_MS;
-    // A query from the web UI (`IsVisit`) gets no subscription, because `rollcall usage` would
-    // count the subscription as a use of the service.
-    return isWatch && !query.IsVisit && hasFeed(method, query, config.datacenter)
-      ? this.#watch(method, query, waitMs, options)
-      : next.call(method, args, options);
+    const topic = topicOf(method === "Health.ConnectNodes", query, config.datacenter);
+    const maySubscribe = query.MinQueryIndex > 0 && waitMs >= WAIT_MIN_MS;
+    return maySubscribe || this.#hasRemoteState(topic)
+      ? this.#watch(method, query, topic, waitMs, options)
+      : next.call(method, query, options);
   };
 
   [Symbol.dispose](): void {
     for (const subscription of this.#subscriptions.values()) subscription.stop("refused");
   }
 
+  /**
+   * Reports whether a running subscription has the instances of another datacenter. It then also
+   * answers short waits, and the checks that client agents send for their shared queries
+   * (`WATCH_CHECK`). Otherwise, each such check would fetch all instances over the link.
+   */
+  #hasRemoteState({ subject: { Datacenter }, key }: Topic): boolean {
+    const { config, servers } = this.#options;
+    const known = this.#subscriptions.get(key);
+    if (Datacenter === config.datacenter || known?.state === undefined) return false;
+    return known.server.name === servers.serverIn(Datacenter)?.name;
+  }
+
   async #watch(
     method: "Health.ServiceNodes" | "Health.ConnectNodes",
     args: HealthServiceQuery,
+    topic: Topic,
     waitMs: number,
     options: Parameters<Delegate["call"]>[2],
   ): Promise<Answer<Instances>> {
     const { clock, random, next } = this.#options;
     options?.signal?.throwIfAborted();
-    const subscribe = () => this.#subscriptionOf(method === "Health.ConnectNodes", args);
+    const subscribe = () => this.#subscriptionOf(topic);
     let subscription = subscribe();
     if (subscription === undefined) return next.call(method, args, options);
 
@@ -204,14 +228,10 @@ export class FeedDelegate implements Delegate, Disposable {
    * Returns the subscription to a service's feed, and starts one if needed. Returns undefined if
    * the current server has no feed for this query.
    */
-  #subscriptionOf(
-    Connect: boolean,
-    { ServiceName, Token }: HealthServiceQuery,
-  ): Subscription | undefined {
+  #subscriptionOf({ subject, serviceKey, key }: Topic): Subscription | undefined {
     const { clock, servers, pool } = this.#options;
-    const server = servers.current;
-    const serviceKey = hashableKeyOf(`${Connect} ${ServiceName}`);
-    const key = hashableKeyOf(JSON.stringify([serviceKey, Token]));
+    const { Datacenter, Token } = subject;
+    const server = servers.serverIn(Datacenter);
     const service = this.#services.get(serviceKey);
     const known = this.#subscriptions.get(key);
     if (server === undefined || known?.server.name === server.name) return known;
@@ -248,13 +268,13 @@ export class FeedDelegate implements Delegate, Disposable {
       subscription.update(base);
     };
 
-    const args = { ServiceName, Connect, Token, Index: base.index };
+    const args = { ...subject, Index: base.index };
     pool.call(server, "Health.Feed", args, { signal: subscription.signal, onPush }).then(
       () => subscription.stop(subscription.state === undefined ? "refused" : "ended"),
       (error: unknown) => {
         // A server without feeds replies with an error.
         if (outcomeOf(error) === undefined) return subscription.stop("refused");
-        servers.demote(server);
+        servers.markFailed(Datacenter, server);
         subscription.stop(subscription.state === undefined ? "ended" : "interrupted");
       },
     );
@@ -319,97 +339,4 @@ function answerOf(
   const meta = { Index: index, KnownLeader: true, LastContactMs: 0 };
   const isNoted = hasFilterNote && selectsByContent(args);
   return { value, meta: isNoted ? { ...meta, IsFilteredByAcls: true } : meta };
-}
-
-/** One call of `Health.Feed`, and the queries that wait for its next event. */
-class Subscription {
-  readonly server: RemoteServer;
-  /** The instances after the latest event. Undefined until the first event. */
-  state: FeedState | undefined;
-  end: End | undefined;
-  hasFilterNote = false;
-  /**
-   * When a query last used this subscription, which ends `IDLE_MS` later. The waiters alone do not
-   * show that, because a query with an old index is answered without waiting.
-   */
-  usedAt = 0;
-  readonly #options: FeedDelegateOptions;
-  readonly #client: string;
-  readonly #onEnd: (end: End) => void;
-  readonly #aborting = new AbortController();
-  /**
-   * The blocking queries that wait for the next state. They are jobs of the scheduler, because one
-   * event can answer thousands of them.
-   */
-  readonly #waiters = new Set<Job>();
-  #idleTimer: Disposable | undefined;
-
-  constructor(
-    options: FeedDelegateOptions,
-    server: RemoteServer,
-    token: string,
-    onEnd: (end: End) => void,
-  ) {
-    this.#options = options;
-    this.server = server;
-    this.#client = clientOfToken(token);
-    this.#onEnd = onEnd;
-  }
-
-  get signal(): AbortSignal {
-    return this.#aborting.signal;
-  }
-
-  update(state: FeedState): void {
-    this.state = state;
-    for (const waiter of this.#waiters) this.#options.scheduler.add(waiter);
-  }
-
-  stop(end: End): void {
-    if (this.end !== undefined) return;
-    this.end = end;
-    this.#idleTimer?.[Symbol.dispose]();
-    this.#onEnd(end);
-    this.#aborting.abort(NOT_NEEDED);
-    for (const waiter of this.#waiters) this.#options.scheduler.add(waiter);
-  }
-
-  /**
-   * Resolves after the next event, at the end of the subscription, or after `waitMs`.
-   *
-   * @throws the signal's reason
-   */
-  wait(waitMs: number, signal: AbortSignal | undefined): Promise<void> {
-    const { clock, scheduler } = this.#options;
-    this.#idleTimer?.[Symbol.dispose]();
-    return new Promise((resolve, reject) => {
-      const run = (): void => {
-        timer[Symbol.dispose]();
-        scheduler.delete(waiter);
-        signal?.removeEventListener("abort", run);
-        this.#waiters.delete(waiter);
-        this.usedAt = clock.now();
-        if (this.#waiters.size === 0) this.#stopWhenIdle();
-        if (signal?.aborted === true) reject(signal.reason);
-        else resolve();
-      };
-      const client = this.#client;
-      const waiter: Job = { priority: "watch", kind: "blocking queries", client, run };
-      const timer = clock.after(waitMs, () => scheduler.add(waiter));
-      this.#waiters.add(waiter);
-      signal?.addEventListener("abort", run);
-      if (signal?.aborted === true) run();
-    });
-  }
-
-  /**
-   * Stops the subscription once no query has used it for `IDLE_MS`. Before its first event it stops
-   * at once, because only the waiting queries account for its memory then.
-   */
-  #stopWhenIdle(): void {
-    const { clock } = this.#options;
-    const leftMs = Math.ceil(this.usedAt + IDLE_MS - clock.now());
-    if (this.state === undefined || leftMs <= 0) this.stop("ended");
-    if (this.end === undefined) this.#idleTimer = clock.after(leftMs, () => this.#stopWhenIdle());
-  }
 }

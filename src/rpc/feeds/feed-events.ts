@@ -1,5 +1,5 @@
 /**
- * The events of a feed: a server encodes them, and a client agent applies them to its list of
+ * The events of a feed: a server encodes them, and a subscriber applies them to its list of
  * instances.
  *
  * Each version of an instance has a stamp, which is a hash of its encoding. An index alone cannot

@@ -36,7 +36,7 @@ import {
   serverMethod,
   type ArgsCodec,
 } from "./method.ts";
-import { datacenterOr, type NodeQuery, type Values, type WireQuery } from "./query.ts";
+import type { NodeQuery, Values, WireQuery } from "./query.ts";
 import type { FeedArgs } from "./server-hooks.ts";
 import { CATALOG_READ } from "./traits.ts";
 
@@ -193,26 +193,30 @@ export function filterByStatus(
   return { Nodes, Excluded };
 }
 
-const FEED_ARGS: ArgsCodec<FeedArgs, FeedArgs> = {
+const FEED_ARGS: ArgsCodec<FeedArgs, Required<FeedArgs>> = {
   codec: msgpackCodec(
-    struct("FeedRequest", { ServiceName: text(), Connect: bool(), Token: text(), Index: int() }),
+    struct("FeedRequest", {
+      Datacenter: text(),
+      ServiceName: text(),
+      Connect: bool(),
+      Token: text(),
+      Index: int(),
+    }),
   ),
-  toWire: (args) => args,
+  toWire: (args) => ({ Datacenter: "", ...args }),
   fromWire: (wire) => wire,
 };
 
 /**
- * Reports whether the instances of a feed in this datacenter determine the result of a call, and
- * are recent enough for it.
+ * Reports whether the instances of a feed in the datacenter of a call determine its result, and are
+ * recent enough for it.
  */
 export const hasFeed = (
   method: string,
   args: HealthServiceQuery,
-  datacenter: string,
 ): method is "Health.ServiceNodes" | "Health.ConnectNodes" =>
   (method === "Health.ServiceNodes" || method === "Health.ConnectNodes") &&
   args.Consistency !== "consistent" &&
-  datacenterOr(args.Datacenter, datacenter) === datacenter &&
   !(args.PeerName || args.Near || args.MergeCentralConfig);
 
 const CHECKS = recordsAnswer("HealthChecks", HealthCheck);

@@ -100,8 +100,13 @@ export interface ReplicaHooks {
   readonly repair: (request: ReplicaRequest) => Promise<boolean>;
 }
 
-/** The subscription of a client agent to the instances of a service. */
+/** The subscription of an agent to the instances of a service. */
 export interface FeedArgs {
+  /**
+   * The datacenter that the subscriber expects at this address. A server of another one refuses,
+   * because it does not forward subscriptions. Empty or absent: any datacenter.
+   */
+  readonly Datacenter?: string;
   readonly ServiceName: string;
   /** Selects the instances of `Health.ConnectNodes`. */
   readonly Connect: boolean;

@@ -18,6 +18,7 @@ import { noLogger } from "../../platform/index.ts";
 import { feedEventCodec, instanceCodec } from "../../rpc/feeds/feed-events.ts";
 import {
   FeedDelegate,
+  localFeedServers,
   RpcPool,
   RpcServer,
   type Answer,
@@ -85,7 +86,8 @@ async function start({ serverMemory = testMemory(), aclConfig = ACL_CONFIG } = {
     const servers = { current: { name: "s1", address: "s1:8300" } as RemoteServer, demote() {} };
     const next: Delegate = { call: (...call) => pool.call(servers.current, ...call) as never };
     const config = { datacenter: "dc1", defaultQueryTimeMs: 300_000, maxQueryTimeMs: 600_000 };
-    const delegate = new FeedDelegate({ ...common, random, memory, config, servers, pool, next });
+    const parts = { ...common, random, memory, config, pool, next };
+    const delegate = new FeedDelegate({ ...parts, servers: localFeedServers("dc1", servers) });
     /** Repeats a blocking query, as a client of the agent does. */
     const watch = (more: Partial<HealthServiceQuery> = {}, method = METHOD) => {
       const args = query({ ...WEB, Token: MANAGEMENT_SECRET, ...more });
@@ -109,7 +111,7 @@ async function start({ serverMemory = testMemory(), aclConfig = ACL_CONFIG } = {
       repeat().catch((error: unknown) => (watcher.error = messageOf(error)));
       return watcher;
     };
-    return { delegate, servers, connections, watch };
+    return { delegate, pool, servers, connections, watch };
   };
   const newPolicy = (Rules: string, Name = "reader") =>
     acl.call("ACL.PolicySet", { Policy: { ...ZERO_POLICY, Name, Rules } });
@@ -385,6 +387,21 @@ test("an agent sends blocking queries to a server without feeds, and tries again
   await run();
   await watcher.expectCurrent();
   expect(requests).toEqual(["Health.Feed", METHOD, METHOD, "Health.Feed"]);
+});
+
+test("a server refuses a subscription that is meant for another datacenter", async () => {
+  const { acl, newAgent } = await start();
+  const { pool, servers } = newAgent();
+  const args = { ServiceName: "web", Connect: false, Token: MANAGEMENT_SECRET, Index: 0 };
+  const onPush = vi.fn<() => void>();
+  const ended = pool.call(
+    servers.current,
+    "Health.Feed",
+    { ...args, Datacenter: "dc2" },
+    { onPush },
+  );
+  await acl.platform.clock.until(ended, 1000);
+  expect(onPush).not.toHaveBeenCalled();
 });
 
 test("an agent asks no Consul server for a feed", async () => {

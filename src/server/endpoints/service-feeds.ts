@@ -131,7 +131,8 @@ export class ServiceFeeds implements StoreObserver, Disposable {
    * one has all later changes.
    */
   async push(args: FeedArgs, stream: PushStream | undefined, signal: AbortSignal): Promise<void> {
-    if (stream === undefined) return;
+    const isHere = !args.Datacenter || args.Datacenter === this.#context.datacenter;
+    if (stream === undefined || !isHere) return;
     let sentIndex: number | undefined;
     const send: FeedReceiver["send"] = (state, encoder, access) => {
       const change = sentIndex === undefined ? undefined : encoder.changeTo(state, sentIndex);

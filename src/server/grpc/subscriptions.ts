@@ -67,7 +67,8 @@ export class Subscriptions implements StoreObserver {
     if (request.Index !== 0) call.send(newSnapshotToFollow());
 
     let sent: ServiceState | undefined;
-    if (hasFeed(method, args, config.datacenter)) {
+    const isHere = args.Datacenter === "" || args.Datacenter === config.datacenter;
+    if (isHere && hasFeed(method, args)) {
       const subject = { ...args, Connect: method === "Health.ConnectNodes" };
       const send = (next: ServiceState): void => void (sent = sendChanges(call, sent, next));
       const end = await this.#options.feeds.subscribe(subject, { send }, signal);

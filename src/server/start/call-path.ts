@@ -47,7 +47,7 @@ export function createCallPath(setup: ServerSetup, options: CallPathOptions): De
   const { platform, metrics } = setup;
   const timeouts = new TimerBuckets(platform.clock);
   const wrappers: readonly Wrapper[] = [
-    (next) => remoteWatchDelegate(setup, next),
+    toRemoteFeeds(setup, options),
     toDatacenter(setup, options),
     toLeader(setup, options, timeouts),
     (next) => metrics.countQueries(next),
@@ -55,6 +55,10 @@ export function createCallPath(setup: ServerSetup, options: CallPathOptions): De
   ];
   const authorizeAndHandle = localDelegate(options.endpoints, timeouts);
   return wrappers.reduceRight((next, wrap) => wrap(next), authorizeAndHandle);
+}
+
+function toRemoteFeeds(setup: ServerSetup, { wan }: CallPathOptions): Wrapper {
+  return (next) => setup.scope.use(remoteWatchDelegate({ ...setup, wan }, next));
 }
 
 function toDatacenter({ logger, meter, config }: ServerSetup, { wan }: CallPathOptions): Wrapper {

@@ -1942,7 +1942,7 @@ export interface ACLReplicationStatus {
   readonly ReplicatedTokenIndex: number;
   /** The time of the last successful round of the replication during which no type of record was failing. It is in the year 1 if there was none. */
   readonly LastSuccess: string;
-  /** The time of the last failed round of the replication. It is in the year 1 if there was none. */
+  /** The time of the last failed round of the replication, or a time in the year 1 if there was none. A single failure between two successful rounds does not count. */
   readonly LastError: string;
   /** The reason why the last failed round of the replication failed. */
   readonly LastErrorMessage: string;

@@ -187,15 +187,16 @@ function defineTests(primary: Implementation, secondary: Implementation): void {
     const address = `-http-addr=${serverOf("dc1").address}:8500`;
     const status = (...flags: string[]) =>
       run([PROGRAMS.rollcall, "status", address, `-token=${MANAGEMENT}`, ...flags]);
-    // Consul reports only the replication of ACLs, and its agents pass on no other report.
-    const unreported = "Consul does not report the replication of config entries";
     const { stdout } = await eventually(
       "the ACLs of both datacenters count as copied",
       () => status(),
       (result) => /^Replication/m.test(result.stdout) && !result.stdout.includes("ACLs from"),
     );
     expect(stdout).toContain("Datacenters   ok        3 of 3 available\n");
-    expect(stdout).toContain(`  - asking: ${unreported}\n  - replicating: ${unreported}\n`);
+    // Consul reports only the replication of ACLs, and its agents pass on no other report.
+    expect(stdout).toContain(
+      "Replication   ok        Only ACLs are checked in asking, replicating\n",
+    );
     expect(stdout).not.toContain("Peers");
     const remote = await status("-datacenter=asking");
     expect(remote.stdout).toMatch(

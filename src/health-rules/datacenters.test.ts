@@ -50,6 +50,7 @@ const INTENTIONS: KvReplicationState = {
 
 test.for<[Partial<KvReplicationState>, string]>([
   [{ Lag: "900ms" }, "ok: dc2 copies intentions from dc1"],
+  [{ Lag: "3s", LastError: "No cluster leader" }, "ok: dc2 copies intentions from dc1"],
   [{ Lag: "1h0m0s" }, `warning: dc2 is behind with intentions from dc1. Last success: ${EARLY}`],
   [
     { Lag: "59m59.5s", Index: 0, LastError: "denied" },

@@ -23,11 +23,17 @@ export function datacenterVerdict(
     : { level: "warning", text: `${name} has no leader` };
 }
 
-/** Returns the verdict on a peer, or undefined if the peering is being deleted. */
-export function peerVerdict({ Name, State, StreamStatus }: Peering): LinkVerdict | undefined {
-  if (State === "DELETING") return undefined;
+/**
+ * Returns the verdict on a peer, or undefined if no connection is expected, because one side has
+ * deleted the peering, or the peer has not used its token yet.
+ */
+export function peerVerdict(peering: Peering): LinkVerdict | undefined {
+  const { Name, State, StreamStatus, Remote } = peering;
   if (State === "ACTIVE") return { level: "ok", text: `${Name} is connected` };
-  if (State === "TERMINATED") return { level: "warning", text: `${Name} has deleted the peering` };
+  // After an election, a peer that was connected before is `PENDING` too. Such a peer has already
+  // reported its datacenter.
+  const isUnused = State === "PENDING" && !Remote.Datacenter;
+  if (isUnused || State === "DELETING" || State === "TERMINATED") return undefined;
 
   const lastMs = Math.max(wallMsOf(StreamStatus.LastHeartbeat), wallMsOf(StreamStatus.LastReceive));
   const last = lastMs > 0 ? `. Last message: ${timeText(lastMs)}` : "";
@@ -64,7 +70,7 @@ export function aclReplicationVerdict(
     : { level: "unknown", text: `${datacenter} has not copied ${subject} yet` };
 }
 
-/** The lag from which a replication without an error counts as behind. */
+/** The lag from which a replication counts as behind. */
 const LAG_MAX_MS = 30_000;
 
 /**
@@ -79,7 +85,8 @@ export function replicationVerdict(
   if (LastError.includes("Connect must be enabled")) return undefined;
   const subject = `${Type === "keys" ? `the keys "${Prefix}"` : Type} from ${From}`;
   const lagMs = durationMsOf(Lag);
-  if (LastError === "" && lagMs < LAG_MAX_MS) {
+  // An election in the source datacenter interrupts a working replication for a few seconds.
+  if (lagMs < LAG_MAX_MS && (LastError === "" || Index > 0)) {
     return { level: "ok", text: `${datacenter} copies ${subject}` };
   }
 

@@ -87,8 +87,7 @@ describe("a running demo", { tags: "slow" }, () => {
 
     demo.press("1", "2", "3", "4");
     await demo.waitFor("costs $18.00 again");
-    // The crash has also interrupted the replication to dc2, which pauses before it tries again.
-    await demo.pass(6000);
+    await demo.pass(3000);
     expect(await demo.command("status")).toMatch(/^Status: ok.*Replication +ok +Works in dc2/s);
     expect(demo.screen()).toContain(" 0 failed.");
     expect(demo.screen()).not.toMatch(/.{81}|Failed:/);

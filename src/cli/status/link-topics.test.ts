@@ -72,6 +72,7 @@ async function startFederation() {
   return {
     world,
     send,
+    least,
     replication,
     cut: () => world.network.links.partition([SECONDARY], [primary.host]),
     askPrimary: (...more: string[]) => runStatus(client, client.host, ...flags, ...more),
@@ -143,7 +144,7 @@ test("reports in both datacenters that the replication token was deleted", SLOW,
   }
 
   // The other replications notice the deletion when their blocking queries end.
-  await world.clock.run(330_000);
+  await world.clock.run(370_000);
   const { text } = await federation.askSecondary();
   for (const subject of ["config entries", "intentions", 'the keys "config/"']) {
     expect(text).toMatch(new RegExp(`dc2 cannot copy ${subject} from dc1: .*success: ${TIME}\n`));
@@ -167,6 +168,31 @@ test("a copied policy does not hide that the tokens cannot be copied", SLOW, asy
     await world.clock.run(1000);
     expect((await federation.askSecondary()).text).toContain("dc2 cannot copy ACLs from dc1");
   }
+});
+
+test("a token that works in only one datacenter finds no problem", SLOW, async () => {
+  await using federation = await startFederation();
+  const Policies = [{ ID: federation.least.policyId }];
+  const { SecretID } = await federation.send("PUT", "acl/token", { Policies, Local: true });
+  const { text, exitCode } = await federation.askPrimary(`-token=${SecretID}`);
+  expect(text).toContain("Replication   ok        Only ACLs are checked in dc2\n");
+  expect(exitCode).toBe(0);
+});
+
+test("omits a peering whose token is unused, or that the peer has deleted", SLOW, async () => {
+  const { clock, startPeered } = peeringWorld();
+  await using peers = await startPeered();
+  const { east, west } = peers;
+  await east.tokenFor("north");
+  // `Remote` tells an unused token from a lost peer, which is `PENDING` too after an election.
+  expect(await east.peering("west")).toMatchObject({ Remote: { Datacenter: "west" } });
+  const ask = () => runStatus(east.agent, "10.0.0.1");
+  expect((await ask()).text).toContain("Peers         ok        1 of 1 connected\n");
+
+  await west.json("DELETE", "peering/east");
+  await clock.run(5000);
+  expect(await east.peering("west")).toMatchObject({ State: "TERMINATED" });
+  expect((await ask()).exitCode).toBe(0);
 });
 
 test("names a peer that is not connected", SLOW, async () => {

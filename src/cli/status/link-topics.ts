@@ -70,31 +70,46 @@ export function judgePeers(facts: Facts): Findings | undefined {
  * of the topic `Datacenters`.
  */
 export function judgeReplication(facts: Facts): Findings | undefined {
-  const { datacenters, nowWallMs } = facts;
+  const { datacenters, health, nowWallMs } = facts;
   if (datacenters.error !== undefined) return unreadList(facts, datacenters.error);
 
-  const isAlone = datacenters.value.length === 1;
+  // If the only datacenter gives no response, the topic `Servers` already reports the cause.
+  const isCauseReported = datacenters.value.length === 1 && health.error !== undefined;
   const judged = datacenters.value
     .filter(({ leader }) => leader.value)
     .map((datacenter) => {
-      const doubts = isAlone && isDoubtNeedless(facts, datacenter) ? [] : doubtsOf(datacenter);
-      return { name: datacenter.name, all: [...verdictsOf(datacenter, nowWallMs), ...doubts] };
+      const doubts = isCauseReported ? [] : doubtsOf(datacenter);
+      return { datacenter, all: [...verdictsOf(datacenter, nowWallMs), ...doubts] };
     })
     .filter(({ all }) => all.length > 0);
   if (judged.length === 0) return undefined;
 
   const Problems = judged.flatMap(({ all }) => all).filter((one) => !isOk(one));
-  const working = judged.filter(({ all }) => all.every(isOk)).map(({ name }) => name);
-  const where = working.length > 3 ? `${working.length} datacenters` : working.join(", ");
-  return { Summary: where && `Works in ${where}`, Problems };
+  const working = judged.filter(({ all }) => all.every(isOk)).map(({ datacenter }) => datacenter);
+  const sentences = [
+    ...naming(
+      "Works in",
+      working.filter((one) => !reportsOnlyAcls(one)),
+    ),
+    ...naming("Only ACLs are checked in", working.filter(reportsOnlyAcls)),
+  ];
+  return { Summary: sentences.join(". "), Problems };
+}
+
+/** Returns a sentence that ends with the datacenters or their count, or none for an empty list. */
+function naming(start: string, all: readonly DatacenterFacts[]): string[] {
+  if (all.length === 0) return [];
+  const names = all.map(({ name }) => name).join(", ");
+  return [`${start} ${all.length > 3 ? `${all.length} datacenters` : names}`];
 }
 
 /**
- * Whether a missing response of the only datacenter says nothing new: it runs Consul, or the topic
- * `Servers` already reports the cause.
+ * Whether a datacenter runs Consul, or does not accept the token. Both are normal in a healthy
+ * federation, so they are not problems. The replication of ACLs can still be read without a token.
  */
-const isDoubtNeedless = ({ health }: Facts, { replications }: DatacenterFacts): boolean =>
-  health.error !== undefined || isUnsupported(replications);
+const reportsOnlyAcls = ({ replications }: DatacenterFacts): boolean =>
+  isUnsupported(replications) ||
+  (replications.error !== undefined && replications.httpStatus === 403);
 
 function verdictsOf({ name, acls, replications }: DatacenterFacts, nowWallMs: number): Problem[] {
   return [
@@ -109,15 +124,14 @@ function verdictsOf({ name, acls, replications }: DatacenterFacts, nowWallMs: nu
 }
 
 /** Returns a problem for each distinct reason why a datacenter has not reported its replication. */
-function doubtsOf({ name, acls, replications }: DatacenterFacts): Problem[] {
+function doubtsOf(datacenter: DatacenterFacts): Problem[] {
+  const { name, acls, replications } = datacenter;
   const reasons = new Set<string>();
   if (acls.error !== undefined && !acls.error.includes(ACLS_DISABLED)) {
     reasons.add(acls.error);
   }
-  if (isUnsupported(replications)) {
-    // Consul copies only into secondary datacenters, and only those replicate ACLs.
-    const isPrimary = acls.value?.Enabled === false;
-    if (!isPrimary) reasons.add("Consul does not report the replication of config entries");
-  } else if (replications.error !== undefined) reasons.add(replications.error);
+  if (replications.error !== undefined && !reportsOnlyAcls(datacenter)) {
+    reasons.add(replications.error);
+  }
   return [...reasons].map((reason) => unknown(`${name}: ${reason}`));
 }

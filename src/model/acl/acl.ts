@@ -399,7 +399,7 @@ export const AclReplicationStatus = struct("ACLReplicationStatus", {
   }),
   LastError: time({
     description:
-      "The time of the last failed round of the replication. It is in the year 1 if there was none.",
+      "The time of the last failed round of the replication, or a time in the year 1 if there was none. A single failure between two successful rounds does not count.",
   }),
   LastErrorMessage: extension(
     text({ description: "The reason why the last failed round of the replication failed." }),

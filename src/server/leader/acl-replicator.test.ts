@@ -167,6 +167,18 @@ test("copies changes and deletions while the list of tokens is too long for a re
   expect(replicator.status.LastErrorMessage).toContain("the response is too large");
 });
 
+test("reports the error of a working replication only if the retry fails too", async () => {
+  const { clock, wan, start, setPolicy } = await setUp();
+  using replicator = start();
+  await clock.run(1000);
+  wan.isCut = true;
+  await setPolicy({ Name: "p" });
+  await clock.run(500);
+  expect(replicator.status.LastErrorMessage).toBe("");
+  await clock.run(2000);
+  expect(replicator.status.LastErrorMessage).toContain("unreachable");
+});
+
 test("a new leader writes nothing that is equal, and keeps local tokens", async () => {
   const { store, clock, commands, write, start, setToken, expectEqual } = await setUp();
   await setToken({ Description: "global" });

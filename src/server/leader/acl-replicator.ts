@@ -128,12 +128,16 @@ export class AclReplicator implements Disposable {
       this.#lastResults = { ...this.#lastResults, LastSuccess: timeAt(clock.wallMs()) };
     };
     const onFailure = (failure: unknown): void => {
+      const error = messageOf(failure);
+      logger.warn(`failed to replicate ACL ${type.name}`, { from: primaryDatacenter, error });
+      const wasWorking = this.#isWorking.get(type.name);
       this.#isWorking.set(type.name, false);
       this.#failing.add(type.name);
-      const error = messageOf(failure);
+      // An election in the primary datacenter can end a blocking query with an error. That would
+      // make `rollcall status` critical, so the status has an error only if the retry fails too.
+      if (wasWorking) return;
       const LastError = timeAt(clock.wallMs());
       this.#lastResults = { ...this.#lastResults, LastError, LastErrorMessage: error };
-      logger.warn(`failed to replicate ACL ${type.name}`, { from: primaryDatacenter, error });
     };
     void repeatRounds({ clock, random, round, onFailure, onSourceAlive }, this.#stopping.signal);
   }

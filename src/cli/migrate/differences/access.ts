@@ -121,6 +121,15 @@ export const ACCESS_CONTROL: Rows = {
       ),
     ],
   },
+  "replication-status": {
+    subject: "`LastSuccess` and `LastError` of `/v1/acl/replication`",
+    consul: "Each round of the replication of policies, roles or tokens sets one of these times",
+    rollcall:
+      "`LastSuccess` does not advance while one of the three types fails. `LastError` omits a single failure between two successful rounds",
+    reason:
+      "A copied policy must not hide that deleted tokens still work, and an election must not look like a broken replication",
+    noDetector: BY_OUTAGES,
+  },
   "node-services": {
     subject: "The services that `/v1/catalog/node/<node>` returns to a token",
     consul: "Consul compares the ID of each instance with the ACL rules for services",

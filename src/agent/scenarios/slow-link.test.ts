@@ -79,6 +79,39 @@ test.each([1, 3])("calls to a datacenter of %i servers outlast a cut", SLOW, asy
   expect(responses.filter(({ status }) => status !== 200).map(({ body }) => body)).toEqual([]);
 });
 
+test.each([1, 3])("watchers of a service on %i servers outlast a cut", SLOW, async (count) => {
+  await using sites = await federate(count);
+  const { clock, links, far, get, put } = sites;
+  const [owner = ""] = far;
+  const register = (Service: string, Port: number) =>
+    put(owner, "/v1/catalog/register", { Node: "n", Address: owner, Service: { Service, Port } });
+  const watch = (service: string, index: number, wait: string) =>
+    [NEAR, CLIENT].map((host) =>
+      get(host, `/v1/health/service/${service}?dc=far&index=${index}&wait=${wait}`),
+    );
+  const indexOf = async (service: string): Promise<number> => {
+    await clock.until(register(service, 1));
+    const { headers } = await clock.until(get(owner, `/v1/health/service/${service}`));
+    return Number(new Map(headers).get("X-Consul-Index"));
+  };
+  const [web, db] = [await indexOf("web"), await indexOf("db")];
+  const woken = watch("web", web, "5m");
+  const timedOut = ["3s", "13s"].flatMap((wait) => watch("web", web, wait));
+  await clock.run(2000);
+  {
+    using _cut = links.partition([NEAR], far);
+    // The subscription to this service begins during the cut.
+    woken.push(...watch("db", db, "5m"));
+    await clock.until(Promise.all([register("web", 2), register("db", 2)]));
+    await clock.run(CUT_MS);
+  }
+  for (const { status } of await clock.until(Promise.all(timedOut))) expect(status).toBe(200);
+  for (const { body, ms } of await clock.until(Promise.all(woken))) {
+    expect(JSON.parse(body)).toMatchObject([{ Service: { Port: 2 } }]);
+    expect(ms).toBeLessThan(30_000);
+  }
+});
+
 test("large replies delay neither small calls nor the replication", SLOW, async () => {
   await using sites = await federate();
   const { clock, far, get, put } = sites;

@@ -15,10 +15,10 @@ import { startVitest } from "vitest/node";
  * number when the tests reach more.
  */
 const MINIMUM_PERCENT: Readonly<Record<string, number>> = {
-  "src/raft": 90,
-  "src/raft/core": 95,
+  "src/raft": 95,
+  "src/raft/core": 97,
   "src/server/access": 97,
-  "src/server/usage": 96,
+  "src/server/usage": 97,
 };
 
 const TEST_CODE = ["**/*.{test,sim,d}.ts", "**/*{testkit,-suite}.ts", "**/testdata/**"];

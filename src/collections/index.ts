@@ -1,2 +1,3 @@
 export * from "./lower-bound.ts";
 export * from "./maps.ts";
+export * from "./steps.ts";

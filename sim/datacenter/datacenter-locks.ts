@@ -295,7 +295,7 @@ export class LockChecker {
 
   onApplied(instance: StoreInstance, { index, result }: Applied): void {
     if (result.kind === "refused") return;
-    for (const { key, delayNs } of result.effects.lockDelays) {
+    for (const [key, delayNs] of result.effects.lockDelays) {
       if (key !== LOCK_KEY) continue;
       let loss = this.#losses.find((known) => known.index === index);
       if (loss === undefined) {

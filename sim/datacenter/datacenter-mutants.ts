@@ -2,6 +2,7 @@
  * Deliberate bugs of servers, as tests of the datacenter simulation. Each replaces one rule of
  * `src/server/server-rules.ts`; none is part of the product.
  */
+import type { Steps } from "../../src/collections/index.ts";
 import type { Command } from "../../src/model/index.ts";
 import { noLogger, noMeter } from "../../src/platform/index.ts";
 import { SimRandom, SimScheduler } from "../../src/platform/sim/index.ts";
@@ -186,9 +187,9 @@ class StoreWithoutTreeWakeups extends ObservedStore {
   readonly #wrapped = new WeakSet<object>();
   #isDeletingTree = false;
 
-  override apply(index: number, command: Command): ApplyResult {
+  override *applyInSteps(index: number, command: Command): Steps<ApplyResult> {
     this.#isDeletingTree = command.type === "KVS" && command.body.Op === "delete-tree";
-    const result = super.apply(index, command);
+    const result = yield* super.applyInSteps(index, command);
     this.#isDeletingTree = false;
     return result;
   }

@@ -3,6 +3,7 @@
  * compares the complete states of all servers at every 32nd index.
  */
 import { createHash } from "node:crypto";
+import type { Steps } from "../../src/collections/index.ts";
 import type { Command } from "../../src/model/index.ts";
 import {
   ChunkCollector,
@@ -111,8 +112,8 @@ export class ObservedStore extends Store {
     this.#instance = instance;
   }
 
-  override apply(index: number, command: Command): ApplyResult {
-    const result = super.apply(index, command);
+  override *applyInSteps(index: number, command: Command): Steps<ApplyResult> {
+    const result = yield* super.applyInSteps(index, command);
     if (this.#instance.lifetime.isOver) return result;
     this.#observer.applied(this.#instance, this, { index, command, result });
     return result;

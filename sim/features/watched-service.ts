@@ -124,9 +124,9 @@ export class WatchedService {
       if (this.#isRestoring) this.restoredIndexes.add(index);
     };
     store.observe({ applied: () => false, restored });
-    const apply = store.apply.bind(store);
-    store.apply = (index, command) => {
-      const result = apply(index, command);
+    const apply = store.applyInSteps.bind(store);
+    store.applyInSteps = function* (index, command) {
+      const result = yield* apply(index, command);
       record();
       return result;
     };

@@ -1,5 +1,6 @@
 // Two datacenters for 400 days, with a census of the heap.
 import { expect, test } from "vitest";
+import type { Steps } from "../../src/collections/index.ts";
 import type { Command } from "../../src/model/index.ts";
 import { Store } from "../../src/server/state/index.ts";
 import { runLong } from "./long-run.ts";
@@ -54,9 +55,9 @@ test("finds a certificate file that nobody replaces", { tags: "long" }, async ()
 class LeakingStore extends Store {
   readonly #commands: Command[] = [];
 
-  override apply(index: number, command: Command): ReturnType<Store["apply"]> {
+  override *applyInSteps(index: number, command: Command): Steps<ReturnType<Store["apply"]>> {
     this.#commands.push(command);
-    return super.apply(index, command);
+    return yield* super.applyInSteps(index, command);
   }
 }
 

@@ -162,8 +162,8 @@ export class SimAgent {
   #instrument(rules: Partial<ServerRules>): Partial<ServerRules> {
     const newStore: ServerRules["newStore"] = (...options) => {
       const store = (rules.newStore ?? SERVER_RULES.newStore)(...options);
-      const apply = store.apply.bind(store);
-      store.apply = (index, command, stamp) => {
+      const apply = store.applyInSteps.bind(store);
+      store.applyInSteps = (index, command, stamp) => {
         this.#applyFaults.check(index, command);
         return apply(index, command, stamp);
       };

@@ -1,4 +1,5 @@
 /** Public interfaces of Raft: the server, its options, what its caller provides, and its errors. */
+import type { Steps } from "../collections/index.ts";
 import type { Clock, Disk, Logger, Random, Scheduler } from "../platform/index.ts";
 import type { Condition } from "./condition.ts";
 import type { Change, Configuration, ServerId } from "./core/configuration.ts";
@@ -165,6 +166,12 @@ export interface StateMachine<Result> {
    * makes this server damaged.
    */
   apply(entry: Entry): Result;
+  /**
+   * Does the same as `apply`, and yields during a long command, so that heartbeats continue. Until
+   * the last step, reads and `snapshot` must see the state before the entry. If Raft stops, it does
+   * not run the remaining steps.
+   */
+  readonly applyInSteps?: (entry: Entry) => Steps<Result>;
   /**
    * Returns why a command from another server must not be stored, or undefined. Called for every
    * entry: must be fast.

@@ -2,14 +2,15 @@
  * Applies committed entries to the state machine in log order and resolves the calls that wait for
  * them.
  *
- * Yields to the scheduler, so that a long backlog does not delay heartbeats. Snapshots are restored
- * in order with the entries.
+ * Yields to the scheduler, so that neither a long backlog nor a long command delays heartbeats.
+ * Snapshots are restored in order with the entries.
  *
  * An entry that throws may have changed a part of the state. The applier rebuilds the state from
  * the newest snapshot and the log, and tries again. After a second exception it rebuilds the state
  * before that entry, and applies nothing further.
  */
 import { strict as assert } from "node:assert";
+import type { Steps } from "../collections/index.ts";
 import { messageOf, RollcallError } from "../errors/index.ts";
 import { paced, type Logger, type Scheduler } from "../platform/index.ts";
 import { RaftError, type SnapshotStore, type StateMachine, type StoredSnapshot } from "./api.ts";
@@ -80,6 +81,7 @@ export class Applier<Result> {
   /** The highest applied index before an exception. A rebuild can fail at an earlier entry. */
   #rebuildTo: Index = 0;
   #isRunning = false;
+  #isInCommand = false;
   #idle: Promise<void> = Promise.resolve();
   #stopReason: Error | undefined;
 
@@ -115,6 +117,11 @@ export class Applier<Result> {
    */
   get hasState(): boolean {
     return !this.#needsRebuild && this.#applied.index >= this.#rebuildTo;
+  }
+
+  /** Whether a long command makes progress, although `applied` does not change. */
+  get isInCommand(): boolean {
+    return this.#isInCommand;
   }
 
   get #lastToApply(): Index {
@@ -228,12 +235,16 @@ export class Applier<Result> {
       if (turn !== undefined) await turn;
       // A snapshot may have arrived in the meantime.
       if (this.#stopReason !== undefined || this.#snapshot !== undefined) return;
-      this.#applyOne(fromWalEntry(entry));
+      const steps = this.#applyOne(fromWalEntry(entry));
+      while ((this.#isInCommand = steps.next().done !== true)) {
+        await scheduler.wait("liveness", "long commands");
+        if (this.#stopReason !== undefined) return;
+      }
       if (this.#needsRebuild) return;
     }
   }
 
-  #applyOne(entry: Entry): void {
+  *#applyOne(entry: Entry): Steps {
     const { index, term } = entry;
     const { stateMachine, skipped, logger } = this.#options;
     assert(index === this.#applied.index + 1, "entries are applied in order");
@@ -242,7 +253,11 @@ export class Applier<Result> {
     if (isSkipped) logger.warn("skipped a log entry that raft/skipped-entries names", { index });
     let result: Result | undefined;
     try {
-      if (entry.type === "command" && !isSkipped) result = stateMachine.apply(entry);
+      if (entry.type === "command" && !isSkipped) {
+        result = stateMachine.applyInSteps
+          ? yield* stateMachine.applyInSteps(entry)
+          : stateMachine.apply(entry);
+      }
     } catch (error) {
       return this.#onException(index, error);
     }

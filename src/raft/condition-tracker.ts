@@ -23,7 +23,7 @@ const STALL_TEXTS = { full: "its disk is full", failed: "its disk fails or hangs
 
 export interface TrackedParts {
   readonly core: RaftCore;
-  readonly applier: Pick<Applier<unknown>, "applied" | "failure" | "hasState">;
+  readonly applier: Pick<Applier<unknown>, "applied" | "failure" | "hasState" | "isInCommand">;
   readonly repair: Pick<Repair, "damage" | "isStateWrong">;
   /** The last contact with a leader before the server was restarted, as stored on disk. */
   readonly earlierContact: LastContact | undefined;
@@ -203,7 +203,7 @@ export class ConditionTracker {
     }
     const { leader, refusedLeader, term } = core.state;
     const hasLeader = leader !== undefined || (refusedLeader?.term ?? -1) >= term;
-    return !hasLeader || this.#catchUp.isApplying(index);
+    return !hasLeader || applier.isInCommand || this.#catchUp.isApplying(index);
   }
 
   /**

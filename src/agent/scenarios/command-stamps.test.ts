@@ -27,7 +27,7 @@ async function send(at: At, request: string, token: string, body: unknown = "") 
 
 /** Returns the stamps of the commands of one type that any store applies within a second. */
 async function stampsOf({ platform }: At, type: Command["type"], act: () => Promise<unknown>) {
-  using spy = vi.spyOn(Store.prototype, "apply");
+  using spy = vi.spyOn(Store.prototype, "applyInSteps");
   await act();
   await platform.clock.run(1000);
   return spy.mock.calls.filter(([, command]) => command.type === type).map((call) => call[2]);

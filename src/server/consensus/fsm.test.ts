@@ -41,7 +41,7 @@ function start(logger: Logger = noLogger) {
   const store = new Store();
   const { clock, random } = simPlatform({ seed: 1 });
   const timing = { clock, meter: noMeter };
-  const apply = timeCommands((index, command) => store.apply(index, command), timing);
+  const apply = timeCommands((index, command) => store.applyInSteps(index, command), timing);
   const fsm = createFsm({ store, random, logger, apply });
   const state = (): Uint8Array => Buffer.concat([...encodeSnapshot(fsm.content())]);
   return { ...fsm.stateMachine, store, state };

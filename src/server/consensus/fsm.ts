@@ -2,6 +2,7 @@
  * Raft's finite state machine over the state store: decodes and applies commands, saves and
  * restores snapshots.
  */
+import { runSteps, type Steps } from "../../collections/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import type { Command, SkipsType } from "../../model/index.ts";
 import { noLogger, type Logger, type Random, type Scheduler } from "../../platform/index.ts";
@@ -36,18 +37,18 @@ interface FsmOptions {
   readonly scheduler?: Scheduler;
   readonly logger?: Logger;
   readonly skipsType?: SkipsType;
-  /** Applies a command; `store.apply` if not given. */
-  readonly apply?: Store["apply"];
+  /** Applies a command; `store.applyInSteps` if not given. */
+  readonly apply?: Store["applyInSteps"];
 }
 export interface Fsm {
-  readonly applyCommand: Store["apply"];
+  readonly applyCommand: Store["applyInSteps"];
   /**
    * The state machine to which Raft applies committed entries. No server stores an entry that it
    * cannot decode: see `faultOf` and `entriesOf`. If decoding fails all the same, as for the chunks
    * of a hostile writer, all servers skip the entry. Any other exception of `apply` reaches Raft,
    * which treats this server as damaged.
    */
-  readonly stateMachine: StateMachine<ApplyResult>;
+  readonly stateMachine: Required<StateMachine<ApplyResult>>;
   /** Returns the current state; later commands do not change it. */
   readonly content: () => SnapshotContent;
   /** Replaces the state of the store with a decoded snapshot. */
@@ -67,7 +68,12 @@ export interface Fsm {
 const NOTHING_DONE: ApplyResult = {
   kind: "done",
   value: null,
-  effects: { lockDelays: [], createdSessions: [], destroyedSessions: [], hasTombstone: false },
+  effects: {
+    lockDelays: new Map(),
+    createdSessions: [],
+    destroyedSessions: [],
+    hasTombstone: false,
+  },
 };
 
 /**
@@ -83,19 +89,40 @@ export function createFsm({
   logger = noLogger,
   skipsType,
   rules = SERVER_RULES,
-  apply = (index, command, stamp) => store.apply(index, command, stamp),
+  apply = (index, command, stamp) => store.applyInSteps(index, command, stamp),
 }: FsmOptions): Fsm {
   const chunks = new ChunkCollector();
   const operations = random.fork("chunks");
   const skips = new SkippedEntries(logger);
 
-  const commandData = ({ term, data, extensions }: Entry): Uint8Array | undefined =>
-    isChunk(extensions) ? chunks.add({ term, data, extensions }) : data;
+  /**
+   * The chunks before the entry that is being applied, if that is a chunk. The last chunk of a
+   * command removes the others, but a snapshot during a pause of the command still needs them.
+   */
+  let earlierChunks: SnapshotContent["chunks"] | undefined;
+  const keepChunks = (): void => void (earlierChunks = chunks.state);
+
+  function* applyInSteps(entry: Entry): Steps<ApplyResult> {
+    const { index, term, data, extensions } = entry;
+    try {
+      const whole = isChunk(extensions) ? chunks.add({ term, data, extensions }, keepChunks) : data;
+      const decoded = whole === undefined ? undefined : decodeStamped(whole, skipsType);
+      if (decoded === undefined) return NOTHING_DONE;
+      const result = yield* apply(index, decoded.command, decoded.stamp);
+      skips.reportTemplate(index, decoded.command, result);
+      return result;
+    } catch (error) {
+      if (error instanceof RollcallError) return skips.skip(entry, error);
+      throw error;
+    } finally {
+      earlierChunks = undefined;
+    }
+  }
 
   const content = (): SnapshotContent => ({
     tables: store.snapshot(),
     lastIndex: store.lastIndex,
-    chunks: chunks.state,
+    chunks: earlierChunks ?? chunks.state,
   });
 
   const decode = (slices: AsyncIterable<Uint8Array>): Promise<SnapshotContent> =>
@@ -103,6 +130,7 @@ export function createFsm({
   const install = (content: SnapshotContent): void => {
     store.restore(content);
     chunks.restore(content.chunks);
+    earlierChunks = undefined;
   };
 
   return {
@@ -110,19 +138,8 @@ export function createFsm({
     content,
     install,
     stateMachine: {
-      apply: (entry) => {
-        try {
-          const data = commandData(entry);
-          const decoded = data === undefined ? undefined : decodeStamped(data, skipsType);
-          if (decoded === undefined) return NOTHING_DONE;
-          const result = apply(entry.index, decoded.command, decoded.stamp);
-          skips.reportTemplate(entry.index, decoded.command, result);
-          return result;
-        } catch (error) {
-          if (error instanceof RollcallError) return skips.skip(entry, error);
-          throw error;
-        }
-      },
+      apply: (entry) => runSteps(applyInSteps(entry)),
+      applyInSteps,
       faultOf: ({ data, extensions }) =>
         isChunk(extensions) ? faultOfChunk(extensions) : rules.faultOfCommand(data, skipsType),
       snapshot: () => encodeSnapshot(content()),
@@ -138,14 +155,20 @@ export function createFsm({
         return () => install(received);
       },
     },
-    entriesOf: (command, stamp) => {
-      const { encoded, commandBytes } = encodeStamped(command, stamp);
-      const entries = splitCommand(encoded, () => drawOperationId(operations), commandBytes);
-      const fault = hasOnlyKeys(command) ? undefined : faultOfCommand(encoded);
-      if (fault === undefined) return entries;
-      throw new RollcallError("request/too-large", `The request does not fit the log: ${fault}`);
-    },
+    entriesOf: (command, stamp) => entriesOf(command, stamp, operations),
   };
+}
+
+function entriesOf(
+  command: Command,
+  stamp: CommandStamp | undefined,
+  operations: Random,
+): readonly CommandChunk[] {
+  const { encoded, commandBytes } = encodeStamped(command, stamp);
+  const entries = splitCommand(encoded, () => drawOperationId(operations), commandBytes);
+  const fault = hasOnlyKeys(command) ? undefined : faultOfCommand(encoded);
+  if (fault === undefined) return entries;
+  throw new RollcallError("request/too-large", `The request does not fit the log: ${fault}`);
 }
 
 /** Logs the entries that a server does not apply, up to a limit. */

@@ -12,8 +12,9 @@
  * lock again and gets a new one. Thus a restored backup, which can contain an earlier holder, never
  * makes two numbers valid.
  */
+import { forEachInSteps, type Steps } from "../../collections/index.ts";
 import type { DirEntry } from "../../model/index.ts";
-import type { RecordChange, StoreObserver, Tables } from "../state/index.ts";
+import type { RecordChange, PreparingObserver, Tables } from "../state/index.ts";
 
 /**
  * Whether a fencing number belongs to the current holder of a lock, whose numbers are between
@@ -21,7 +22,7 @@ import type { RecordChange, StoreObserver, Tables } from "../state/index.ts";
  */
 export type AcceptsFence = (fence: number, lowest: number, highest: number) => boolean;
 
-export class LockFences implements StoreObserver {
+export class LockFences implements PreparingObserver {
   /** The lowest valid fencing number of each lock that is held, by its key. */
   readonly #lowest = new Map<string, number>();
   readonly #accepts: AcceptsFence;
@@ -30,16 +31,20 @@ export class LockFences implements StoreObserver {
     this.#accepts = accepts;
   }
 
-  applied(tables: Tables, index: number, changes: readonly RecordChange[]): boolean {
-    for (const { table, key, previous, next } of changes) {
-      if (table !== tables.kv) continue;
+  /**
+   * Changes the numbers before readers see the command. That only refuses writes earlier which
+   * would follow the command in the log, and would be refused then.
+   */
+  *prepare(tables: Tables, index: number, changes: readonly RecordChange[]): Steps<() => boolean> {
+    yield* forEachInSteps(changes, ({ table, key, previous, next }) => {
+      if (table !== tables.kv) return;
       const holder = (next as DirEntry | undefined)?.Session ?? "";
       if (holder === "") this.#lowest.delete(key);
       else if ((previous as DirEntry | undefined)?.Session !== holder || !this.#lowest.has(key)) {
         this.#lowest.set(key, index);
       }
-    }
-    return false;
+    });
+    return () => false;
   }
 
   restored(): void {

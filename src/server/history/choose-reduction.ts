@@ -2,6 +2,7 @@
  * Decides which data a full journal deletes next. The writers (ACL tokens, or agents without a
  * token) whose changes use the most space lose their data first.
  */
+import type { Steps } from "../../collections/index.ts";
 import type { QueuedEntry, Usage } from "./journal-format.ts";
 import { dropValues, mergeEntries } from "./reduce-entries.ts";
 
@@ -19,10 +20,10 @@ interface Measured {
   readonly usage: Usage | undefined;
 }
 
-interface Reduction {
+export interface Reduction {
   readonly lost: "previous values" | "names";
   readonly heaviestWriter: string;
-  readonly apply: (entries: readonly QueuedEntry[]) => readonly QueuedEntry[];
+  readonly apply: (entries: readonly QueuedEntry[]) => Steps<readonly QueuedEntry[]>;
   /**
    * Estimates how many bytes `apply` frees in a segment (one file of the history). Returns 0 if the
    * segment has none of the data to drop.

@@ -9,6 +9,7 @@
  * 2. An empty journal starts when the server has caught up with a leader. So it never gets a value
  *    that was replaced before this server first ran, or before a purge.
  */
+import { filterInSteps, forEachInSteps, type Steps } from "../../collections/index.ts";
 import { timeAt } from "../../go/index.ts";
 import type { ChangeKind, HealthCheck, Session, StateChange } from "../../model/index.ts";
 import { every, waitAtMost, type Logger, type Meter, type Platform } from "../../platform/index.ts";
@@ -20,7 +21,7 @@ import {
   type CommandStamp,
   type RecordChange,
   type RecordedChange,
-  type StoreObserver,
+  type PreparingObserver,
   type Tables,
 } from "../state/index.ts";
 import { JournalFiles } from "./journal-files.ts";
@@ -79,7 +80,7 @@ interface HistoryOptions {
   readonly maxVersions: number;
 }
 
-export class History implements StoreObserver, AsyncDisposable {
+export class History implements PreparingObserver, AsyncDisposable {
   readonly journals: readonly Journal[];
   readonly options: HistoryOptions;
   /**
@@ -171,51 +172,78 @@ export class History implements StoreObserver, AsyncDisposable {
     this.flushSoon();
   }
 
-  applied(
+  *prepare(
     tables: Tables,
     index: number,
     changes: readonly RecordChange[],
     stamp?: CommandStamp,
-  ): boolean {
-    const { log, platform } = this.options;
+  ): Steps<() => boolean> {
     this.#beginIfLive(index - 1);
     const isElected = this.#recordElection(index - 1);
-    this.#appliedIndex = index;
 
     try {
-      const described = describeChanges(tables, index, changes, {
-        wallMs: stamp?.wallMs ?? platform.clock.wallMs(),
-        keepsValues: this.keepsValues,
-        isExcluded: (key) => this.isExcluded(key),
-      });
-      if (described.length === 0) return isElected;
-
-      const wallMs = stamp?.wallMs ?? (log.isLive() ? Math.floor(platform.clock.wallMs()) : 0);
-      // `#authors` caches the token description and node name that are shown with each change, and
-      // this command may have changed them. An outdated text on a later change would reveal that
-      // its author also made an earlier change, which the reader may have no permission to see. So
-      // the cache is cleared.
-      if (described.some(({ Kind }) => Kind === "node" || Kind === "acl")) this.#authors.clear();
-      const author = stamp && this.#authorOf(stamp, tables, changes);
-      const creator = this.#trackSessions(tables, changes, stamp);
-      const keyAuthor = author ?? (creator && this.#authorOf(creator, tables, changes));
-
-      for (const journal of this.journals) {
-        const own = described.filter(({ Kind }) => journal.kinds.includes(Kind));
-        if (own.length === 0) continue;
-        const hasKeys = own.some(({ Kind }) => Kind === "key");
-        journal.add({ index, wallMs, author: hasKeys ? keyAuthor : author, changes: own });
-      }
-      for (const change of described) if (change.Kind === "check") this.#noteStatus(change, wallMs);
+      const additions = yield* this.#prepareEntries(tables, index, changes, stamp);
+      return () => {
+        this.#appliedIndex = index;
+        if (additions.length === 0) return isElected;
+        for (const add of additions) add();
+        this.flushSoon();
+        return true;
+      };
     } catch (error) {
-      for (const journal of this.journals) {
-        journal.addGap(index - 1, index, "the server has failed to record them");
-      }
-      throw error;
+      return () => {
+        this.#appliedIndex = index;
+        for (const journal of this.journals) {
+          journal.addGap(index - 1, index, "the server has failed to record them");
+        }
+        throw error;
+      };
     }
+  }
 
-    this.flushSoon();
-    return true;
+  /** Returns the functions that record the changes of a command; none if no change matters. */
+  *#prepareEntries(
+    tables: Tables,
+    index: number,
+    changes: readonly RecordChange[],
+    stamp: CommandStamp | undefined,
+  ): Steps<readonly (() => void)[]> {
+    const { log, platform } = this.options;
+    const described = yield* describeChanges(tables, index, changes, {
+      wallMs: stamp?.wallMs ?? platform.clock.wallMs(),
+      keepsValues: this.keepsValues,
+      isExcluded: (key) => this.isExcluded(key),
+    });
+    if (described.length === 0) return [];
+
+    const kinds = new Set<ChangeKind>();
+    yield* forEachInSteps(described, ({ Kind }) => kinds.add(Kind));
+    const wallMs = stamp?.wallMs ?? (log.isLive() ? Math.floor(platform.clock.wallMs()) : 0);
+    // `#authors` caches the token description and node name that are shown with each change, and
+    // this command may have changed them. An outdated text on a later change would reveal that
+    // its author also made an earlier change, which the reader may have no permission to see. So
+    // the cache is cleared.
+    if (kinds.has("node") || kinds.has("acl")) this.#authors.clear();
+    const author = stamp && this.#authorOf(stamp, tables, changes);
+    const creator = this.#trackSessions(tables, changes, stamp);
+    const keyAuthor = author ?? (creator && this.#authorOf(creator, tables, changes));
+
+    const additions: (() => void)[] = [];
+    for (const journal of this.journals) {
+      if (!journal.kinds.some((kind) => kinds.has(kind))) continue;
+      const own =
+        kinds.size === 1
+          ? described
+          : yield* filterInSteps(described, ({ Kind }) => journal.kinds.includes(Kind));
+      const hasKeys = kinds.has("key") && journal.kinds.includes("key");
+      const entry = { index, wallMs, author: hasKeys ? keyAuthor : author, changes: own };
+      additions.push(yield* journal.prepare(entry));
+    }
+    if (kinds.has("check")) {
+      const checks = yield* filterInSteps(described, ({ Kind }) => Kind === "check");
+      additions.push(() => checks.forEach((check) => this.#noteStatus(check, wallMs)));
+    }
+    return additions;
   }
 
   restored(): void {

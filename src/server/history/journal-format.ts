@@ -8,6 +8,7 @@
  *     change    [Kind, Action, Name, IsRecursive, nil or [ModifyIndex, LockIndex > 0, Flags, Value], details…, count]
  */
 import { crc32 } from "node:zlib";
+import { forEachInSteps, type Steps } from "../../collections/index.ts";
 import type { ChangeKind } from "../../model/index.ts";
 import { dataViewOf, MsgpackReader, MsgpackWriter } from "../../msgpack/index.ts";
 import { addressOfMarked, markAddress, NO_DETAILS, type RecordedChange } from "../state/index.ts";
@@ -85,6 +86,18 @@ export const writerOf = (author: ChangeAuthor | undefined): string =>
 
 export const valueBytesOf = ({ previous }: RecordedChange): number => previous?.Value?.length ?? 0;
 
+/** The number of changes in an entry that `encodeBlock` encodes in about a millisecond. */
+const FEW_CHANGES = 1000;
+const encodedChanges = new WeakMap<readonly RecordedChange[], Uint8Array>();
+
+/** Encodes the changes of a large entry, so that `encodeBlock` only has to copy their bytes. */
+export function* encodeInAdvance({ changes }: QueuedEntry): Steps {
+  if (changes.length <= FEW_CHANGES) return;
+  const writer = new MsgpackWriter();
+  yield* forEachInSteps(changes, (change) => writeChange(writer, change));
+  encodedChanges.set(changes, writer.finish());
+}
+
 /**
  * Encodes entries from the start of the list until the block has `targetBytes`, and adds the size
  * of each entry to the total of its author in `usage`. Returns the block and the number of entries
@@ -116,7 +129,9 @@ export function encodeBlock(entries: readonly QueuedEntry[], targetBytes: number
       for (const text of [accessorId, description, marked, node]) writer.text(text);
     }
     writer.listHeader(changes.length);
-    for (const change of changes) writeChange(writer, change);
+    const encoded = encodedChanges.get(changes);
+    if (encoded !== undefined) writer.bytes(encoded);
+    else for (const change of changes) writeChange(writer, change);
 
     const isSummary = changes[0]?.count !== undefined;
     if (isSummary) format = FORMAT_WITH_COUNTS;

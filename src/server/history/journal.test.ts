@@ -5,6 +5,7 @@
  */
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { runSteps } from "../../collections/index.ts";
 import { noLogger, noMeter } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { eventOf, type RecordedChange } from "../state/index.ts";
@@ -225,7 +226,7 @@ test("a summary has a prefix of each name, and at most eight", () => {
   const name = fc.string({ unit: fc.constantFrom("a", "b", "😀", "😁", "x".repeat(63)) });
   fc.assert(
     fc.property(fc.array(name, { maxLength: 40, size: "max" }), (names) => {
-      const summary = summarize(names.map((one) => change(one)));
+      const summary = runSteps(summarize(names.map((one) => change(one))));
       expect(summary.length).toBeLessThanOrEqual(8);
       expect(summary.reduce((sum, { count = 0 }) => sum + count, 0)).toBe(names.length);
       for (const one of names) expect(summary.some(({ Name }) => one.startsWith(Name))).toBe(true);
@@ -266,6 +267,6 @@ test.each([
     author: { accessorId, description: "", address: "", node: "" },
     changes: [eventOf("key", "changed", `key-${at}`)],
   }));
-  const merged = mergeEntries(entries, new Set(writers));
+  const merged = runSteps(mergeEntries(entries, new Set(writers)));
   expect(merged.map(({ author }) => author?.accessorId)).toEqual([expected]);
 });

@@ -9,12 +9,14 @@
  * full, `shrink` rewrites its oldest segments, and drops details from the changes of the writers
  * that use the most bytes, such as the previous values of their keys.
  */
+import { mapInSteps, runSteps, type Steps } from "../../collections/index.ts";
 import type { ChangeKind } from "../../model/index.ts";
 import type { Clock, Logger, Meter } from "../../platform/index.ts";
-import { chooseReduction } from "./choose-reduction.ts";
+import { chooseReduction, type Reduction } from "./choose-reduction.ts";
 import {
   decodeEntries,
   encodeBlock,
+  encodeInAdvance,
   encodeName,
   type JournalEntry,
   type QueuedEntry,
@@ -47,6 +49,8 @@ export const SEGMENT_AGE_SHARE = 1 / 16;
  * oldest segments.
  */
 const OVERRUN_FACTOR = 2;
+/** The number of steps after which the rewriting of a segment yields to other work. */
+const STEPS_PER_PAUSE = 256;
 const WARNING_INTERVAL_MS = 3_600_000;
 
 const LOST = "a file of the history is damaged, or could not be written or read";
@@ -91,6 +95,10 @@ export interface JournalOptions {
    */
   readonly readFile: (segment: Segment) => Promise<Uint8Array>;
 }
+
+type CommandChanges = Omit<QueuedEntry, "afterIndex" | "gap">;
+/** Yields to other work, if there is any. */
+type Pause = () => Promise<void> | undefined;
 
 interface ReadRange {
   readonly afterIndex: number;
@@ -178,17 +186,34 @@ export class Journal {
    * Adds the changes that one Raft command made. Does nothing if the journal has already reached
    * the command's index, as happens when the log is replayed after a restart.
    */
-  add({ index, wallMs, author, changes }: Omit<QueuedEntry, "afterIndex" | "gap">): void {
-    const afterIndex = this.lastIndex ?? Infinity;
-    if (index <= afterIndex) return;
-    const entry = { afterIndex, index, wallMs, gap: "", author, changes };
-    const admitted = this.#budget.admit(entry);
+  add(command: CommandChanges): void {
+    if (this.#lacks(command.index)) runSteps(this.prepare(command))();
+  }
+
+  /** Does the long part of `add`, which readers do not see. Returns a function for the rest. */
+  *prepare(command: CommandChanges): Steps<() => void> {
+    const { index, wallMs, author, changes } = command;
+    // The journal can begin, advance or be cleared before the returned function is called.
+    if (!this.#lacks(index)) return () => this.add(command);
+
+    const entry = { afterIndex: index - 1, index, wallMs, gap: "", author, changes };
+    const admitted = yield* this.#budget.admit(entry);
     if (admitted !== entry) {
       const lost = admitted.gap === "" ? "previous values" : "names";
       this.#warn("more changes arrive than the history records completely", lost, writerOf(author));
     }
-    if (admitted.gap !== "") this.#startGap(admitted.afterIndex);
-    this.#enqueue(admitted);
+    yield* encodeInAdvance(admitted);
+
+    return () => {
+      if (!this.#lacks(index)) return;
+      if (admitted.gap !== "") this.#startGap(index - 1);
+      this.#enqueue({ ...admitted, afterIndex: this.lastIndex ?? 0 });
+    };
+  }
+
+  /** Returns whether the journal is recording, and has not reached a Raft index. */
+  #lacks(index: number): boolean {
+    return index > (this.lastIndex ?? Infinity);
   }
 
   /**
@@ -196,7 +221,7 @@ export class Journal {
    * do not report these indexes as lost.
    */
   advance(index: number): void {
-    if (index > (this.lastIndex ?? Infinity)) this.#push(index, "");
+    if (this.#lacks(index)) this.#push(index, "");
   }
 
   /**
@@ -211,7 +236,7 @@ export class Journal {
     reason: string,
     changes?: QueuedEntry["changes"],
   ): void {
-    if (index <= (this.lastIndex ?? Infinity)) return;
+    if (!this.#lacks(index)) return;
     this.#startGap(afterIndex);
     this.#push(index, reason, changes);
   }
@@ -276,16 +301,15 @@ export class Journal {
    * @param save writes the files. It is called after each step, because rewritten segments that
    *   piled up would exceed the memory, and a crash would lose all of them.
    */
-  async shrink(
-    pause: () => Promise<void> | undefined,
-    save: () => Promise<unknown>,
-  ): Promise<void> {
+  async shrink(pause: Pause, save: () => Promise<unknown>): Promise<void> {
     if (this.#isShrinking || this.#findExcess().length === 0) return;
     this.#isShrinking = true;
     try {
       for (let segments; (segments = this.#findExcess()).length > 0; await pause()) {
         const unmeasured = segments.find(({ usage }) => usage === undefined);
-        await (unmeasured === undefined ? this.#reduce(segments) : this.#measure(unmeasured));
+        await (unmeasured === undefined
+          ? this.#reduce(segments, pause)
+          : this.#measure(unmeasured, pause));
         // A segment was just rewritten or deleted. The loop waits until the files reflect that, but
         // only if some of these segments are on disk. If all are only in memory, the disk is slow
         // or not used at all, and waiting for it would free no memory.
@@ -393,10 +417,10 @@ export class Journal {
     return sizeOf(this.segments) > maxBytes ? closed : [];
   }
 
-  async #measure(segment: Segment): Promise<void> {
+  async #measure(segment: Segment, pause: Pause): Promise<void> {
     const file = await this.#contentOf(segment);
     segment.sizeBytes = file.length;
-    encodeBlock(decodeAll(file), Infinity, (segment.usage = new Map()));
+    segment.usage = (await runWithPauses(rewrite([file]), pause)).usage;
   }
 
   /**
@@ -405,7 +429,7 @@ export class Journal {
    * detail, for example without the previous values of their keys. If no writers stand out, deletes
    * the oldest segment instead.
    */
-  async #reduce(segments: readonly Segment[]): Promise<void> {
+  async #reduce(segments: readonly Segment[], pause: Pause): Promise<void> {
     const reduction = chooseReduction(segments);
     const message = "the history is full, and so is shorter than history.retention";
     this.#warn(message, reduction?.lost ?? "oldest changes", reduction?.heaviestWriter ?? "");
@@ -428,15 +452,10 @@ export class Journal {
       !this.#isOld(previous, next.startMs);
     const group = isJoined ? [previous, target] : [target];
     const files = await Promise.all(group.map((one) => this.#contentOf(one)));
+    const { bytes, usage } = await runWithPauses(rewrite(files, reduction.apply), pause);
     // An operator may have purged (deleted) the history while these files were read. Storing a
     // rewritten copy would bring the purged data back, so the rewrite is abandoned.
     if (!group.every((one) => this.segments.includes(one))) return;
-    const usage: Usage = new Map();
-    const { block: bytes } = encodeBlock(
-      reduction.apply(files.flatMap(decodeAll)),
-      Infinity,
-      usage,
-    );
     const [first = target] = group;
     // The offset is part of a segment's file name. Adding 1 sends the rewritten segment to a new
     // file, so that a crash cannot leave a file with a mix of old and new bytes.
@@ -479,8 +498,29 @@ const sizeOf = (segments: readonly Segment[]): number =>
 const isUnwritten = ({ bytes, writtenBytes, sizeBytes }: Segment): boolean =>
   bytes !== undefined && writtenBytes < sizeBytes;
 
-const decodeAll = (file: Uint8Array): QueuedEntry[] =>
-  decodeEntries(file).map((entry) => ({ ...entry, changes: [...entry.changes] }));
+/** Decodes files, and encodes their entries as one block, with less detail if `reduce` is given. */
+function* rewrite(
+  files: readonly Uint8Array[],
+  reduce?: Reduction["apply"],
+): Steps<{ readonly bytes: Uint8Array; readonly usage: Usage }> {
+  const decoded: QueuedEntry[] = [];
+  for (const entry of files.flatMap(decodeEntries)) {
+    decoded.push({ ...entry, changes: yield* mapInSteps(entry.changes, (change) => change) });
+  }
+
+  const entries = reduce === undefined ? decoded : yield* reduce(decoded);
+  for (const entry of entries) yield* encodeInAdvance(entry);
+  const usage: Usage = new Map();
+  return { bytes: encodeBlock(entries, Infinity, usage).block, usage };
+}
+
+async function runWithPauses<T>(steps: Steps<T>, pause: Pause): Promise<T> {
+  for (let count = 1; ; count += 1) {
+    const step = steps.next();
+    if (step.done === true) return step.value;
+    if (count % STEPS_PER_PAUSE === 0) await pause();
+  }
+}
 
 const lostEntry = (afterIndex: number, index: number): JournalEntry => ({
   afterIndex,

@@ -9,6 +9,7 @@
  *
  *     available = burst − (recent bytes of all writers + those of this writer) / 2
  */
+import { forEachInSteps, sortInSteps, type Steps } from "../../collections/index.ts";
 import type { Clock } from "../../platform/index.ts";
 import type { RecordedChange } from "../state/index.ts";
 import { valueBytesOf, writerOf, type QueuedEntry } from "./journal-format.ts";
@@ -42,16 +43,20 @@ export class WriteBudget {
    * not, returns a copy without the largest previous values of the changed records. If that is
    * still too large, the copy has only prefixes with counts, such as "500 keys under `app/`".
    */
-  admit(entry: QueuedEntry): QueuedEntry {
+  *admit(entry: QueuedEntry): Steps<QueuedEntry> {
     this.#leak();
     const writer = writerOf(entry.author);
     const ownBytes = this.#recentBytes.get(writer) ?? 0;
     const availableBytes = this.#burstBytes - (this.#totalBytes + ownBytes) / 2;
-    const admitted = fit(entry, Math.max(availableBytes, SMALL_REQUEST_BYTES));
+    const sizeBytes = yield* sizeOf(entry.changes);
+    const excessBytes = sizeBytes - Math.max(availableBytes, SMALL_REQUEST_BYTES);
+    const admitted = excessBytes > 0 ? yield* shorten(entry, excessBytes) : entry;
+    const admittedBytes = excessBytes > 0 ? yield* sizeOf(admitted.changes) : sizeBytes;
+
     // A request of up to 2 KiB is recorded even if its sender has used up its share of the rate
     // limit. Counting those bytes would use up the shares of all other senders too, so no more
     // bytes are counted than this sender had left.
-    const chargedBytes = Math.min(sizeOf(admitted.changes), Math.max(availableBytes, 0));
+    const chargedBytes = Math.min(admittedBytes, Math.max(availableBytes, 0));
     this.#recentBytes.set(writer, ownBytes + chargedBytes);
     this.#totalBytes += chargedBytes;
     return admitted;
@@ -71,27 +76,36 @@ export class WriteBudget {
   }
 }
 
-function sizeOf(changes: readonly RecordedChange[]): number {
-  let sizeBytes = 0;
-  for (const change of changes) {
-    sizeBytes +=
-      CHANGE_BYTES + change.Name.length + change.details.Output.length + valueBytesOf(change);
-  }
-  return sizeBytes;
+function* sumOf(
+  changes: readonly RecordedChange[],
+  bytesOf: (change: RecordedChange) => number,
+): Steps<number> {
+  let sum = 0;
+  yield* forEachInSteps(changes, (change) => (sum += bytesOf(change)));
+  return sum;
 }
 
-function fit(entry: QueuedEntry, maxBytes: number): QueuedEntry {
-  const { index, changes } = entry;
-  let excessBytes = sizeOf(changes) - maxBytes;
-  if (excessBytes <= 0) return entry;
-  if (changes.reduce((sum, change) => sum + valueBytesOf(change), 0) < excessBytes) {
-    return { ...entry, afterIndex: index - 1, gap: SUMMARIZED, changes: summarize(changes) };
+const sizeOf = (changes: readonly RecordedChange[]): Steps<number> =>
+  sumOf(
+    changes,
+    (one) => CHANGE_BYTES + one.Name.length + one.details.Output.length + valueBytesOf(one),
+  );
+
+function* shorten(entry: QueuedEntry, excessBytes: number): Steps<QueuedEntry> {
+  const { changes } = entry;
+  if ((yield* sumOf(changes, valueBytesOf)) < excessBytes) {
+    return { ...entry, gap: SUMMARIZED, changes: yield* summarize(changes) };
   }
-  const dropped = new Set<RecordedChange>();
-  for (const change of changes.toSorted((a, b) => valueBytesOf(b) - valueBytesOf(a))) {
-    if (excessBytes <= 0) break;
-    excessBytes -= valueBytesOf(change);
-    dropped.add(change);
-  }
-  return { ...entry, changes: changes.map((one) => (dropped.has(one) ? withoutValue(one) : one)) };
+
+  const largestFirst = yield* sortInSteps(
+    changes.entries(),
+    (a, b) => valueBytesOf(b[1]) - valueBytesOf(a[1]),
+  );
+  const shortened = [...changes];
+  let savedBytes = 0;
+  yield* forEachInSteps(largestFirst, ([at, change]) => {
+    if (savedBytes < excessBytes) shortened[at] = withoutValue(change);
+    savedBytes += valueBytesOf(change);
+  });
+  return { ...entry, changes: shortened };
 }

@@ -14,6 +14,8 @@ const TTL_MULTIPLIER = 2;
 const LATE_MS = 2000;
 const DESTROY_ATTEMPTS = 6;
 const FIRST_RETRY_MS = 10_000;
+/** The number of keys that are entered into a map within a few milliseconds. */
+const INDEXED_KEYS_MAX = 10_000;
 
 export interface SessionTimersOptions {
   readonly clock: Clock;
@@ -83,29 +85,55 @@ export class SessionTimers implements Disposable {
   }
 }
 
+/** The lock delays that one command has started. */
+interface StartedDelays {
+  readonly delaysNs: ReadonlyMap<string, number>;
+  readonly startedAt: Instant;
+}
+
 export class LockDelays implements Disposable {
   readonly #clock: Clock;
-  readonly #delays = new Map<string, { readonly until: Instant; readonly timer: Disposable }>();
+  readonly #timers = new Set<Disposable>();
+  readonly #byKey = new Map<string, StartedDelays>();
+  /** The delays of the commands with too many keys to enter them into `#byKey` at once. */
+  readonly #large = new Set<StartedDelays>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  start(key: string, delayMs: number): void {
-    this.#delays.get(key)?.timer[Symbol.dispose]();
-    const until = (this.#clock.now() + delayMs) as Instant;
-    const timer = this.#clock.after(delayMs, () => this.#delays.delete(key));
-    this.#delays.set(key, { until, timer });
+  /** Starts the delays of one command, which are given in nanoseconds by key. */
+  start(delaysNs: ReadonlyMap<string, number>): void {
+    if (delaysNs.size === 0) return;
+    const started = { delaysNs, startedAt: this.#clock.now() };
+    const isLarge = delaysNs.size > INDEXED_KEYS_MAX;
+    const indexed = isLarge ? [] : [...delaysNs.keys()];
+    if (isLarge) this.#large.add(started);
+    for (const key of indexed) this.#byKey.set(key, started);
+
+    let longestNs = 0;
+    for (const delayNs of delaysNs.values()) longestNs = Math.max(longestNs, delayNs);
+    const timer = this.#clock.after(longestNs / MILLISECOND, () => {
+      this.#timers.delete(timer);
+      this.#large.delete(started);
+      for (const key of indexed) if (this.#byKey.get(key) === started) this.#byKey.delete(key);
+    });
+    this.#timers.add(timer);
   }
 
   /** Returns the remaining delay; 0 if the key can be locked. */
   remainingMs(key: string): number {
-    const delay = this.#delays.get(key);
-    return delay === undefined ? 0 : Math.max(0, delay.until - this.#clock.now());
+    let longestMs = 0;
+    for (const started of [this.#byKey.get(key), ...this.#large]) {
+      if (started === undefined) continue;
+      const until = started.startedAt + (started.delaysNs.get(key) ?? 0) / MILLISECOND;
+      longestMs = Math.max(longestMs, until - this.#clock.now());
+    }
+    return longestMs;
   }
 
   [Symbol.dispose](): void {
-    for (const { timer } of this.#delays.values()) timer[Symbol.dispose]();
-    this.#delays.clear();
+    for (const timer of this.#timers) timer[Symbol.dispose]();
+    for (const all of [this.#timers, this.#byKey, this.#large]) all.clear();
   }
 }

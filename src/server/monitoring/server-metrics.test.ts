@@ -6,6 +6,7 @@
 import { readFileSync } from "node:fs";
 import { Readable } from "node:stream";
 import { expect, test } from "vitest";
+import { runSteps } from "../../collections/index.ts";
 import { testConfig } from "../../config/testkit.ts";
 import { testMemory } from "../../limits/testkit.ts";
 import { kvs } from "../endpoints/testkit.ts";
@@ -41,10 +42,13 @@ function setup() {
 test("measures every recorded Consul command by name and operation", () => {
   const { clock, meter, counts } = setup();
   const store = new Store();
-  const apply = timeCommands((index, command) => store.apply(index, command), { clock, meter });
+  const apply = timeCommands((index, command) => store.applyInSteps(index, command), {
+    clock,
+    meter,
+  });
   for (const [at, { bytes }] of recordedCommands(testdata).entries()) {
     const command = decodeCommand(bytes);
-    if (command !== undefined) apply(at + 1, command);
+    if (command !== undefined) runSteps(apply(at + 1, command));
   }
   const measured = Object.keys(counts());
   const names = new Set(measured.map((one) => one.replace(/ .*/, "")));

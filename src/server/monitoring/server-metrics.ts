@@ -2,6 +2,7 @@
  * Metrics of a server, with Consul's names (Consul docs: "Telemetry") and those of hashicorp/raft.
  * `raft.commitTime` includes the time until the command is applied to this server's store.
  */
+import type { Steps } from "../../collections/index.ts";
 import { timeCall, type Clock, type Labels, type Meter } from "../../platform/index.ts";
 import { METHODS, type Delegate } from "../../rpc/index.ts";
 import { COMMANDS, type ApplyResult, type Store } from "../state/index.ts";
@@ -106,15 +107,17 @@ export class ServerMetrics {
 
   /** Measures the application of log entries. */
   timeFsmApply<Args extends readonly unknown[]>(
-    apply: (...args: Args) => ApplyResult,
-  ): (...args: Args) => ApplyResult {
+    apply: (...args: Args) => Steps<ApplyResult>,
+  ): (...args: Args) => Steps<ApplyResult> {
     const { clock, meter } = this.#timing;
-    return (...args) => {
-      const startedAt = clock.now();
-      const result = apply(...args);
-      const tookMs = clock.now() - startedAt;
+    const record = (tookMs: number): void => {
       this.#fsmBusyMs += tookMs;
       meter.sample("raft.fsm.apply", tookMs);
+    };
+    return function* (...args) {
+      const startedAt = clock.now();
+      const result = yield* apply(...args);
+      record(clock.now() - startedAt);
       return result;
     };
   }
@@ -220,10 +223,13 @@ export class ServerMetrics {
 
 const NO_LABELS: Labels = [];
 
-export function timeCommands(apply: Store["apply"], { clock, meter }: Timing): Store["apply"] {
-  return (index, command, stamp) => {
+export function timeCommands(
+  apply: Store["applyInSteps"],
+  { clock, meter }: Timing,
+): Store["applyInSteps"] {
+  return function* (index, command, stamp) {
     const startedAt = clock.now();
-    const result = apply(index, command, stamp);
+    const result = yield* apply(index, command, stamp);
     const tookMs = clock.now() - startedAt;
     const { metric: name, op: operation = operationOf(command) } = COMMANDS[command.type];
     // A refused command gets no label, so that the names of unknown operations cannot create

@@ -10,6 +10,7 @@
  * No log command and no replicated alarm belongs to the quota, since Consul servers must understand
  * the log. A follower applies all that its leader commits, and only warns.
  */
+import { forEachInSteps, type Steps } from "../../collections/index.ts";
 import { LimitError } from "../../limits/index.ts";
 import {
   DATA_SHARE,
@@ -28,7 +29,7 @@ import {
   storageDemandsOf,
   withShortOutputs,
 } from "../state/index.ts";
-import type { StorageDemand, Store } from "../state/index.ts";
+import type { RecordChange, StorageDemand, Store, Tables } from "../state/index.ts";
 
 /**
  * The factor by which a restored state may exceed the quota. A full cluster grows a little beyond
@@ -94,16 +95,20 @@ export class StorageQuota {
     this.#options = options;
     this.#warnings = new RepeatLimit(options.clock);
     options.store.observe({
-      applied: (tables, _index, changes) => {
-        for (const { key } of changes) this.#shares.refundIfGone(key, tables);
-        this.#measure();
-        return false;
-      },
+      prepare: (tables, _index, changes) => this.#refund(tables, changes),
       restored: () => {
         this.#shares.clear();
         this.#measure();
       },
     });
+  }
+
+  *#refund(tables: Tables, changes: readonly RecordChange[]): Steps<() => boolean> {
+    yield* forEachInSteps(changes, ({ key }) => this.#shares.refundIfGone(key, tables));
+    return () => {
+      this.#measure();
+      return false;
+    };
   }
 
   get usage(): StorageUsage {

@@ -2,7 +2,7 @@
  * Creates the replicated log of a server, with its transport and its state machine. Nothing runs
  * before `start`.
  */
-import { MILLISECOND } from "../../go/index.ts";
+import { runSteps } from "../../collections/index.ts";
 import type { Command } from "../../model/index.ts";
 import { withoutDiskDeadlines } from "../../platform/index.ts";
 import { StreamTransport } from "../../raft/index.ts";
@@ -53,9 +53,10 @@ export function createRaft(
   const { store } = state;
   const fsm = createStoreFsm(setup, state, onApplied);
   const transport = createTransport(setup, () => consensus);
+  const applyCommand = metrics.timeFsmApply(fsm.applyCommand);
 
   const consensus: Consensus = config.devMode
-    ? inMemoryConsensus({ store, self, apply: metrics.timeFsmApply(fsm.applyCommand) })
+    ? inMemoryConsensus({ store, self, apply: (...command) => runSteps(applyCommand(...command)) })
     : new RaftConsensus({
         platform: withoutDiskDeadlines(platform),
         logger,
@@ -64,7 +65,7 @@ export function createRaft(
         entriesOf: fsm.entriesOf,
         stateMachine: {
           ...metrics.timeRestores(fsm.stateMachine),
-          apply: metrics.timeFsmApply((entry) => fsm.stateMachine.apply(entry)),
+          applyInSteps: metrics.timeFsmApply(fsm.stateMachine.applyInSteps),
           snapshot: () => {
             history.checkpoint();
             return fsm.stateMachine.snapshot();
@@ -131,11 +132,11 @@ function createStoreFsm(
   { store, lockDelays }: LocalState,
   onApplied: OnApplied,
 ): Fsm {
-  const apply: Fsm["applyCommand"] = (index, command, stamp) => {
-    const result = store.apply(index, command, stamp);
+  const apply: Fsm["applyCommand"] = function* (index, command, stamp) {
+    const result = yield* store.applyInSteps(index, command, stamp);
     if (result.kind === "refused") return result;
     const { effects } = result;
-    for (const { key, delayNs } of effects.lockDelays) lockDelays.start(key, delayNs / MILLISECOND);
+    lockDelays.start(effects.lockDelays);
     onApplied(index, effects);
     return result;
   };

@@ -157,15 +157,19 @@ export class ChunkCollector {
   /**
    * Adds one chunk of a command to those that have arrived.
    *
+   * @param beforeLast called before the chunk is added, if it completes its command
    * @returns the command once all of its chunks were added
    * @throws {RollcallError} `wire/malformed` if the extensions are invalid; the chunk is ignored
    *   then
    */
-  add(chunk: {
-    readonly term: number;
-    readonly data: Uint8Array;
-    readonly extensions: Uint8Array;
-  }): Uint8Array | undefined {
+  add(
+    chunk: {
+      readonly term: number;
+      readonly data: Uint8Array;
+      readonly extensions: Uint8Array;
+    },
+    beforeLast?: () => void,
+  ): Uint8Array | undefined {
     const { operation, sequence, count } = decodeChunkPosition(chunk.extensions);
     if (chunk.term !== this.#term) {
       this.#collected.clear();
@@ -176,6 +180,7 @@ export class ChunkCollector {
     if (first !== undefined && (first.NumChunks !== count || collected.has(sequence))) {
       throw malformed(`number ${sequence} of ${count} contradicts an earlier chunk`);
     }
+    if (collected.size + 1 === count) beforeLast?.();
     this.#collected.set(operation, collected);
     collected.set(sequence, {
       OpNum: operation,

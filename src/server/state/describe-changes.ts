@@ -2,6 +2,7 @@
  * Describes the changes of a command for the history: only those that matter to an operator, and
  * each record once.
  */
+import { filterInSteps, forEachInSteps, type Steps } from "../../collections/index.ts";
 import {
   sameBytes,
   sameRecord,
@@ -92,20 +93,21 @@ const ACL_TABLES = [
  *
  * @param index of the command
  */
-export function describeChanges(
+export function* describeChanges(
   tables: Tables,
   index: number,
   changes: readonly RecordChange[],
   selection: Selection,
-): readonly RecordedChange[] {
+): Steps<readonly RecordedChange[]> {
   const found: RecordedChange[] = [];
-  for (const change of merged(changes.filter(({ table }) => isDescribed(tables, table)))) {
+  const described = yield* filterInSteps(changes, ({ table }) => isDescribed(tables, table));
+  yield* forEachInSteps(yield* merged(described), (change) => {
     const { table, previous: before, next: after } = change;
     // A transaction can create a record and delete it again.
-    if (before === undefined && after === undefined) continue;
+    if (before === undefined && after === undefined) return;
     if (table !== tables.kv) found.push(...describeRecord(tables, index, change, selection));
     else if (!selection.isExcluded(change.key)) describeKey(change, selection, found);
-  }
+  });
   return found;
 }
 
@@ -117,18 +119,23 @@ const isDescribed = (tables: Tables, table: unknown): boolean =>
   table !== tables.indexes && table !== tables.tombstones && table !== tables.coordinates;
 
 /** Returns one change for each record. */
-function merged(changes: readonly RecordChange[]): readonly RecordChange[] {
+function* merged(changes: readonly RecordChange[]): Steps<readonly RecordChange[]> {
   // Skip the merge if all changes are deletions: a recursive delete can remove millions of keys,
   // but none twice.
   if (changes.length === 1 || changes.every(({ next }) => next === undefined)) return changes;
   const byTable = new Map<unknown, Map<string, RecordChange>>();
-  for (const change of changes) {
+  yield* forEachInSteps(changes, (change) => {
     const byKey = byTable.get(change.table) ?? new Map<string, RecordChange>();
     const earlier = byKey.get(change.key);
     byKey.set(change.key, earlier ? { ...change, previous: earlier.previous } : change);
     byTable.set(change.table, byKey);
+  });
+
+  const all: RecordChange[] = [];
+  for (const byKey of byTable.values()) {
+    yield* forEachInSteps(byKey.values(), (one) => all.push(one));
   }
-  return [...byTable.values()].flatMap((byKey) => [...byKey.values()]);
+  return all;
 }
 
 function describeKey(
@@ -404,12 +411,12 @@ export function tokenDescriptionOf(
   changes: readonly RecordChange[],
   accessorId: string,
 ): string {
+  if (accessorId === "") return "";
   const token =
     aclTokens.index("secondary").get(accessorId) ??
     changes
-      .flatMap(({ table, previous }) =>
-        table === aclTokens && previous ? [previous as OpaqueRecord] : [],
-      )
-      .find((one) => accessorId !== "" && foldCase(getText(one, "AccessorID")) === accessorId);
+      .filter(({ table, previous }) => table === aclTokens && previous)
+      .map(({ previous }) => previous as OpaqueRecord)
+      .find((one) => foldCase(getText(one, "AccessorID")) === accessorId);
   return token === undefined ? "" : shortened(getText(token, "Description"));
 }

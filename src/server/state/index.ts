@@ -61,7 +61,7 @@ export type { SnapshotContent } from "./snapshot/snapshot-encode.ts";
 export { snapshotRecords } from "./snapshot/snapshot-records.ts";
 export type { SnapshotRecord } from "./snapshot/snapshot-records.ts";
 export { Store } from "./store.ts";
-export type { ApplyResult, StoreObserver } from "./store.ts";
+export type { ApplyResult, PreparingObserver, StoreObserver } from "./store.ts";
 export { indexRow, tablesOfPeer } from "./tables.ts";
 export type { ServiceRecord, Tables } from "./tables.ts";
 export { faultOfCheckKey, missingRecordText } from "./txn-write.ts";

@@ -13,6 +13,7 @@
  * `i` (0x80): servers that do not know the type ignore the command. Without the flag, such a server
  * refuses to store the command, because its state would diverge from the others'.
  */
+import type { Steps } from "../../collections/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import {
   CONFIG_ENTRY_REQUEST,
@@ -77,11 +78,11 @@ interface CommandRow<B> {
   readonly codec: BodyCodec<B>;
   /**
    * Applies the command to the state, and returns its result. Returning nothing is the same as
-   * returning null.
+   * returning null. A command whose work grows with the state returns steps.
    *
    * @throws {RollcallError} to refuse the command
    */
-  readonly apply: (tx: WriteTx, body: B) => ApplyValue | void;
+  readonly apply: (tx: WriteTx, body: B) => ApplyValue | void | Steps<ApplyValue | void>;
   readonly demands: demand.StorageRule<B>;
   /** The metric for the time of `apply`. */
   readonly metric: string;
@@ -185,8 +186,11 @@ export const COMMANDS: { readonly [T in Command["type"]]: CommandRow<BodyOf<T>> 
  *
  * @throws {RollcallError} if the command is refused; the caller then rolls back
  */
-export const applyCommand = (tx: WriteTx, { type, body }: Command): ApplyValue =>
-  (COMMANDS[type] as CommandRow<unknown>).apply(tx, body) ?? null;
+export function* applyCommand(tx: WriteTx, { type, body }: Command): Steps<ApplyValue> {
+  const result = (COMMANDS[type] as CommandRow<unknown>).apply(tx, body) ?? null;
+  const hasSteps = typeof result === "object" && result !== null && "next" in result;
+  return hasSteps ? ((yield* result) ?? null) : result;
+}
 
 /**
  * Returns one demand for each record that the command writes. Its size is negative if the record

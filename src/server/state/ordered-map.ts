@@ -3,6 +3,7 @@
  * all nodes until one side writes. The only user of sorted-btree.
  */
 import sortedBtree from "sorted-btree";
+import { mapInSteps, type Steps } from "../../collections/index.ts";
 import { commonLengthOf, startsWith } from "./keys.ts";
 
 /**
@@ -39,7 +40,7 @@ const BY_CODE_UNITS: KeyOrder = {
 
 export class OrderedMap<V> {
   readonly #order: KeyOrder;
-  readonly #tree: Tree<V>;
+  #tree: Tree<V>;
   /** The last entry that was read or written: a write reads the same key several times. */
   #lastKey: string | undefined;
   #lastValue: V | undefined;
@@ -115,6 +116,11 @@ export class OrderedMap<V> {
   clone(): OrderedMap<V> {
     return new OrderedMap<V>(this.#order, this.#tree.clone());
   }
+  /** Exchanges the entries of two maps that have the same order, in constant time. */
+  swap(other: OrderedMap<V>): void {
+    [this.#tree, other.#tree] = [other.#tree, this.#tree];
+    this.#lastKey = this.#lastValue = other.#lastKey = other.#lastValue = undefined;
+  }
 
   #cacheLast(key: string, value: V | undefined): void {
     this.#lastKey = key;
@@ -158,6 +164,11 @@ export class OrderedMap<V> {
     return found;
   }
 
+  /** Returns the same as `values`. The map must not change meanwhile. */
+  valuesInSteps(prefix = ""): Steps<V[]> {
+    return mapInSteps(this.entries(prefix), (entry) => entry[1]);
+  }
+
   /**
    * Yields the entries whose keys are prefixes of a text, longest first. The time depends on the
    * entries and not on the length of the text: clients can send megabytes.
@@ -185,7 +196,7 @@ export class OrderedMap<V> {
 /** A sorted set of records. It compares the records themselves, so it stores no key for each. */
 export class OrderedSet<R> {
   readonly #compare: Compare<R>;
-  readonly #tree: Tree<undefined, R>;
+  #tree: Tree<undefined, R>;
 
   /**
    * Creates a set that is ordered by `compare`.
@@ -209,6 +220,10 @@ export class OrderedSet<R> {
   }
   clone(): OrderedSet<R> {
     return new OrderedSet(this.#compare, this.#tree.clone());
+  }
+  /** Exchanges the records of two sets that have the same order, in constant time. */
+  swap(other: OrderedSet<R>): void {
+    [this.#tree, other.#tree] = [other.#tree, this.#tree];
   }
   /** The set must not change during the iteration. */
   [Symbol.iterator](): Iterator<R> {

@@ -2,8 +2,8 @@
  * The state store: the state that the Raft log produces. Commands enter through `apply`; reads
  * return cached results that know when they become stale.
  *
- * Synchronous and single-threaded: a read sees the state between two commands. The store uses no
- * clock, no network and no log.
+ * Synchronous and single-threaded: a read sees the state between two commands. A long command
+ * pauses, and reads then see the state before it. The store uses no clock, no network and no log.
  *
  * Invariants:
  *
@@ -13,6 +13,8 @@
  *    was restored.
  * 4. A command makes exactly those cached results stale whose dependencies it changed.
  */
+import { strict as assert } from "node:assert";
+import { runSteps, type Steps } from "../../collections/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import type { Command, TxnOp, TxnResponse } from "../../model/index.ts";
 import type { CommandStamp } from "./command-stamp.ts";
@@ -55,6 +57,26 @@ export interface StoreObserver {
   restored(index: number): void;
 }
 
+/** An observer that needs more than a comparison or two for each of a million changes. */
+export interface PreparingObserver extends Pick<StoreObserver, "restored"> {
+  /**
+   * Examines the changes of a command before readers see them. Each step sees the changed tables,
+   * so it must not call `Store.read`, whose results are shared.
+   *
+   * @returns the function that is called in place of `StoreObserver.applied`
+   */
+  prepare(...applied: Parameters<StoreObserver["applied"]>): Steps<() => boolean>;
+}
+
+type Observer = StoreObserver | PreparingObserver;
+
+/** A command that has made its changes, but has not yet shown them to readers. */
+interface PreparedCommand {
+  readonly value: ApplyValue;
+  /** The function that tells each observer about the changes. */
+  readonly notices: readonly (readonly [Observer, () => boolean])[];
+}
+
 /**
  * The number of copies of a cache key that the size of a result includes. The key contains texts of
  * the request, and the dependencies repeat them.
@@ -70,6 +92,11 @@ const CACHE_BASE_BYTES = 24 * 1024 * 1024;
 const CACHE_STATE_MULTIPLE = 4;
 
 export class Store {
+  /**
+   * The number of steps after which a command pauses. One step takes some tens of microseconds. The
+   * number has no effect on the result, and simulations lower it.
+   */
+  stepsPerPause = 256;
   readonly #tables: Tables;
   /**
    * All tables as a list, which is kept because the storage quota sums their sizes after each
@@ -82,7 +109,7 @@ export class Store {
   /** The current index table. */
   readonly indexes: IndexView;
   #lastIndex = 0;
-  readonly #observers = new Map<StoreObserver, (error: unknown) => void>();
+  readonly #observers = new Map<Observer, (error: unknown) => void>();
   #restoreCount = 0;
   #cacheMaxBytes: number;
 
@@ -120,7 +147,7 @@ export class Store {
    * @param onFailure gets the errors of `applied`; without it, `apply` throws them. The command
    *   takes effect in both cases.
    */
-  observe(observer: StoreObserver, onFailure: (error: unknown) => void = rethrow): Disposable {
+  observe(observer: Observer, onFailure: (error: unknown) => void = rethrow): Disposable {
     this.#observers.set(observer, onFailure);
     return { [Symbol.dispose]: () => void this.#observers.delete(observer) };
   }
@@ -137,24 +164,79 @@ export class Store {
    * @param stamp for the observers. Its presence also shows that the leader was a Rollcall server
    */
   apply(index: number, command: Command, stamp?: CommandStamp): ApplyResult {
-    this.#lastIndex = index;
+    return runSteps(this.applyInSteps(index, command, stamp));
+  }
+
+  /**
+   * Does the same as `apply`, and yields every few milliseconds of a long command. The command
+   * takes effect in the last step. Until then, the store can be read but not changed.
+   */
+  *applyInSteps(index: number, command: Command, stamp?: CommandStamp): Steps<ApplyResult> {
     const tx = new WriteTx(this.#tables, this.#values, this.#watches, index);
     tx.isStamped = stamp !== undefined;
+    const steps = this.#prepare(tx, command, stamp);
+
+    for (let count = 1; ; count += 1) {
+      const step = steps.next();
+      if (step.done === true) {
+        this.#lastIndex = index;
+        if (step.value instanceof RollcallError) return { kind: "refused", error: step.value };
+        return this.#commit(tx, step.value);
+      }
+      if (count % this.stepsPerPause === 0) yield* this.#pause(tx);
+    }
+  }
+
+  *#pause(tx: WriteTx): Steps {
+    const { lastIndex, restoreCount } = this;
+    for (const _ of tx.pause()) {
+      yield;
+      const isUnchanged = lastIndex === this.#lastIndex && restoreCount === this.#restoreCount;
+      assert(isUnchanged, "the state does not change while a command pauses");
+    }
+  }
+
+  /** Does all the work of a command that can take long. Returns the error if it is refused. */
+  *#prepare(
+    tx: WriteTx,
+    command: Command,
+    stamp: CommandStamp | undefined,
+  ): Steps<PreparedCommand | RollcallError> {
     let value: ApplyValue;
     try {
-      value = applyCommand(tx, command);
-      updateSessionChecks(tx);
+      value = yield* applyCommand(tx, command);
+      yield* updateSessionChecks(tx);
     } catch (error) {
       tx.rollback();
-      if (error instanceof RollcallError) return { kind: "refused", error };
+      if (error instanceof RollcallError) return error;
       throw error;
     }
-    const failures: (() => void)[] = [];
-    for (const [observer, onFailure] of this.#observers) {
+    yield* tx.prepareCommit();
+
+    // This loop also visits the observers that are added during its pauses, so it must come last.
+    const { tables, index, changes } = tx;
+    const notices: [Observer, () => boolean][] = [];
+    for (const observer of this.#observers.keys()) {
       try {
-        if (observer.applied(this.#tables, index, tx.changes, stamp)) {
-          tx.invalidate(dependency.changes());
-        }
+        const notify =
+          "prepare" in observer
+            ? yield* observer.prepare(tables, index, changes, stamp)
+            : () => observer.applied(tables, index, changes, stamp);
+        notices.push([observer, notify]);
+      } catch (error) {
+        notices.push([observer, () => rethrow(error)]);
+      }
+    }
+    return { value, notices };
+  }
+
+  #commit(tx: WriteTx, { value, notices }: PreparedCommand): ApplyResult {
+    const failures: (() => void)[] = [];
+    for (const [observer, notify] of notices) {
+      const onFailure = this.#observers.get(observer);
+      if (onFailure === undefined) continue;
+      try {
+        if (notify()) tx.invalidate(dependency.changes());
       } catch (error) {
         failures.push(() => onFailure(error));
       }
@@ -168,7 +250,7 @@ export class Store {
   /** Runs a transaction without writes on the current state. */
   readTxn(ops: readonly TxnOp[]): TxnResponse {
     const tx = new WriteTx(this.#tables, this.#values, this.#watches, this.#lastIndex);
-    const response = applyTxn(tx, ops);
+    const response = runSteps(applyTxn(tx, ops));
     tx.rollback();
     return response;
   }

@@ -109,6 +109,14 @@ export class Table<R, I extends string = never> {
   clone(): Table<R, I> {
     return new Table(this.#schema, this);
   }
+  /** Exchanges the records of two tables that have the same schema, in constant time. */
+  swap(other: Table<R, I>): void {
+    this.#primary.swap(other.#primary);
+    for (const { name, map } of this.#indexes) map.swap(other.index(name));
+    this.#counts.swap(other.#counts);
+    this.#queue.swap(other.#queue);
+    [this.#sizeBytes, other.#sizeBytes] = [other.#sizeBytes, this.#sizeBytes];
+  }
 
   /**
    * Stores a record under its key.

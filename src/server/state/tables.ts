@@ -430,6 +430,18 @@ export const cloneTables = (tables: Tables): Tables => ({
   imported: new Map([...tables.imported].map(([peer, catalog]) => [peer, cloneTables(catalog)])),
 });
 
+/**
+ * Exchanges the records of two states, in constant time for each peer. Each table stays the same
+ * object, so all code that refers to it sees the other records.
+ *
+ * @param copy has no peer that `tables` lacks
+ */
+export function swapTables(tables: Tables, copy: Tables): void {
+  for (const name of TABLE_NAMES) tables[name].swap(copy[name] as never);
+  tables.indexes.swap(copy.indexes);
+  for (const [peer, catalog] of tables.imported) swapTables(catalog, tablesOfPeer(copy, peer));
+}
+
 type Sized = readonly Pick<Table<unknown>, "sizeBytes">[];
 
 export const listTables = (tables: Tables): Sized => TABLE_NAMES.map((name) => tables[name]);

@@ -6,6 +6,7 @@
  * A failed operation does not end the transaction: the others still run, so that the response lists
  * every error. Then all changes are rolled back.
  */
+import { ITEMS_PER_STEP, type Steps } from "../../collections/index.ts";
 import { RollcallError, refused } from "../../errors/index.ts";
 import { goQuote } from "../../go/index.ts";
 import type {
@@ -36,17 +37,18 @@ import { applyKvs } from "./kv/kv-write.ts";
 import { deleteSession } from "./kv/session-write.ts";
 import type { WriteTx } from "./write-tx.ts";
 
-export function applyTxn(tx: WriteTx, ops: readonly TxnOp[]): TxnResponse {
+export function* applyTxn(tx: WriteTx, ops: readonly TxnOp[]): Steps<TxnResponse> {
   const Results: TxnResult[] = [];
   const Errors: TxnError[] = [];
   let OpIndex = -1;
   for (const op of ops) {
     OpIndex++;
     try {
-      if (op.KV === null) for (const result of applyOtherOp(tx, op)) Results.push(result);
+      if (op.KV === null) for (const result of yield* applyOtherOp(tx, op)) Results.push(result);
       else {
-        for (const KV of applyKvOp(tx, op.KV)) {
+        for (const KV of yield* applyKvOp(tx, op.KV)) {
           Results.push({ KV, Node: null, Service: null, Check: null });
+          if (Results.length % ITEMS_PER_STEP === 0) yield;
         }
       }
     } catch (error) {
@@ -55,7 +57,7 @@ export function applyTxn(tx: WriteTx, ops: readonly TxnOp[]): TxnResponse {
     }
   }
   const hasInstances = ops.some(({ Service }) => Service !== null);
-  if (Errors.length === 0 && hasInstances && deletesMisspelledInstance(tx)) {
+  if (Errors.length === 0 && hasInstances && (yield* deletesMisspelledInstance(tx))) {
     Errors.push({ OpIndex: 0, What: MISSING_SERVICE });
   }
   if (Errors.length === 0) return { Results, Errors: null };
@@ -65,21 +67,24 @@ export function applyTxn(tx: WriteTx, ops: readonly TxnOp[]): TxnResponse {
 
 const NO_RESULT: TxnResult = { KV: null, Node: null, Service: null, Check: null };
 
-function applyOtherOp(tx: WriteTx, op: TxnOp): readonly TxnResult[] {
+function* applyOtherOp(tx: WriteTx, op: TxnOp): Steps<readonly TxnResult[]> {
   if (op.Node !== null) {
-    return applyNodeOp(tx.ofPeer(op.Node.Node.PeerName), op.Node).map((Node) => ({
+    const records = yield* applyNodeOp(tx.ofPeer(op.Node.Node.PeerName), op.Node);
+    return records.map((Node) => ({
       ...NO_RESULT,
       Node,
     }));
   }
   if (op.Service !== null) {
-    return applyServiceOp(tx.ofPeer(op.Service.Service.PeerName), op.Service).map((Service) => ({
+    const records = yield* applyServiceOp(tx.ofPeer(op.Service.Service.PeerName), op.Service);
+    return records.map((Service) => ({
       ...NO_RESULT,
       Service,
     }));
   }
   if (op.Check !== null) {
-    return applyCheckOp(tx.ofPeer(op.Check.Check.PeerName), op.Check).map((Check) => ({
+    const records = yield* applyCheckOp(tx.ofPeer(op.Check.Check.PeerName), op.Check);
+    return records.map((Check) => ({
       ...NO_RESULT,
       Check,
     }));
@@ -97,7 +102,10 @@ function applyInternalOp(tx: WriteTx, { Intention, Session }: TxnOp): void {
   else throw refused(`unknown Session verb ${goQuote(Session.Verb)}`);
 }
 
-type KvOperation = (tx: WriteTx, wanted: DirEntry) => readonly DirEntry[];
+type KvOperation = (
+  tx: WriteTx,
+  wanted: DirEntry,
+) => readonly DirEntry[] | Steps<readonly DirEntry[]>;
 
 /**
  * Returns an operation that applies a KVS command and returns the resulting entry without its
@@ -107,8 +115,8 @@ type KvOperation = (tx: WriteTx, wanted: DirEntry) => readonly DirEntry[];
  */
 function kvsOperation(op: KvsOp, errorText: (key: string) => string = () => ""): KvOperation {
   const hasResult = !op.startsWith("delete");
-  return (tx, wanted) => {
-    if (!applyKvs(tx, { Datacenter: "", Op: op, DirEnt: wanted })) {
+  return function* (tx, wanted) {
+    if (!(yield* applyKvs(tx, { Datacenter: "", Op: op, DirEnt: wanted }))) {
       throw refused(errorText(goQuote(wanted.Key)));
     }
     return hasResult ? [withoutValue(requireKey(tx, wanted))] : [];
@@ -138,7 +146,7 @@ const KV_OPERATIONS: Readonly<Record<string, KvOperation>> = {
   "delete-tree": kvsOperation("delete-tree"),
   "delete-cas": kvsOperation("delete-cas", (key) => `failed to delete key ${key}, index is stale`),
   get: (tx, wanted) => [requireKey(tx, wanted)],
-  "get-tree": (tx, { Key }) => tx.tables.kv.rows.values(Key),
+  "get-tree": (tx, { Key }) => tx.tables.kv.rows.valuesInSteps(Key),
   "check-index": (tx, wanted) => {
     const entry = requireKey(tx, wanted, "failed to check index, ");
     if (entry.ModifyIndex === wanted.ModifyIndex) return [withoutValue(entry)];
@@ -167,13 +175,14 @@ const KV_OPERATIONS: Readonly<Record<string, KvOperation>> = {
  */
 const OPERATION_OF_VERB = new Map(Object.entries(KV_OPERATIONS));
 
-function applyKvOp(
+function* applyKvOp(
   tx: WriteTx,
   { Verb: verb, DirEnt, HasEmptyResult }: NonNullable<TxnOp["KV"]>,
-): readonly DirEntry[] {
+): Steps<readonly DirEntry[]> {
   const operation = OPERATION_OF_VERB.get(verb);
   if (operation === undefined) throw refused(`unknown KV verb ${goQuote(verb)}`);
-  const results = operation(tx, DirEnt);
+  const outcome = operation(tx, DirEnt);
+  const results = "next" in outcome ? yield* outcome : outcome;
   return HasEmptyResult ? [withoutValue(DirEnt)] : results;
 }
 
@@ -192,8 +201,8 @@ interface CatalogRecord<R extends { readonly ModifyIndex: number }> {
   get(): R | undefined;
   /** Returns the record to compare with. Nodes are always compared by name. */
   getForCas(): R | undefined;
-  set(): void;
-  remove(): void;
+  set(): Steps;
+  remove(): Steps;
 }
 
 const describeNode = ({ Node }: Node): string => `node ${goQuote(Node)}`;
@@ -210,9 +219,9 @@ export function missingRecordText({ Node, Service, Check }: TxnOp): string {
   return missingText(Check === null ? "record" : describeCheck(Check.Check));
 }
 
-function applyNodeOp(tx: WriteTx, { Verb, Node: node }: NodeOp): readonly Node[] {
+function* applyNodeOp(tx: WriteTx, { Verb, Node: node }: NodeOp): Steps<readonly Node[]> {
   const byName = (): Node | undefined => tx.tables.nodes.get(foldCase(node.Node));
-  return applyVerb(Verb, "Node", {
+  return yield* applyVerb(Verb, "Node", {
     description: describeNode(node),
     expectedIndex: node.ModifyIndex,
     get: () => (node.ID === "" ? byName() : nodeById(tx.tables, node.ID)),
@@ -222,13 +231,13 @@ function applyNodeOp(tx: WriteTx, { Verb, Node: node }: NodeOp): readonly Node[]
   });
 }
 
-function applyServiceOp(
+function* applyServiceOp(
   tx: WriteTx,
   { Verb, Node: node, Service: service }: ServiceOp,
-): readonly NodeService[] {
+): Steps<readonly NodeService[]> {
   const get = (): NodeService | undefined =>
     tx.tables.services.get(joinKey(foldCase(node), foldCase(service.ID)))?.Service;
-  return applyVerb(Verb, "Service", {
+  return yield* applyVerb(Verb, "Service", {
     description: describeService(node, service),
     expectedIndex: service.ModifyIndex,
     get,
@@ -247,12 +256,15 @@ export const faultOfCheckKey = ({ Node, CheckID }: HealthCheck): string | undefi
     ? "failed health check lookup: index error: object is missing a value for this index"
     : undefined;
 
-function applyCheckOp(tx: WriteTx, { Verb, Check: check }: CheckOp): readonly HealthCheck[] {
+function* applyCheckOp(
+  tx: WriteTx,
+  { Verb, Check: check }: CheckOp,
+): Steps<readonly HealthCheck[]> {
   const fault = faultOfCheckKey(check);
   if (fault !== undefined) throw refused(fault);
   const get = (): HealthCheck | undefined =>
     tx.tables.checks.get(joinKey(foldCase(check.Node), foldCase(check.CheckID)));
-  return applyVerb(Verb, "Check", {
+  return yield* applyVerb(Verb, "Check", {
     description: describeCheck(check),
     expectedIndex: check.ModifyIndex,
     get,
@@ -262,33 +274,33 @@ function applyCheckOp(tx: WriteTx, { Verb, Check: check }: CheckOp): readonly He
   });
 }
 
-function applyVerb<R extends { readonly ModifyIndex: number }>(
+function* applyVerb<R extends { readonly ModifyIndex: number }>(
   verb: string,
   noun: "Node" | "Service" | "Check",
   target: CatalogRecord<R>,
-): readonly R[] {
+): Steps<readonly R[]> {
   const { description, expectedIndex } = target;
   switch (verb) {
     case "get":
       return [requireRecord(target)];
     case "set":
-      target.set();
+      yield* target.set();
       return [requireRecord(target)];
     case "cas":
       if ((target.getForCas()?.ModifyIndex ?? 0) !== expectedIndex) {
         throw refused(`failed to set ${description}, index is stale`);
       }
-      if (noun !== "Service") return setIfValid(target);
-      target.set();
+      if (noun !== "Service") return yield* setIfValid(target);
+      yield* target.set();
       return [requireRecord(target)];
     case "delete":
-      target.remove();
+      yield* target.remove();
       return [];
     case "delete-cas":
       if (target.getForCas()?.ModifyIndex !== expectedIndex) {
         throw refused(`failed to delete ${description}, index is stale`);
       }
-      target.remove();
+      yield* target.remove();
       return [];
     default:
       throw refused(`unknown ${noun} verb ${goQuote(verb)}`);
@@ -299,11 +311,11 @@ function applyVerb<R extends { readonly ModifyIndex: number }>(
  * Writes a record and ignores a refusal, because Consul drops the error of this write and commits
  * the rest of the transaction. A refused write fails before it changes anything.
  */
-function setIfValid<R extends { readonly ModifyIndex: number }>(
+function* setIfValid<R extends { readonly ModifyIndex: number }>(
   target: CatalogRecord<R>,
-): readonly R[] {
+): Steps<readonly R[]> {
   try {
-    target.set();
+    yield* target.set();
   } catch (error) {
     if (!(error instanceof RollcallError)) throw error;
   }

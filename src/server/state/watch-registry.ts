@@ -5,6 +5,7 @@
  * Each row of the index table is a dependency, under Consul's name ("nodes", "service.web"). The
  * functions below name smaller parts, such as one key.
  */
+import { lowerBound } from "../../collections/index.ts";
 import { PrefixTree, type PrefixNode } from "./prefix-tree.ts";
 
 export const dependency = {
@@ -32,6 +33,7 @@ export const dependency = {
   ofPeer: (peer: string, name: string): string => `peer\0${peer}\0${name}`,
   nodeSessions: (node: string): string => `sessions of node\0${node}`,
 };
+const KEY_HEAD = dependency.key("");
 const KEY_PREFIX_HEAD = dependency.keyPrefix("");
 const NODE_HEADS = [dependency.node(""), dependency.nodeServices(""), dependency.nodeChecks("")];
 
@@ -107,6 +109,22 @@ export class WatchRegistry {
       if (this.#watches.has(name)) to.add(name);
     }
     this.#prefixes.collect(keys, to);
+  }
+
+  /**
+   * Does the same as `addDependenciesOfKeys`, in a time that depends on the number of watched
+   * dependencies instead of the number of keys.
+   *
+   * @param keys sorted by UTF-16 code units
+   */
+  addDependenciesOfSortedKeys(keys: readonly string[], to: Set<string>): void {
+    for (const name of this.#watches.keys()) {
+      const isPrefix = name.startsWith(KEY_PREFIX_HEAD);
+      if (!isPrefix && !name.startsWith(KEY_HEAD)) continue;
+      const watched = name.slice((isPrefix ? KEY_PREFIX_HEAD : KEY_HEAD).length);
+      const next = keys[lowerBound(keys, (key) => key < watched)];
+      if (isPrefix ? next?.startsWith(watched) : next === watched) to.add(name);
+    }
   }
 
   /** The number of watched dependencies, for leak tests and telemetry. */

@@ -2,25 +2,34 @@
  * The write transaction of one command: all of its changes or none. Every change of a table goes
  * through it and is recorded, so that a failed command can be rolled back. Only a commit
  * invalidates cached results.
+ *
+ * A transaction writes to the live tables. A long one pauses, and `pause` puts the records from
+ * before the command back into the tables for that time. So short commands copy nothing, and
+ * readers need not know about long ones.
  */
+import { ITEMS_PER_STEP, sortInSteps, type Steps } from "../../collections/index.ts";
 import type { KeyRange, OpaqueRecord } from "../../model/index.ts";
 import { foldCase } from "./keys.ts";
+import { compareTexts } from "./ordered-map.ts";
 import type { Table } from "./table.ts";
-import { TABLES, tablesOfPeer, type OpaqueTableName, type Tables } from "./tables.ts";
+import {
+  cloneTables,
+  swapTables,
+  TABLES,
+  tablesOfPeer,
+  type OpaqueTableName,
+  type Tables,
+} from "./tables.ts";
 import type { ValueArena } from "./kv/value-arena.ts";
 import { dependency, type WatchRegistry } from "./watch-registry.ts";
 
-/**
- * A key that cannot be locked for a while, because its holder's session was invalidated (Consul's
- * `LockDelay`).
- */
-export interface LockDelay {
-  readonly key: string;
-  readonly delayNs: number;
-}
 /** Effects of a command besides its result. Every server acts on them locally. */
 export interface ApplyEffects {
-  readonly lockDelays: readonly LockDelay[];
+  /**
+   * The keys that cannot be locked for a while, because their holder's session was invalidated
+   * (Consul's `LockDelay`), with that time in nanoseconds.
+   */
+  readonly lockDelays: ReadonlyMap<string, number>;
   readonly createdSessions: readonly string[];
   readonly destroyedSessions: readonly string[];
   /** The command created a tombstone, at its index. */
@@ -48,7 +57,7 @@ export class WriteTx {
   readonly peer: string;
   /** The same transaction on the local tables. */
   readonly local: WriteTx;
-  readonly lockDelays: LockDelay[] = [];
+  readonly lockDelays = new Map<string, number>();
   readonly createdSessions: string[] = [];
   readonly destroyedSessions: string[] = [];
   hasTombstone = false;
@@ -57,7 +66,8 @@ export class WriteTx {
 
   readonly #watches: WatchRegistry;
   readonly #changed: Set<string>;
-  readonly #changedKeys: string[] = [];
+  #changedKeys: string[] = [];
+  #areKeysSorted = false;
   /**
    * The nodes whose services have been given this command's index already, so that this is done
    * only once.
@@ -65,6 +75,11 @@ export class WriteTx {
   readonly nodesWithBumpedServices = new Set<string>();
   /** The changes so far, oldest first, from which the transaction can be undone. */
   readonly #undo: RecordChange[];
+  /**
+   * The state that is not in `tables`, from the first pause on: the changed state during a pause,
+   * and otherwise the state before the command.
+   */
+  #hidden: Tables | undefined;
 
   constructor(
     tables: Tables,
@@ -111,9 +126,13 @@ export class WriteTx {
   }
 
   /** Removes records of the table; faster than one by one if their keys are neighbors. */
-  removeAll<R, I extends string>(table: Table<R, I>, records: readonly R[]): void {
-    table.removeAll(records);
-    this.#noteRemoved(table, records, { isRecursive: true });
+  *removeAll<R, I extends string>(table: Table<R, I>, records: readonly R[]): Steps {
+    for (let at = 0; at < records.length; at += ITEMS_PER_STEP) {
+      const batch = records.slice(at, at + ITEMS_PER_STEP);
+      table.removeAll(batch);
+      this.#noteRemoved(table, batch, { isRecursive: true });
+      yield;
+    }
   }
 
   /** Removes the selected records whose keys are in a range, and returns them. */
@@ -207,22 +226,53 @@ export class WriteTx {
     this.#changedKeys.push(key);
   }
 
+  /**
+   * Yields once. Meanwhile the tables have the state before the command, and must not be changed.
+   * They keep that state if the caller never continues.
+   */
+  *pause(): Steps {
+    if (this.#hidden !== undefined) swapTables(this.tables, this.#hidden);
+    else {
+      this.#hidden = cloneTables(this.tables);
+      this.#undoChanges();
+    }
+    yield;
+    swapTables(this.tables, this.#hidden);
+  }
+
+  /**
+   * Makes the time of `commit` independent of the number of changed keys. Call it after the last
+   * change. It cannot look for their watches yet, because each pause can add watches.
+   */
+  *prepareCommit(): Steps {
+    if (this.#hidden === undefined || this.#changedKeys.length <= this.#watches.size) return;
+    this.#changedKeys = yield* sortInSteps(this.#changedKeys, compareTexts);
+    this.#areKeysSorted = true;
+  }
+
   commit(): ApplyEffects {
-    this.#watches.addDependenciesOfKeys(this.#changedKeys, this.#changed);
+    const keys = this.#changedKeys;
+    if (this.#areKeysSorted) this.#watches.addDependenciesOfSortedKeys(keys, this.#changed);
+    else this.#watches.addDependenciesOfKeys(keys, this.#changed);
     this.#watches.invalidate(this.#changed);
     const { lockDelays, createdSessions, destroyedSessions, hasTombstone } = this;
     return { lockDelays, createdSessions, destroyedSessions, hasTombstone };
   }
   /** Undoes all changes. A commit after it has no effect. */
   rollback(): void {
-    for (const { table, key, previous } of this.#undo.reverse()) table.restore(key, previous);
+    if (this.#hidden !== undefined) swapTables(this.tables, cloneTables(this.#hidden));
+    else this.#undoChanges();
     this.#undo.length = 0;
     this.#changed.clear();
     this.#changedKeys.length = 0;
-    this.lockDelays.length = 0;
+    this.lockDelays.clear();
     this.createdSessions.length = 0;
     this.destroyedSessions.length = 0;
     this.hasTombstone = false;
+  }
+
+  #undoChanges(): void {
+    for (const { table, key, previous } of this.#undo.toReversed()) table.restore(key, previous);
   }
 
   #setIndex(row: string, index: number): void {

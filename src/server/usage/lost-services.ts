@@ -3,9 +3,18 @@
  * status`. The table of usage cannot tell, because it has no rows for names that do not exist. Each
  * server knows only the lookups that it has received, and only in memory.
  */
+import { forEachInSteps, type Steps } from "../../collections/index.ts";
 import type { LostService } from "../../model/index.ts";
 import type { Clock } from "../../platform/index.ts";
-import { foldCase, type ServiceRecord, type Store, type StoreObserver } from "../state/index.ts";
+import {
+  foldCase,
+  type CommandStamp,
+  type PreparingObserver,
+  type RecordChange,
+  type ServiceRecord,
+  type Store,
+  type Tables,
+} from "../state/index.ts";
 
 /** The time after which a service without instances counts as removed on purpose. */
 const REMEMBERED_MS = 3_600_000;
@@ -25,7 +34,7 @@ interface Loss {
   lookedUpAtWallMs: number;
 }
 
-export class LostServices implements StoreObserver {
+export class LostServices implements PreparingObserver {
   readonly #clock: Clock;
   readonly #store: Store;
   /** The losses by the name of the service after `foldCase`, the oldest first. */
@@ -36,22 +45,37 @@ export class LostServices implements StoreObserver {
     this.#store = store;
   }
 
-  applied: StoreObserver["applied"] = (tables, _index, changes, stamp) => {
-    for (const { table, previous, next } of changes) {
-      if (table !== tables.services || previous === undefined) continue;
+  *prepare(
+    tables: Tables,
+    _index: number,
+    changes: readonly RecordChange[],
+    stamp?: CommandStamp,
+  ): Steps<() => boolean> {
+    const names: string[] = [];
+    yield* forEachInSteps(changes, ({ table, previous, next }) => {
+      if (table !== tables.services || previous === undefined) return;
       const name = (previous as ServiceRecord).Service.Service;
       const nextName = (next as ServiceRecord | undefined)?.Service.Service;
-      if (name === nextName || this.#exists(name)) continue;
+      if (name !== nextName && !this.#exists(name)) names.push(name);
+    });
 
+    return () => {
       // A restarted server applies old commands again, so the time of the command counts.
-      const lostAtWallMs = stamp?.wallMs ?? this.#clock.wallMs();
+      if (names.length > 0) this.#addLosses(names, stamp?.wallMs ?? this.#clock.wallMs());
+      return false;
+    };
+  }
+
+  #addLosses(names: readonly string[], lostAtWallMs: number): void {
+    for (const name of [...new Set(names)].slice(-LOSSES_MAX)) {
       this.#losses.delete(foldCase(name));
       this.#losses.set(foldCase(name), { name, lostAtWallMs, lookedUpAtWallMs: -Infinity });
-      const [oldest = ""] = this.#losses.keys();
-      if (this.#losses.size > LOSSES_MAX) this.#losses.delete(oldest);
     }
-    return false;
-  };
+    for (const oldest of this.#losses.keys()) {
+      if (this.#losses.size <= LOSSES_MAX) break;
+      this.#losses.delete(oldest);
+    }
+  }
 
   /** Does nothing, because `list` compares each loss with the current state. */
   restored(): void {}

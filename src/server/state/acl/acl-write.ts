@@ -8,6 +8,7 @@
  * Each version of Consul accepts only its own rules for a built-in policy. This store accepts all,
  * so that it follows any leader.
  */
+import type { Steps } from "../../../collections/index.ts";
 import { refused } from "../../../errors/index.ts";
 import { goQuote } from "../../../go/index.ts";
 import {
@@ -360,7 +361,7 @@ export function applyAuthMethodSet(tx: WriteTx, request: OpaqueRecord): null {
  * secondary datacenter keeps the replicated tokens of an auth method with the same name in the
  * primary one.
  */
-export function applyAuthMethodDelete(tx: WriteTx, request: OpaqueRecord): null {
+export function* applyAuthMethodDelete(tx: WriteTx, request: OpaqueRecord): Steps<null> {
   for (const name of getTexts(request, "AuthMethodNames")) {
     const method = foldCase(name);
     const record = tx.tables.aclAuthMethods.get(method);
@@ -376,6 +377,7 @@ export function applyAuthMethodDelete(tx: WriteTx, request: OpaqueRecord): null 
       if (isOfMethod && (token["Local"] === true) === isLocal) {
         tx.deleteOpaque("aclTokens", tokens.keyOf(token));
       }
+      yield;
     }
     tx.deleteOpaque("aclAuthMethods", method);
   }

@@ -3,6 +3,7 @@
  * coordinates (Consul: agent/consul/state/catalog.go, coordinate.go). A registration writes the
  * node, then its service, then its checks, and skips each that does not change.
  */
+import { forEachInSteps, type Steps } from "../../../collections/index.ts";
 import { RollcallError, refused } from "../../../errors/index.ts";
 import {
   DEFAULT_SERVICE,
@@ -31,7 +32,7 @@ import { releaseVirtualIp, withVirtualIps } from "../mesh/virtual-ip-write.ts";
 import { dependency } from "../watch-registry.ts";
 import type { WriteTx } from "../write-tx.ts";
 
-export function register(local: WriteTx, request: RegisterRequest): void {
+export function* register(local: WriteTx, request: RegisterRequest): Steps {
   const { Service, Check, Checks, PeerName = "" } = request;
   const name = request.Node;
   const checks = Check === null ? (Checks ?? []) : [Check, ...(Checks ?? [])];
@@ -44,17 +45,18 @@ export function register(local: WriteTx, request: RegisterRequest): void {
   const known = tx.tables.nodes.get(foldCase(name));
   const node = nodeOf(request);
   if (known === undefined || !(request.SkipNodeUpdate || isSameNode(known, node))) {
-    insert("node", () => putNode(tx, node));
+    yield* insert("node", putNode(tx, node));
   }
   if (Service !== null && !isRegistered(tx, name, Service)) {
-    insert("service", () => putService(tx, name, PeerName ? { ...Service, PeerName } : Service));
+    yield* insert("service", putService(tx, name, PeerName ? { ...Service, PeerName } : Service));
   }
   for (const check of checks) {
     if (foldCase(check.Node) !== foldCase(name)) {
       throw refused(`check node "${check.Node}" does not match node "${name}"`);
     }
     const record = PeerName ? { ...check, PeerName } : check;
-    insert("check", () => putCheck(tx, record), ` on node "${check.Node}"`);
+    yield* insert("check", putCheck(tx, record), ` on node "${check.Node}"`);
+    yield;
   }
 }
 
@@ -75,9 +77,9 @@ function withoutAgentState(service: NodeService): NodeService {
 }
 
 /** Adds Consul's context to the error of a write. */
-function insert(noun: string, write: () => void, suffix = ""): void {
+function* insert(noun: string, write: Steps, suffix = ""): Steps {
   try {
-    write();
+    yield* write;
   } catch (error) {
     if (!(error instanceof RollcallError)) throw error;
     throw refused(`failed inserting ${noun}: ${error.message}${suffix}`);
@@ -103,8 +105,8 @@ export function nodeOf(request: RegisterRequest): Node {
   };
 }
 
-export function putNode(tx: WriteTx, node: Node): void {
-  const known = replaceRenamedNode(tx, node) ?? tx.tables.nodes.get(foldCase(node.Node));
+export function* putNode(tx: WriteTx, node: Node): Steps {
+  const known = (yield* replaceRenamedNode(tx, node)) ?? tx.tables.nodes.get(foldCase(node.Node));
   if (known !== undefined && isSameNode(known, node)) return;
   tx.put(tx.tables.nodes, {
     ...node,
@@ -113,18 +115,22 @@ export function putNode(tx: WriteTx, node: Node): void {
   });
   tx.bump(indexRow.nodes);
   tx.invalidate(dependency.node(foldCase(node.Node)), dependency.nodeServices(foldCase(node.Node)));
-  if (known !== undefined && known.Node !== node.Node) updateNodeSpelling(tx, node.Node);
-  bumpServicesOfNode(tx, node.Node);
+  if (known !== undefined && known.Node !== node.Node) yield* updateNodeSpelling(tx, node.Node);
+  yield* bumpServicesOfNode(tx, node.Node);
 }
 
 /** Updates the node's services and checks after its name changed in case only. */
-function updateNodeSpelling(tx: WriteTx, name: string): void {
+function* updateNodeSpelling(tx: WriteTx, name: string): Steps {
   const { services, checks } = tx.tables;
   const ofNode = joinKey(foldCase(name), "");
-  for (const record of services.rows.values(ofNode)) tx.put(services, { ...record, Node: name });
+  for (const record of services.rows.values(ofNode)) {
+    tx.put(services, { ...record, Node: name });
+    yield;
+  }
   for (const check of checks.rows.values(ofNode)) {
     tx.put(checks, { ...check, Node: name });
     invalidateCheck(tx, check);
+    yield;
   }
 }
 
@@ -132,7 +138,7 @@ function updateNodeSpelling(tx: WriteTx, name: string): void {
  * Returns the registered node with this ID. If it has another name, deletes it first: the node was
  * renamed.
  */
-function replaceRenamedNode(tx: WriteTx, node: Node): Node | undefined {
+function* replaceRenamedNode(tx: WriteTx, node: Node): Steps<Node | undefined> {
   if (node.ID === "") return undefined;
   const known = nodeById(tx.tables, node.ID);
   if (known === undefined) {
@@ -149,7 +155,7 @@ function replaceRenamedNode(tx: WriteTx, node: Node): Node | undefined {
       `Error while renaming Node ID: "${node.ID}" (${node.Address}): ${nameReserved(node, owner)}`,
     );
   }
-  deleteNode(tx, known.Node);
+  yield* deleteNode(tx, known.Node);
   return known;
 }
 
@@ -180,7 +186,7 @@ function withValidWeights(service: NodeService): NodeService {
   return isValid ? service : { ...service, Weights: DEFAULT_SERVICE.Weights };
 }
 
-export function putService(tx: WriteTx, node: string, given: NodeService): void {
+export function* putService(tx: WriteTx, node: string, given: NodeService): Steps {
   const owner = tx.tables.nodes.get(foldCase(node));
   if (owner === undefined) throw refused("Missing node registration");
   const error = validateServiceMeta(given);
@@ -195,6 +201,7 @@ export function putService(tx: WriteTx, node: string, given: NodeService): void 
     removeInstance(tx, known);
   }
   putInstance(tx, owner.Node, { ...service, CreateIndex: known?.Service.CreateIndex ?? tx.index });
+  yield;
 }
 
 function putInstance(tx: WriteTx, Node: string, service: NodeService): void {
@@ -205,13 +212,14 @@ function putInstance(tx: WriteTx, Node: string, service: NodeService): void {
 }
 
 /** Replaces the virtual IPs of linked services in all instances of a terminating gateway. */
-export function setGatewayAddresses(
+export function* setGatewayAddresses(
   tx: WriteTx,
   gateway: string,
   addresses: Readonly<Record<string, ServiceAddress>>,
-): void {
+): Steps {
   const instances = tx.tables.services.index("byName").values(joinKey(foldCase(gateway), ""));
   for (const { Node, Service } of instances) {
+    yield;
     const given = Object.entries(Service.TaggedAddresses ?? {});
     const others = Object.fromEntries(given.filter(([tag]) => !isGatewayVirtualIpTag(tag)));
     const updated = { ...Service, TaggedAddresses: { ...others, ...addresses } };
@@ -222,7 +230,7 @@ export function setGatewayAddresses(
   }
 }
 
-export function putCheck(tx: WriteTx, check: HealthCheck): void {
+export function* putCheck(tx: WriteTx, check: HealthCheck): Steps {
   const { tables } = tx;
   const node = tables.nodes.get(foldCase(check.Node));
   if (node === undefined) throw refused("Missing node registration");
@@ -243,7 +251,7 @@ export function putCheck(tx: WriteTx, check: HealthCheck): void {
   };
   const known = tables.checks.get(tables.checks.keyOf(record));
   const isUnchanged = known !== undefined && isSameCheck(known, record);
-  if (record.Status === "critical") destroySessionsOfCheck(tx, record.Node, record.CheckID);
+  if (record.Status === "critical") yield* destroySessionsOfCheck(tx, record.Node, record.CheckID);
   if (isUnchanged) {
     tx.bumpSilently(indexRow.checks);
     return;
@@ -256,36 +264,40 @@ export function putCheck(tx: WriteTx, check: HealthCheck): void {
     ModifyIndex: tx.index,
   });
   tx.bump(indexRow.checks);
-  bumpServicesOfCheck(tx, record);
+  yield* bumpServicesOfCheck(tx, record);
   // The check moved to another service. Consul does not bump the old one's rows, and its blocking
   // queries miss the change.
-  if (known !== undefined && known.ServiceID !== record.ServiceID) bumpServicesOfCheck(tx, known);
+  if (known !== undefined && known.ServiceID !== record.ServiceID) {
+    yield* bumpServicesOfCheck(tx, known);
+  }
 }
 
-export function deregister(local: WriteTx, request: DeregisterRequest): void {
+export function* deregister(local: WriteTx, request: DeregisterRequest): Steps {
   const tx = local.ofPeer(request.PeerName);
-  if (request.ServiceID !== "") deleteService(tx, request.Node, request.ServiceID);
-  else if (request.CheckID !== "") deleteCheck(tx, request.Node, request.CheckID);
-  else deleteNode(tx, request.Node);
-  if (deletesMisspelledInstance(tx)) throw refused(MISSING_SERVICE);
+  if (request.ServiceID !== "") yield* deleteService(tx, request.Node, request.ServiceID);
+  else if (request.CheckID !== "") yield* deleteCheck(tx, request.Node, request.CheckID);
+  else yield* deleteNode(tx, request.Node);
+  if (yield* deletesMisspelledInstance(tx)) throw refused(MISSING_SERVICE);
 }
 
-export function deleteNode(tx: WriteTx, name: string): void {
+export function* deleteNode(tx: WriteTx, name: string): Steps {
   const { tables } = tx;
   if (tables.nodes.get(foldCase(name)) === undefined) return;
   const prefix = joinKey(foldCase(name), "");
   for (const { Service } of tables.services.rows.values(prefix)) {
-    deleteService(tx, name, Service.ID);
+    yield* deleteService(tx, name, Service.ID);
   }
-  for (const { CheckID } of tables.checks.rows.values(prefix)) deleteCheck(tx, name, CheckID);
+  for (const { CheckID } of tables.checks.rows.values(prefix)) {
+    yield* deleteCheck(tx, name, CheckID);
+  }
   deleteCoordinatesOfNode(tx, name);
-  destroySessionsOfNode(tx, name);
+  yield* destroySessionsOfNode(tx, name);
   tx.remove(tables.nodes, foldCase(name));
   tx.bump(indexRow.nodes);
   tx.invalidate(dependency.node(foldCase(name)), dependency.nodeServices(foldCase(name)));
 }
 
-export function deleteService(tx: WriteTx, node: string, id: string): void {
+export function* deleteService(tx: WriteTx, node: string, id: string): Steps {
   const { tables } = tx;
   const key = joinKey(foldCase(node), foldCase(id));
   const record = tables.services.get(key);
@@ -293,11 +305,12 @@ export function deleteService(tx: WriteTx, node: string, id: string): void {
   for (const check of tables.checks
     .index("byInstance")
     .values(joinKey(foldCase(node), foldCase(id), ""))) {
-    deleteCheck(tx, node, check.CheckID);
+    yield* deleteCheck(tx, node, check.CheckID);
   }
   tx.bumpSilently(indexRow.checks);
   removeInstance(tx, record);
   releaseVirtualIp(tx, record.Service.Service, { deleted: record.Service });
+  yield;
 }
 
 /** Invalidates the list of services if a write adds or removes a name, a kind or a tag. */
@@ -326,15 +339,16 @@ function removeInstance(tx: WriteTx, record: ServiceRecord): void {
   }
 }
 
-export function deleteCheck(tx: WriteTx, node: string, id: string): void {
+export function* deleteCheck(tx: WriteTx, node: string, id: string): Steps {
   const { tables } = tx;
   const check = tx.remove(tables.checks, joinKey(foldCase(node), foldCase(id)));
   if (check === undefined) return;
   invalidateCheck(tx, check);
   tx.bump(indexRow.checks);
-  bumpServicesOfCheck(tx, check);
+  yield* bumpServicesOfCheck(tx, check);
   if (check.ServiceID === "") tx.bump(indexRow.services);
-  destroySessionsOfCheck(tx, check.Node, check.CheckID);
+  yield* destroySessionsOfCheck(tx, check.Node, check.CheckID);
+  yield;
 }
 
 /** Invalidates the reads that return this check. */
@@ -351,23 +365,24 @@ function invalidateCheck(tx: WriteTx, check: HealthCheck): void {
  * Raises the index of every service on a node. Health results contain the node and its checks, so a
  * change of these affects all its services.
  */
-function bumpServicesOfNode(tx: WriteTx, node: string): void {
+function* bumpServicesOfNode(tx: WriteTx, node: string): Steps {
   // Do this only once for each node in a command, because one command can change thousands of
   // checks. Services that the command adds later get its index anyway.
   if (tx.nodesWithBumpedServices.has(foldCase(node))) return;
   tx.nodesWithBumpedServices.add(foldCase(node));
-  for (const { Service } of tx.tables.services.rows.values(joinKey(foldCase(node), ""))) {
-    tx.bump(indexRow.service(Service.Service), indexRow.serviceKind(Service.Kind));
-  }
+  const instances = tx.tables.services.rows.values(joinKey(foldCase(node), ""));
+  yield* forEachInSteps(instances, ({ Service }) =>
+    tx.bump(indexRow.service(Service.Service), indexRow.serviceKind(Service.Kind)),
+  );
 }
 
 /**
  * Raises the index of the services that a check affects: its own service, or all services on the
  * node for a check of a node.
  */
-function bumpServicesOfCheck(tx: WriteTx, { Node, ServiceID }: HealthCheck): void {
+function* bumpServicesOfCheck(tx: WriteTx, { Node, ServiceID }: HealthCheck): Steps {
   if (ServiceID === "") {
-    bumpServicesOfNode(tx, Node);
+    yield* bumpServicesOfNode(tx, Node);
     return;
   }
   const instance = tx.tables.services.get(joinKey(foldCase(Node), foldCase(ServiceID)));

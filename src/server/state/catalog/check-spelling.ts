@@ -3,6 +3,7 @@
  * such an instance: it looks the instance up again for the events of the check, and aborts the
  * command (agent/consul/state/catalog_events.go).
  */
+import { forEachInSteps, type Steps } from "../../../collections/index.ts";
 import type { Command, HealthCheck } from "../../../model/index.ts";
 import { foldCase, joinKey } from "../keys.ts";
 import type { ReadView } from "../read-view.ts";
@@ -15,32 +16,37 @@ export const MISSING_SERVICE = "Missing service registration";
  * Returns whether Consul aborts the changes of `tx`. Version 1.8, beside which there is no system
  * metadata, has no events.
  */
-export function deletesMisspelledInstance(tx: WriteTx): boolean {
+export function* deletesMisspelledInstance(tx: WriteTx): Steps<boolean> {
   const { nodes, services, checks } = tx.tables;
   if (tx.local.tables.systemMetadata.size === 0) return false;
   if (!tx.changes.some(({ table, next }) => table === services && next === undefined)) return false;
-  const instances = recordsBefore<ServiceRecord>(tx, services);
+  const instances = yield* recordsBefore<ServiceRecord>(tx, services);
   // After a change of a node or of the node's own checks, Consul creates its events from the
   // remaining instances. It does not look the deleted instance up then, and so does not abort.
   const changedNodes = new Set(
-    [...recordsBefore(tx, nodes)].flatMap(([key, node]) => ((node ?? nodes.get(key)) ? [key] : [])),
+    [...(yield* recordsBefore(tx, nodes))].flatMap(([key, node]) =>
+      (node ?? nodes.get(key)) ? [key] : [],
+    ),
   );
   const misspelled: HealthCheck[] = [];
-  for (const [key, before] of recordsBefore<HealthCheck>(tx, checks)) {
+  yield* forEachInSteps(yield* recordsBefore<HealthCheck>(tx, checks), ([key, before]) => {
     const ofNode = [before, checks.get(key)].find((check) => check?.ServiceID === "");
     if (ofNode !== undefined) changedNodes.add(foldCase(ofNode.Node));
-    if (before === undefined) continue;
+    if (before === undefined) return;
     const instanceKey = joinKey(foldCase(before.Node), foldCase(before.ServiceID));
     const deleted = services.get(instanceKey) ? undefined : instances.get(instanceKey);
     if (deleted !== undefined && deleted.Service.ID !== before.ServiceID) misspelled.push(before);
-  }
+  });
   return misspelled.some(({ Node }) => !changedNodes.has(foldCase(Node)));
 }
 
 /** Returns the records of a table that the command has changed, as they were before it. */
-function recordsBefore<R>(tx: WriteTx, table: object): ReadonlyMap<string, R | undefined> {
-  const changes = tx.changes.filter((change) => change.table === table);
-  return new Map(changes.toReversed().map(({ key, previous }) => [key, previous as R | undefined]));
+function* recordsBefore<R>(tx: WriteTx, table: object): Steps<ReadonlyMap<string, R | undefined>> {
+  const records = new Map<string, R | undefined>();
+  yield* forEachInSteps(tx.changes, ({ table: changed, key, previous }) => {
+    if (changed === table && !records.has(key)) records.set(key, previous as R | undefined);
+  });
+  return records;
 }
 
 /**

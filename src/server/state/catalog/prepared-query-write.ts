@@ -2,6 +2,7 @@
  * Log command 7 PreparedQuery, and the deletion of queries with their session (Consul:
  * agent/consul/state/prepared_query.go).
  */
+import { forEachInSteps, type Steps } from "../../../collections/index.ts";
 import { refused } from "../../../errors/index.ts";
 import {
   validateUuidPrefix,
@@ -82,9 +83,9 @@ function deleteQuery(tx: WriteTx, id: string): void {
   if (tx.remove(tx.tables.preparedQueries, foldCase(id)) !== undefined) invalidateQuery(tx, id);
 }
 
-export function deleteQueriesOfSession(tx: WriteTx, session: string): void {
+export function* deleteQueriesOfSession(tx: WriteTx, session: string): Steps {
   const queries = tx.tables.preparedQueries.index("bySession").values(joinKey(session, ""));
-  for (const { ID } of queries) deleteQuery(tx, ID);
+  yield* forEachInSteps(queries, ({ ID }) => deleteQuery(tx, ID));
 }
 
 function invalidateQuery(tx: WriteTx, id: string): void {

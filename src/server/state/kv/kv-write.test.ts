@@ -129,12 +129,12 @@ test("destroying a session returns the lock delay of its locks, one minute at mo
   apply(kvs("lock", "unlocked", { Session: A }));
   apply(kvs("unlock", "unlocked", { Session: A }));
   expect(apply(session("destroy", { ID: A }))).toMatchObject({
-    effects: { lockDelays: [{ key: "locked", delayNs: 15e9 }], destroyedSessions: [A] },
+    effects: { lockDelays: new Map([["locked", 15e9]]), destroyedSessions: [A] },
   });
   apply(session("create", { ID: A, Node: "n", LockDelay: 3600e9 }));
   apply(kvs("lock", "locked", { Session: A }));
   expect(apply(session("destroy", { ID: A }))).toMatchObject({
-    effects: { lockDelays: [{ key: "locked", delayNs: 60e9 }] },
+    effects: { lockDelays: new Map([["locked", 60e9]]) },
   });
 });
 

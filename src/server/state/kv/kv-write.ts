@@ -1,4 +1,5 @@
 /** Log commands 2 KVS and 5 Tombstone (Consul: agent/consul/state/kvs.go), and 120 ExpireKeys. */
+import { forEachInSteps, ITEMS_PER_STEP, type Steps } from "../../../collections/index.ts";
 import { refused } from "../../../errors/index.ts";
 import { compareKeys } from "../../../go/index.ts";
 import {
@@ -22,7 +23,7 @@ const EMPTY = new Uint8Array();
  *
  * @returns false if the condition of the operation was not met
  */
-export function applyKvs(tx: WriteTx, { Op, DirEnt }: KvsRequest): boolean {
+export function* applyKvs(tx: WriteTx, { Op, DirEnt }: KvsRequest): Steps<boolean> {
   const known = tx.tables.kv.get(DirEnt.Key);
   switch (Op) {
     case "set":
@@ -41,7 +42,7 @@ export function applyKvs(tx: WriteTx, { Op, DirEnt }: KvsRequest): boolean {
       deleteKey(tx, DirEnt.Key);
       return true;
     case "delete-tree":
-      deleteTree(tx, DirEnt.Key);
+      yield* deleteTree(tx, DirEnt.Key);
       return true;
     case "lock":
       return lock(tx, DirEnt, known);
@@ -109,11 +110,11 @@ export function deleteKey(tx: WriteTx, key: string): void {
   putTombstone(tx, key);
 }
 
-function deleteTree(tx: WriteTx, prefix: string): void {
-  const entries = tx.tables.kv.rows.values(prefix);
+function* deleteTree(tx: WriteTx, prefix: string): Steps {
+  const entries = yield* tx.tables.kv.rows.valuesInSteps(prefix);
   if (entries.length === 0) return;
-  tx.removeAll(tx.tables.kv, entries);
-  for (const { Key } of entries) tx.invalidateKey(Key);
+  yield* tx.removeAll(tx.tables.kv, entries);
+  yield* forEachInSteps(entries, ({ Key }) => tx.invalidateKey(Key));
   tx.bump(indexRow.kv);
   if (prefix !== "") putTombstone(tx, prefix);
 }
@@ -180,7 +181,7 @@ function putTombstone(tx: WriteTx, key: string): void {
  * Deletes the tombstones up to an index. The index of a prefix can decrease then, unless they are
  * reaped early.
  */
-export function reapTombstones(tx: WriteTx, { Op, ReapIndex, IsEarly }: TombstoneRequest): void {
+export function* reapTombstones(tx: WriteTx, { Op, ReapIndex, IsEarly }: TombstoneRequest): Steps {
   if ((Op as string) !== "reap") {
     throw refused(`Invalid Tombstone operation '${Op}'`);
   }
@@ -188,8 +189,8 @@ export function reapTombstones(tx: WriteTx, { Op, ReapIndex, IsEarly }: Tombston
   const reaped: TombstoneRecord[] = [];
   for (const tombstone of tombstones.queue) {
     if (tombstone.Index > ReapIndex) break;
-    reaped.push(tombstone);
+    if (reaped.push(tombstone) % ITEMS_PER_STEP === 0) yield;
   }
-  tx.removeAll(tombstones, reaped);
+  yield* tx.removeAll(tombstones, reaped);
   if (IsEarly === true) recordEarlyReaping(tx.tables, reaped.at(-1)?.Index ?? 0);
 }

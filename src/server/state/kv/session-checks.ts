@@ -3,6 +3,7 @@
  * the name in `Definition.SessionName`. Servers set their status in the command that creates or
  * deletes the session.
  */
+import type { Steps } from "../../../collections/index.ts";
 import type { HealthCheck, Session } from "../../../model/index.ts";
 import { putCheck } from "../catalog/catalog-write.ts";
 import { foldCase, joinKey } from "../keys.ts";
@@ -15,7 +16,7 @@ const SHOWN_ID_CHARS = 8;
  * Runs after a command. A check that becomes critical can delete other sessions, whose checks
  * follow.
  */
-export function updateSessionChecks(tx: WriteTx): void {
+export function* updateSessionChecks(tx: WriteTx): Steps {
   const { sessions, checks } = tx.tables;
   if (checks.index("bySession").size === 0) return;
   // A command can end thousands of sessions with one name, which has thousands of checks: they are
@@ -35,7 +36,9 @@ export function updateSessionChecks(tx: WriteTx): void {
     // The whole ID is a secret, and reading a check needs no permission for sessions.
     const Output = `Session '${session.ID.slice(0, SHOWN_ID_CHARS)}...' ${state}`;
     for (const check of takeChecksOf(session)) {
-      putCheck(tx, { ...check, Status, Output });
+      yield* putCheck(tx, { ...check, Status, Output });
+      yield;
     }
+    yield;
   }
 }

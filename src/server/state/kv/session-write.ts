@@ -2,6 +2,7 @@
  * Log command 3 Session, and the invalidation of sessions when their node is deregistered or one of
  * their checks is deregistered or critical (Consul: agent/consul/state/session.go).
  */
+import type { Steps } from "../../../collections/index.ts";
 import { refused } from "../../../errors/index.ts";
 import type { DirEntry, SessionRequest } from "../../../model/index.ts";
 import { foldCase, joinKey, shortNodeKeyOf } from "../keys.ts";
@@ -19,12 +20,12 @@ const LOCK_DELAY_MAX_NS = 60e9;
  *
  * @returns the session's ID; null for a destroy
  */
-export function applySession(tx: WriteTx, request: SessionRequest): string | null {
+export function* applySession(tx: WriteTx, request: SessionRequest): Steps<string | null> {
   switch (request.Op) {
     case "create":
       return createSession(tx, request);
     case "destroy":
-      destroySession(tx, request.Session.ID);
+      yield* destroySession(tx, request.Session.ID);
       return null;
     default:
       // A newer server can have logged an operation that the type does not have.
@@ -64,22 +65,21 @@ function createSession(tx: WriteTx, { Session: session }: SessionRequest): strin
   return session.ID;
 }
 
-function destroySession(tx: WriteTx, given: string): void {
+function* destroySession(tx: WriteTx, given: string): Steps {
   const id = foldCase(given);
   const session = tx.tables.sessions.get(id);
   if (session === undefined) return;
   deleteSession(tx, id);
-  deleteQueriesOfSession(tx, id);
-  const lockedKeys = tx.tables.kv.index("bySession").values(joinKey(id, ""));
+  yield* deleteQueriesOfSession(tx, id);
+  yield;
+
+  const lockedKeys = yield* tx.tables.kv.index("bySession").valuesInSteps(joinKey(id, ""));
+  const delayNs = Math.min(session.LockDelay, LOCK_DELAY_MAX_NS);
   for (const entry of lockedKeys) {
-    if (session.LockDelay > 0) {
-      tx.lockDelays.push({
-        key: entry.Key,
-        delayNs: Math.min(session.LockDelay, LOCK_DELAY_MAX_NS),
-      });
-    }
+    if (delayNs > 0) tx.lockDelays.set(entry.Key, delayNs);
     if (session.Behavior === "delete") deleteKey(tx, entry.Key);
     else releaseLock(tx, entry);
+    yield;
   }
 }
 
@@ -98,14 +98,14 @@ function releaseLock(tx: WriteTx, entry: DirEntry): void {
   tx.invalidateKey(entry.Key);
 }
 
-export function destroySessionsOfCheck(tx: WriteTx, node: string, check: string): void {
+export function* destroySessionsOfCheck(tx: WriteTx, node: string, check: string): Steps {
   const linked = tx.tables.sessions
     .index("byCheck")
     .values(joinKey(shortNodeKeyOf(node), foldCase(check), ""));
-  for (const session of linked) destroySession(tx, session.ID);
+  for (const session of linked) yield* destroySession(tx, session.ID);
 }
 
-export function destroySessionsOfNode(tx: WriteTx, node: string): void {
+export function* destroySessionsOfNode(tx: WriteTx, node: string): Steps {
   const bound = tx.tables.sessions.index("byNode").values(joinKey(foldCase(node), ""));
-  for (const session of bound) destroySession(tx, session.ID);
+  for (const session of bound) yield* destroySession(tx, session.ID);
 }

@@ -2,6 +2,7 @@
  * Log commands 22 ConfigEntry and 30 FederationState (Consul: agent/consul/state/config_entry.go,
  * federation_state.go).
  */
+import type { Steps } from "../../../collections/index.ts";
 import { requireValidForConsul } from "../../../connect/config-entries/index.ts";
 import { globalProtocolOf } from "../../../connect/discovery-chain/index.ts";
 import { withCreateTimes } from "../../../connect/intentions/index.ts";
@@ -34,7 +35,7 @@ const OPS = ["upsert", "upsert-cas", "upsert-with-status-cas", "delete", "delete
  *
  * @returns whether it was applied; null for `delete`
  */
-export function applyConfigEntry(tx: WriteTx, request: OpaqueRecord): boolean | null {
+export function* applyConfigEntry(tx: WriteTx, request: OpaqueRecord): Steps<boolean | null> {
   const entry = getRecord(request, "Entry");
   const table = tx.tables.configEntries;
   const op = getText(request, "Op");
@@ -48,7 +49,7 @@ export function applyConfigEntry(tx: WriteTx, request: OpaqueRecord): boolean | 
   }
   if (op.startsWith("delete")) {
     if (known !== undefined) {
-      requireValidChange(tx, request);
+      yield* requireValidChange(tx, request);
       deleteConfigEntry(tx, known);
     }
     return op === "delete" ? null : known !== undefined;
@@ -58,9 +59,9 @@ export function applyConfigEntry(tx: WriteTx, request: OpaqueRecord): boolean | 
   if (getText(entry, "Name") === "") {
     throw refused("failed inserting config entry: object missing primary index");
   }
-  requireValidChange(tx, request);
+  yield* requireValidChange(tx, request);
   const keepsStatus = CONTROLLED_KINDS.has(kind) && op !== "upsert-with-status-cas";
-  putConfigEntry(
+  yield* putConfigEntry(
     tx,
     keepsStatus ? { ...entry, Status: known?.["Status"] ?? { Conditions: null } } : entry,
   );
@@ -108,10 +109,10 @@ function overStored(tx: WriteTx, entry: OpaqueRecord): OpaqueRecord {
 }
 
 /** Stores an entry, and updates what follows from it. Does not validate it. */
-export function putConfigEntry(tx: WriteTx, entry: OpaqueRecord): void {
+export function* putConfigEntry(tx: WriteTx, entry: OpaqueRecord): Steps {
   if (GATEWAY_KINDS.has(getText(entry, "Kind"))) tx.bump(indexRow.gatewayServices);
   const addresses = assignVirtualIpsOfEntry(tx, entry);
-  if (addresses !== undefined) setGatewayAddresses(tx, getText(entry, "Name"), addresses);
+  if (addresses !== undefined) yield* setGatewayAddresses(tx, getText(entry, "Name"), addresses);
   tx.putOpaque("configEntries", withProtocol(overStored(tx, entry)));
 }
 
@@ -128,7 +129,7 @@ export function deleteConfigEntry(tx: WriteTx, entry: OpaqueRecord): void {
  * proposes such commands. A Rollcall leader validates before it proposes, with pauses, and shows
  * this by a request without a datacenter. The requests of Consul's controllers have none either.
  */
-function requireValidChange(tx: WriteTx, request: OpaqueRecord): void {
+function* requireValidChange(tx: WriteTx, request: OpaqueRecord): Steps {
   const entry = getRecord(request, "Entry");
   const kind = getText(entry, "Kind");
   const isOfController = CONTROLLED_KINDS.has(kind) || kind === "bound-api-gateway";
@@ -140,7 +141,7 @@ function requireValidChange(tx: WriteTx, request: OpaqueRecord): void {
       : decodeStoredEntry(asValidated(entry));
     const change = { kind, name: getText(entry, "Name"), next };
     const entries = new ReadView(tx.tables).configEntries.withoutDerived();
-    Array.from(requireValidForConsul(entries, change));
+    yield* requireValidForConsul(entries, change);
   } catch (error) {
     // Consul can read entries that this version cannot, such as those with integers above 2^53.
     if (!(error instanceof RollcallError) || error.code !== "wire/malformed") throw error;

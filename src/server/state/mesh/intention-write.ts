@@ -2,6 +2,7 @@
  * Log command 12 Intention: changes one source of a `service-intentions` entry (Consul:
  * agent/consul/state/intention.go).
  */
+import type { Steps } from "../../../collections/index.ts";
 import { mutateIntentions } from "../../../connect/intentions/index.ts";
 import { refused } from "../../../errors/index.ts";
 import { configEntryHash, IntentionMutation, type OpaqueRecord } from "../../../model/index.ts";
@@ -15,10 +16,10 @@ import type { WriteTx } from "../write-tx.ts";
 
 const decodeMutation = recordDecoder(IntentionMutation);
 
-export function applyIntention(tx: WriteTx, request: OpaqueRecord): null {
+export function* applyIntention(tx: WriteTx, request: OpaqueRecord): Steps<null> {
   const { intentions } = new ReadView(tx.tables);
   if ((request["Mutation"] ?? null) === null) {
-    applyLegacyIntention(tx, request, intentions.origin);
+    yield* applyLegacyIntention(tx, request, intentions.origin);
     return null;
   }
   if (intentions.origin === "legacy") {
@@ -35,6 +36,6 @@ export function applyIntention(tx: WriteTx, request: OpaqueRecord): null {
     { ...entry, Hash: configEntryHash(entry) },
     { isValidated: false },
   );
-  applyConfigEntry(tx, body as OpaqueRecord);
+  yield* applyConfigEntry(tx, body as OpaqueRecord);
   return null;
 }

@@ -2,6 +2,7 @@
  * Writes of the intentions table of Consul 1.8: log command 12 without a mutation, and the
  * operations of transactions.
  */
+import type { Steps } from "../../../collections/index.ts";
 import { refused } from "../../../errors/index.ts";
 import {
   legacyIntentionText,
@@ -18,15 +19,15 @@ import type { WriteTx } from "../write-tx.ts";
 
 const OPS: ReadonlySet<string> = new Set(["create", "update", "delete"]);
 
-export function applyLegacyIntention(
+export function* applyLegacyIntention(
   tx: WriteTx,
   request: OpaqueRecord,
   origin: IntentionOrigin,
-): void {
+): Steps {
   const op = getText(request, "Op");
   if (op === "delete-all") {
     const table = tx.tables.intentions;
-    tx.removeAll(table, table.rows.values());
+    yield* tx.removeAll(table, table.rows.values());
     tx.bump(indexRow.intentions, indexRow.configEntries);
     putSystemMetadata(tx, SYSTEM_METADATA.intentionFormat, "config-entry");
     return;

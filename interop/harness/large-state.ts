@@ -22,6 +22,8 @@ import { http } from "./http.ts";
 export interface LargeState {
   /** A multiple of 100. */
   readonly keyCount: number;
+  /** A multiple of 10. Default: a tenth of the keys. */
+  readonly instanceCount?: number;
   /** Default: one service for each 100 instances. With 1, all instances belong to `service-0`. */
   readonly serviceCount?: number;
 }
@@ -40,16 +42,17 @@ export const keyAt = (at: number): string => `app/${pad(Math.floor(at / 1000), 3
 
 /** Returns the path of an archive. It is generated once for each version of this file. */
 export async function generateLargeState(state: LargeState): Promise<string> {
-  const { keyCount, serviceCount = Math.ceil(keyCount / 1000) } = state;
+  const { keyCount, instanceCount = keyCount / 10 } = state;
+  const { serviceCount = Math.ceil(instanceCount / 100) } = state;
   const source = await readFile(import.meta.filename);
   const version = createHash("sha256").update(source).digest("hex").slice(0, 8);
-  const path = join(DIRECTORY, `${keyCount}-${serviceCount}-${version}.snap`);
+  const path = join(DIRECTORY, `${keyCount}-${instanceCount}-${serviceCount}-${version}.snap`);
   if (existsSync(path)) return path;
 
   const into = new MsgpackWriter();
   const codec = codecOf(any);
   codec.write(into, { LastIndex: INDEX });
-  for (const [type, record] of recordsOf({ keyCount, serviceCount })) {
+  for (const [type, record] of recordsOf({ keyCount, instanceCount, serviceCount })) {
     into.byte(type);
     codec.write(into, record);
   }
@@ -90,8 +93,12 @@ export async function restoreLargeState(
 
 type TypedRecord = readonly [type: number, record: AnyValue];
 
-function* recordsOf({ keyCount, serviceCount }: Required<LargeState>): Generator<TypedRecord> {
-  for (let at = 0; at < keyCount / 100; at += 1) yield* recordsOfNode(at, serviceCount);
+function* recordsOf({
+  keyCount,
+  instanceCount,
+  serviceCount,
+}: Required<LargeState>): Generator<TypedRecord> {
+  for (let at = 0; at < instanceCount / 10; at += 1) yield* recordsOfNode(at, serviceCount);
   for (let at = 0; at < keyCount; at += 1) {
     yield [TYPE.key, { Key: keyAt(at), Value: pad(at, 32), ...INDEXES }];
   }

@@ -73,6 +73,7 @@ const ROWS = [
   { name: "consul-1.8", files: ["interop/consul-1.8/"] },
   { name: "docs", files: ["interop/docs/"] },
   { name: "hosts", files: ["interop/hosts/"] },
+  { name: "large-reads", files: ["interop/large-state/reads"] },
   { name: "packaging", files: ["interop/packaging/"] },
   ...PLATFORMS.map((name) => ({ name: `platforms-${name}`, files: [platformFiles(name)] })),
   { name: "platforms-other", files: [platformFiles("")], except: PLATFORMS.map(platformFiles) },

@@ -184,7 +184,6 @@ class StoreWithoutSnapshotIndexes extends ObservedStore {
 
 /** A faulty store that does not wake blocking queries when a tree is deleted. */
 class StoreWithoutTreeWakeups extends ObservedStore {
-  readonly #wrapped = new WeakSet<object>();
   #isDeletingTree = false;
 
   override *applyInSteps(index: number, command: Command): Steps<ApplyResult> {
@@ -194,16 +193,15 @@ class StoreWithoutTreeWakeups extends ObservedStore {
     return result;
   }
 
-  override read<T extends object>(
-    ...call: Parameters<typeof Store.prototype.read<T>>
+  override addResult<T extends object>(
+    ...call: Parameters<typeof Store.prototype.addResult<T>>
   ): CachedResult<T> {
-    const result = super.read<T>(...call);
-    if (!this.#wrapped.has(result)) this.#ignoreTreeDeletes(result);
+    const result = super.addResult<T>(...call);
+    this.#ignoreTreeDeletes(result);
     return result;
   }
 
   #ignoreTreeDeletes<T extends object>(result: CachedResult<T>): void {
-    this.#wrapped.add(result);
     const wrapped = new Map<ResultWaiter, ResultWaiter>();
     const add = result.addWaiter.bind(result);
     const remove = result.removeWaiter.bind(result);

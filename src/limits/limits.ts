@@ -107,7 +107,7 @@ export const LIMITS = {
     unit: "steps",
     code: "request/too-large",
     reason:
-      "The work of one filter expression on all records, counted in comparisons and in steps of regular expressions. It takes about 200 ms. The expression itself can have 65,536 characters.",
+      "The work of one filter expression on all records, counted in comparisons and in steps of regular expressions. It takes about 200 ms. A server reads a long list in portions of some thousand records, and the limit then applies to each portion. The expression itself can have 65,536 characters.",
   },
   acl_rules_size: {
     value: 2 * MIB,

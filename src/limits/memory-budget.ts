@@ -49,6 +49,8 @@ const RAFT_MIN_BYTES = 160 * 1024 * 1024;
  * together with its encoding, but never three.
  */
 const VALUE_SHARE = 0.35;
+/** Measuring all items of a longer list would block the event loop. */
+const MEASURED_ITEMS_MAX = 8192;
 /**
  * Accounts that cannot be evicted may use this share of a pool, so that they cannot keep new
  * connections out.
@@ -224,7 +226,8 @@ class MemoryPool extends Ledger {
   }
 
   measure(value: object): number {
-    const sizeBytes = this.#measured.get(value) ?? memoryUpTo(value, this.valueBytes);
+    const sizeBytes =
+      this.#measured.get(value) ?? memoryUpTo(value, this.valueBytes, MEASURED_ITEMS_MAX);
     this.#measured.set(value, sizeBytes);
     return sizeBytes;
   }

@@ -18,15 +18,19 @@ const DIGIT_NINE = 0x39;
 /**
  * Returns the approximate memory of a deep copy of a value, in bytes. Stops as soon as it exceeds
  * `maxBytes`.
+ *
+ * @param itemsMax a longer list is estimated from this many evenly spaced items
  */
-export function memoryUpTo(value: unknown, maxBytes: number): number {
+export function memoryUpTo(value: unknown, maxBytes: number, itemsMax?: number): number {
   if (typeof value === "string") return VALUE_BYTES + CHAR_BYTES * value.length;
   if (typeof value !== "object" || value === null) return VALUE_BYTES;
   if (value instanceof Uint8Array) return OBJECT_BYTES + value.length;
   let sizeBytes = OBJECT_BYTES;
   if (Array.isArray(value)) {
-    for (const item of value) {
-      sizeBytes += memoryUpTo(item, maxBytes - sizeBytes);
+    const stride = itemsMax === undefined ? 1 : Math.ceil(value.length / itemsMax);
+    for (let at = 0; at < value.length; at += stride) {
+      const item: unknown = value[at];
+      sizeBytes += stride * memoryUpTo(item, maxBytes - sizeBytes, itemsMax);
       if (sizeBytes > maxBytes) break;
     }
     return sizeBytes;
@@ -37,7 +41,7 @@ export function memoryUpTo(value: unknown, maxBytes: number): number {
     const item = (value as Record<string, unknown>)[key];
     if (isTable) sizeBytes += TABLE_ENTRY_BYTES;
     if (key.charCodeAt(0) <= DIGIT_NINE) sizeBytes += TABLE_BYTES + TABLE_ENTRY_BYTES;
-    sizeBytes += CHAR_BYTES * key.length + memoryUpTo(item, maxBytes - sizeBytes);
+    sizeBytes += CHAR_BYTES * key.length + memoryUpTo(item, maxBytes - sizeBytes, itemsMax);
     if (sizeBytes > maxBytes) break;
   }
   return sizeBytes;

@@ -6,6 +6,7 @@ export { malformed, MsgpackReader, TruncatedError } from "./msgpack-reader.ts";
 export { numbered, specialize, type GeneratedCode } from "./specialize.ts";
 export { ByteArena, dataViewOf, viewOf } from "./byte-arena.ts";
 export { MsgpackWriter } from "./msgpack-writer.ts";
+export { decodeLargeMessage, encodeLargeMessage } from "./large-messages.ts";
 export { ZERO_TIME } from "./go-time.ts";
 export type { GoTime } from "./go-time.ts";
 export { decodeGoText, encodeGoText } from "./go-text.ts";

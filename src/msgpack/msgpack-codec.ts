@@ -101,8 +101,10 @@ const COMPILERS: { readonly [K in Schema["kind"]]: (schema: Of<K>) => ValueCodec
     ),
   any: () => valueCodec<AnyValue>(null, readAny, writeAny),
   list: ({ of }) => listCodec(compile(of)),
-  repeated: ({ of }) =>
-    repeatedListCodec(compile(of) as ValueCodec<readonly unknown[]>) as ValueCodec<never>,
+  repeated: ({ of }) => {
+    const item = compile(of.of);
+    return repeatedListCodec(listCodec(item), item) as ValueCodec<never>;
+  },
   map: ({ of }) => mapCodec(compile(of)),
   nullable: ({ of }) => nullableCodec(compile(of)),
   omitEmpty: ({ of }) => compile(of) as ValueCodec<never>,

@@ -93,6 +93,8 @@ export class MsgpackReader {
    * consume the value.
    */
   onUnknownField: ((name: string, from: MsgpackReader) => void) | undefined;
+  /** Takes the place of the codec for each list of the kind `repeated` (large-messages.ts). */
+  takeList: ((readItem: (from: MsgpackReader) => unknown) => readonly unknown[]) | undefined;
   readonly #end: number;
   readonly #arena: ByteArena | undefined;
   #elementsLeft: number;

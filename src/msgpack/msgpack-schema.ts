@@ -30,7 +30,7 @@ export type Schema =
    * A list that is encoded and decoded once for several messages (repeated-list.ts). `ValueOf` does
    * not support it.
    */
-  | Readonly<{ kind: "repeated"; of: Schema }>
+  | Readonly<{ kind: "repeated"; of: Readonly<{ kind: "list"; of: Schema }> }>
   /** A nil or a missing field decodes to `nil`. */
   | Readonly<{ kind: "withNilValue"; of: Schema; nil: unknown }>
   /**

@@ -33,6 +33,10 @@ export class MsgpackWriter {
    * would keep the previous values.
    */
   omitsZeros = false;
+  /** Takes the place of the codec for each list of the kind `repeated` (large-messages.ts). */
+  deferList:
+    | ((items: readonly unknown[], writeItem: (into: MsgpackWriter, item: unknown) => void) => void)
+    | undefined;
   readonly #extended: boolean;
   readonly #maxBytes: number;
   readonly #tooLarge: () => Error;

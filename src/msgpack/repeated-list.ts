@@ -22,7 +22,10 @@ interface EncodedList {
 }
 
 /** Lists must not change after they were written or read. */
-export function repeatedListCodec({ zero, read, write }: ValueCodec<List>): ValueCodec<List> {
+export function repeatedListCodec(
+  { zero, read, write }: ValueCodec<List>,
+  item: ValueCodec<unknown>,
+): ValueCodec<List> {
   // The last list that was read, with its bytes. The reference is weak, so that the next full
   // garbage collection frees both.
   let lastRead: WeakRef<EncodedList> | undefined;
@@ -37,6 +40,7 @@ export function repeatedListCodec({ zero, read, write }: ValueCodec<List>): Valu
   return {
     zero,
     read: (from) => {
+      if (from.takeList !== undefined) return from.takeList(item.read);
       const { bytes, offset } = from;
       const last = lastRead?.deref();
       // Comparing the start is enough, because no msgpack value is a prefix of another one.
@@ -51,6 +55,7 @@ export function repeatedListCodec({ zero, read, write }: ValueCodec<List>): Valu
       return list;
     },
     write: (into, list) => {
+      if (into.deferList !== undefined) return into.deferList(list, item.write);
       const { lengthBytes: start, omitsZeros } = into;
       const last = written.get(list)?.deref();
       if (last?.omitsZeros === omitsZeros) return into.bytes(last.bytes);

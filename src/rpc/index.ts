@@ -94,7 +94,7 @@ export { FeedEncoder, type ServiceState } from "./feeds/feed-events.ts";
 export {
   missingMeta,
   missingTag,
-  selectInstances,
+  selectInstancesInSteps,
   selectsByContent,
 } from "./feeds/select-instances.ts";
 export { deflateMessage } from "./feeds/deflated-events.ts";

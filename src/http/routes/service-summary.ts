@@ -1,5 +1,12 @@
 /** `/v1/internal/ui/services`: each service with the numbers of its instances and checks. */
-import { groupBy } from "../../collections/index.ts";
+import {
+  forEachInSteps,
+  getOrCreate,
+  groupBy,
+  runInPortions,
+  runPortion,
+  type Steps,
+} from "../../collections/index.ts";
 import {
   bool,
   COMMON_MEANINGS,
@@ -23,7 +30,7 @@ import {
 } from "../query-options.ts";
 import { indexHeaders, read } from "../read.ts";
 import type { HttpRequest } from "../request.ts";
-import { cachedJsonBody, jsonBody, respond, type HttpResponse } from "../response.ts";
+import { cachedJsonBody, respond, type HttpResponse, type Pause } from "../response.ts";
 import { defineRoute } from "../route.ts";
 
 const ServiceSummary = struct(
@@ -88,27 +95,39 @@ const EXTERNAL_SOURCE = "external-source";
 
 type Instances = readonly CheckServiceNode[];
 
-const legacyBody = cachedJsonBody(SUMMARIES, (dump: ServiceDump) => [
-  ...summarizeLike18(dump.Nodes),
-  ...summarizeImported(dump),
-]);
-const withoutGatewaysBody = cachedJsonBody(SUMMARIES, (dump: ServiceDump) => [
-  ...summarize(dump.Nodes, []),
-  ...summarizeImported(dump),
-]);
-const withGatewaysBody = jsonBody(SUMMARIES);
+const summariesBody = cachedJsonBody(
+  SUMMARIES,
+  (summaries: readonly ServiceSummary[]) => summaries,
+);
+/** The summaries that depend on nothing but a dump. */
+const cachedSummaries = new WeakMap<
+  ServiceDump,
+  Readonly<{ isLegacy: boolean; summaries: ServiceSummary[] }>
+>();
 
 async function listServices(request: HttpRequest): Promise<HttpResponse> {
   const options = catalogOptions(request);
   const { value, meta } = await read(request, "Internal.ServiceDump", options);
-  const headers = indexHeaders(meta);
-  if (!request.follows("mesh of a service")) return respond(legacyBody(value), headers);
-  const links = await readLinks(request, options, value.Nodes);
-  const body =
-    links.length === 0
-      ? withoutGatewaysBody(value)
-      : withGatewaysBody([...summarize(value.Nodes, links), ...summarizeImported(value)]);
-  return respond(body, headers);
+  const isLegacy = !request.follows("mesh of a service");
+  const links = isLegacy ? [] : await readLinks(request, options, value.Nodes);
+
+  const findCached = (): ServiceSummary[] | undefined => {
+    const cached = links.length === 0 ? cachedSummaries.get(value) : undefined;
+    return cached?.isLegacy === isLegacy ? cached.summaries : undefined;
+  };
+  function* summarizeAll(): Steps<ServiceSummary[]> {
+    const local = yield* isLegacy ? summarizeLike18(value.Nodes) : summarize(value.Nodes, links);
+    const summaries = [...local, ...(yield* summarizeImported(value))];
+    if (links.length === 0) cachedSummaries.set(value, { isLegacy, summaries });
+    return summaries;
+  }
+  const inPortions = async (pause: Pause) =>
+    findCached() ?? (await runInPortions(summarizeAll(), pause));
+  const summaries =
+    findCached() ??
+    runPortion(summarizeAll())?.value ??
+    (await request.encodeLarge(inPortions, value));
+  return respond(summariesBody(summaries), indexHeaders(meta));
 }
 
 /** Returns the services of all gateways that have instances. */
@@ -127,53 +146,74 @@ async function readLinks(
 }
 
 /** Returns a summary of each service, including the services that have only proxies. */
-function summarize(instances: Instances, links: readonly GatewayService[]): ServiceSummary[] {
-  const byName = groupBy(instances, ({ Service }) => Service.Service);
+function* summarize(
+  instances: Instances,
+  links: readonly GatewayService[],
+): Steps<ServiceSummary[]> {
+  const byName = yield* groupByName(instances);
   const proxiesOf = groupBy(
     instances.filter(({ Service }) => Service.Kind === "connect-proxy"),
     ({ Service }) => Service.Proxy.DestinationServiceName,
   );
   const linksOf = groupBy(links, ({ Gateway }) => Gateway.Name);
   const linked = new Set(links.map(({ Service }) => Service.Name));
-  return [...new Set([...byName.keys(), ...proxiesOf.keys()])].toSorted().map((name) => {
+
+  const summaries: ServiceSummary[] = [];
+  for (const name of [...new Set([...byName.keys(), ...proxiesOf.keys()])].toSorted()) {
     const own = byName.get(name) ?? [];
     const proxies = proxiesOf.get(name) ?? [];
-    const statuses = new Map(
-      [...own, ...proxies].flatMap(({ Checks }) =>
-        (Checks ?? []).map(({ Node, CheckID, Status }) => [`${Node}\0${CheckID}`, Status] as const),
-      ),
-    );
-    return {
+    const statuses = new Map<string, string>();
+    yield* forEachInSteps([...own, ...proxies], ({ Checks }) => {
+      for (const { Node, CheckID, Status } of Checks ?? []) {
+        statuses.set(`${Node}\0${CheckID}`, Status);
+      }
+    });
+    summaries.push({
       ...summaryOf(name, own, [...statuses.values()]),
       GatewayConfig: { AssociatedServiceCount: linksOf.get(name)?.length ?? 0 },
       TransparentProxy:
         proxies.length > 0 && proxies.every(({ Service }) => Service.Proxy.Mode === "transparent"),
       ConnectedWithProxy: proxies.length > 0,
       ConnectedWithGateway: own.length > 0 && linked.has(name),
-    };
-  });
+    });
+    yield;
+  }
+  return summaries;
 }
 
-const summarizeImported = ({ ImportedNodes = [] }: ServiceDump): ServiceSummary[] =>
-  [...groupBy(ImportedNodes, ({ Service }) => Service.PeerName)].flatMap(([PeerName, instances]) =>
-    summarize(instances, []).map((summary) => ({ ...summary, PeerName })),
+function* groupByName(instances: Instances): Steps<Map<string, CheckServiceNode[]>> {
+  const byName = new Map<string, CheckServiceNode[]>();
+  yield* forEachInSteps(instances, (one) =>
+    getOrCreate(byName, one.Service.Service, () => []).push(one),
   );
+  return byName;
+}
+
+function* summarizeImported({ ImportedNodes = [] }: ServiceDump): Steps<ServiceSummary[]> {
+  const summaries: ServiceSummary[] = [];
+  for (const [PeerName, instances] of groupBy(ImportedNodes, ({ Service }) => Service.PeerName)) {
+    for (const summary of yield* summarize(instances, [])) summaries.push({ ...summary, PeerName });
+  }
+  return summaries;
+}
 
 /**
  * Returns the summaries as Consul 1.8 computes them: a node and its checks count once for each
  * instance on that node.
  */
-function summarizeLike18(instances: Instances): ServiceSummary[] {
-  return [...groupBy(instances, ({ Service }) => Service.Service)]
-    .toSorted(([a], [b]) => (a < b ? -1 : 1))
-    .map(([name, own]) => {
-      const statuses = own.flatMap(({ Checks }) => (Checks ?? []).map(({ Status }) => Status));
-      return {
-        ...summaryOf(name, own, statuses),
-        Nodes: own.map(({ Node }) => Node.Node).toSorted(),
-        ProxyFor: distinct(own.map(({ Service }) => Service.Proxy.DestinationServiceName)),
-      };
+function* summarizeLike18(instances: Instances): Steps<ServiceSummary[]> {
+  const byName = yield* groupByName(instances);
+  const summaries: ServiceSummary[] = [];
+  for (const [name, own] of [...byName].toSorted(([a], [b]) => (a < b ? -1 : 1))) {
+    const statuses = own.flatMap(({ Checks }) => (Checks ?? []).map(({ Status }) => Status));
+    summaries.push({
+      ...summaryOf(name, own, statuses),
+      Nodes: own.map(({ Node }) => Node.Node).toSorted(),
+      ProxyFor: distinct(own.map(({ Service }) => Service.Proxy.DestinationServiceName)),
     });
+    yield;
+  }
+  return summaries;
 }
 
 function summaryOf(
@@ -245,7 +285,7 @@ export const exportedSummaryRoute = defineRoute(
           ...summaryOf(Name, [], []),
           Datacenter,
         }));
-        return respond(withGatewaysBody(summaries), indexHeaders(meta));
+        return respond(summariesBody(summaries), indexHeaders(meta));
       },
     },
   },

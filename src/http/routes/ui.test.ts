@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { runSteps } from "../../collections/index.ts";
 import type { CheckServiceNode, NodeService } from "../../model/index.ts";
 import { overviewOf } from "../../model/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
@@ -63,7 +64,9 @@ test("counts healthy and unhealthy nodes, instances and checks", async () => {
   const Dump = [info, { ...info, Checks: [check("warning", ""), check("critical", "web1")] }];
   await using server = await startTestServer({
     platform: simPlatform({ seed: 1 }),
-    handlers: { "Internal.CatalogOverview": () => ({ value: overviewOf(Dump), meta: META }) },
+    handlers: {
+      "Internal.CatalogOverview": () => ({ value: runSteps(overviewOf(Dump)), meta: META }),
+    },
   });
   const { body } = await server.send({ path: "/v1/internal/ui/catalog-overview" });
   expect(JSON.parse(body)).toEqual({

@@ -2,7 +2,7 @@
  * How many nodes, service instances and checks are healthy. A node or an instance counts with the
  * worst status of its own checks.
  */
-import { groupBy } from "../../collections/index.ts";
+import { getOrCreate, sortInSteps, type Steps } from "../../collections/index.ts";
 import type { HealthCheck, NodeInfo } from "../catalog/catalog.ts";
 import { int, list, omitEmpty, struct, text, type Static } from "../schema/schema.ts";
 
@@ -35,22 +35,28 @@ export const CATALOG_OVERVIEW = {
 export const CatalogOverview = struct("CatalogOverview", CATALOG_OVERVIEW);
 export type CatalogOverview = Static<typeof CatalogOverview>;
 
-/** A status by the name under which it counts. */
-type NamedStatus = readonly [name: string, status: string];
+type Counts = Map<string, { -readonly [K in keyof HealthSummary]: HealthSummary[K] }>;
 
-export function overviewOf(nodes: readonly NodeInfo[]): CatalogOverview {
-  const checks = nodes.flatMap(({ Checks }) => Checks ?? []);
-  const worst = nodes.map(({ Services, Checks }) => ({ Services, of: worstByService(Checks) }));
+/** Counts the nodes with their instances and checks. Each node is one step. */
+export function* overviewOf(nodes: readonly NodeInfo[]): Steps<CatalogOverview> {
+  const ofNodes: Counts = new Map();
+  const ofServices: Counts = new Map();
+  const ofChecks: Counts = new Map();
+  for (const { Services, Checks } of nodes) {
+    const worst = worstByService(Checks);
+    count(ofNodes, "", worst.get(""));
+    for (const { Service, ID } of Services ?? []) count(ofServices, Service, worst.get(ID));
+    for (const { Name, Status } of Checks ?? []) count(ofChecks, Name, Status);
+    yield;
+  }
   return {
-    Nodes: countByName(worst.map(({ of }) => ["", of.get("") ?? "passing"])),
-    Services: countByName(
-      worst.flatMap(({ Services, of }) =>
-        (Services ?? []).map(({ Service, ID }): NamedStatus => [Service, of.get(ID) ?? "passing"]),
-      ),
-    ),
-    Checks: countByName(checks.map(({ Name, Status }) => [Name, Status])),
+    Nodes: [...ofNodes.values()],
+    Services: yield* sortInSteps(ofServices.values(), compareNames),
+    Checks: yield* sortInSteps(ofChecks.values(), compareNames),
   };
 }
+
+const compareNames = (a: HealthSummary, b: HealthSummary): number => (a.Name < b.Name ? -1 : 1);
 
 const WORST_LAST = ["passing", "warning", "critical"];
 
@@ -64,17 +70,16 @@ function worstByService(checks: readonly HealthCheck[] | null): ReadonlyMap<stri
   return worst;
 }
 
-function countByName(statuses: readonly NamedStatus[]): readonly HealthSummary[] {
-  return [...groupBy(statuses, ([name]) => name)]
-    .toSorted(([a], [b]) => (a < b ? -1 : 1))
-    .map(([Name, found]) => {
-      const count = (status: string): number => found.filter(([, each]) => each === status).length;
-      return {
-        Name,
-        Total: found.length,
-        Passing: count("passing"),
-        Warning: count("warning"),
-        Critical: count("critical"),
-      };
-    });
+function count(counts: Counts, name: string, status = "passing"): void {
+  const summary = getOrCreate(counts, name, (Name) => ({
+    Name,
+    Total: 0,
+    Passing: 0,
+    Warning: 0,
+    Critical: 0,
+  }));
+  summary.Total += 1;
+  if (status === "passing") summary.Passing += 1;
+  if (status === "warning") summary.Warning += 1;
+  if (status === "critical") summary.Critical += 1;
 }

@@ -1,7 +1,8 @@
 /** The client side of an RPC stream: sends one call at a time. */
+import { runPortion, type Steps } from "../../collections/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { LimitError } from "../../limits/index.ts";
-import type { MsgpackReader } from "../../msgpack/index.ts";
+import { decodeLargeMessage, type MsgpackReader } from "../../msgpack/index.ts";
 import type { ByteStream, StreamEvents } from "./byte-stream.ts";
 import { CallFailure, errorOfText, unknownOutcome } from "../call-failure.ts";
 import type { IncompleteReplies, IncompleteReply } from "./incomplete-replies.ts";
@@ -19,6 +20,9 @@ import {
  */
 const SMALL_REPLY_ELEMENTS = 4096;
 
+/** A larger reply is decoded in portions. This size takes about 40 ms. */
+const AT_ONCE_MAX_BYTES = 4 * 1024 * 1024;
+
 /** Reports whether a reply is decoded at once. A short delta can stand for a large reply. */
 const isSmall = ({ header, elementCount }: RpcMessage<RpcResponseHeader>, sizeBytes: number) =>
   sizeBytes <= SMALL_REPLY_BYTES && elementCount <= SMALL_REPLY_ELEMENTS && !header.IsDelta;
@@ -26,11 +30,15 @@ const isSmall = ({ header, elementCount }: RpcMessage<RpcResponseHeader>, sizeBy
 /** Reads a message that the server sends before the reply. An exception fails the call. */
 export type OnPush = (from: MsgpackReader) => void;
 
+/** The result of `PendingCall.read`, if the reply was decoded in portions. */
+type Decoded = { readonly value: unknown } | undefined;
+
 interface PendingCall {
   readonly seq: bigint;
   readonly isWatch: boolean;
   readonly onPush: OnPush | undefined;
-  readonly onReply: (message: RpcMessage<RpcResponseHeader>) => void;
+  readonly read: (from: MsgpackReader, header: RpcResponseHeader) => unknown;
+  readonly onReply: (message: RpcMessage<RpcResponseHeader>, decoded: Decoded) => void;
   readonly onError: (error: unknown) => void;
 }
 
@@ -90,7 +98,7 @@ export class ClientStream implements StreamEvents {
       };
       const abort = (): void => onError(abortError(signal?.reason));
 
-      const onReply = ({ header, body }: RpcMessage<RpcResponseHeader>): void => {
+      const onReply = ({ header, body }: RpcMessage<RpcResponseHeader>, decoded: Decoded): void => {
         if (header.Error !== "") {
           settle();
           this.end();
@@ -98,7 +106,7 @@ export class ClientStream implements StreamEvents {
           return;
         }
         try {
-          resolve(read(body, header));
+          resolve(decoded === undefined ? read(body, header) : (decoded.value as T));
           settle();
         } catch (error) {
           onError(failureOf(error));
@@ -106,7 +114,7 @@ export class ClientStream implements StreamEvents {
       };
 
       signal?.addEventListener("abort", abort);
-      this.#pending = { seq, isWatch, onPush, onReply, onError };
+      this.#pending = { seq, isWatch, onPush, read, onReply, onError };
     });
 
     // The request is written outside of the closures above, because a closure that refers to it
@@ -179,8 +187,23 @@ export class ClientStream implements StreamEvents {
       });
       if (this.#incomplete.add(reply, newBytes) && message !== undefined) {
         this.#isReplyComplete = true;
-        this.#incomplete.complete(reply, () => this.#decode(message, 0), this.#pending?.isWatch);
+        const steps = this.#decodeInSteps(message);
+        this.#incomplete.complete(reply, () => !runPortion(steps), this.#pending?.isWatch);
       }
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+
+  *#decodeInSteps(message: RpcMessage<RpcResponseHeader>): Steps {
+    const { header, body } = message;
+    const read = this.#pending?.read;
+    const isLarge = body.bytes.length > AT_ONCE_MAX_BYTES && header.Error === "" && !header.IsDelta;
+    if (read === undefined || !isLarge) return this.#decode(message, 0);
+
+    try {
+      const value = yield* decodeLargeMessage(body, (from) => read(from, header));
+      this.#decode(message, 0, { value });
     } catch (error) {
       this.fail(error);
     }
@@ -191,12 +214,12 @@ export class ClientStream implements StreamEvents {
    *
    * @param uncountedBytes received bytes that are not part of `#reply`
    */
-  #decode(message: RpcMessage<RpcResponseHeader>, uncountedBytes: number): void {
+  #decode(message: RpcMessage<RpcResponseHeader>, uncountedBytes: number, decoded?: Decoded): void {
     this.#isReplyComplete = false;
     this.#stream.release(uncountedBytes + this.#endReply());
     try {
       if (message.header.Seq !== this.#pending?.seq) throw unexpectedReply();
-      this.#pending.onReply(message);
+      this.#pending.onReply(message, decoded);
       if (this.#reader.take() !== undefined) throw unexpectedReply();
     } catch (error) {
       this.fail(error);

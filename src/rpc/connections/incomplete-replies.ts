@@ -46,6 +46,8 @@ export class IncompleteReplies {
   readonly #replies = new Map<IncompleteReply, Account>();
   /** The job that decodes each complete reply. */
   readonly #jobs = new Map<IncompleteReply, Job>();
+  /** The job of each priority whose reply is partly decoded. */
+  readonly #decoding = new Map<Job["priority"], Job>();
   #totalBytes = 0;
   #timer: Disposable | undefined;
 
@@ -78,14 +80,24 @@ export class IncompleteReplies {
   }
 
   /**
-   * Calls `decode` for a reply that is now complete, in a job, unless the reply is removed before.
+   * Decodes a reply that is now complete, in jobs, unless the reply is removed before. Each
+   * priority decodes one reply at a time.
+   *
+   * @param decode decodes the next portion, and returns true if there are more
    */
-  complete(reply: IncompleteReply, decode: () => void, isWatch = false): void {
-    const job: Job = {
-      priority: isWatch ? "watch" : "bulk",
-      kind: "large replies",
-      run: () => (this.#isPaused ? this.#continueAfter(RETRY_MS) : decode()),
+  complete(reply: IncompleteReply, decode: () => unknown, isWatch = false): void {
+    const priority = isWatch ? "watch" : "bulk";
+    const run = (): void => {
+      const current = this.#decoding.get(priority);
+      // The removal of the current reply schedules the other jobs again.
+      if (current !== undefined && current !== job) return;
+      if (this.#isPaused) return this.#continueAfter(RETRY_MS);
+
+      if (decode() !== true) return;
+      this.#decoding.set(priority, job);
+      this.#options.scheduler.add(job);
     };
+    const job: Job = { priority, kind: "large replies", run };
     this.#jobs.set(reply, job);
     this.#options.scheduler.add(job);
   }
@@ -97,6 +109,7 @@ export class IncompleteReplies {
     this.#totalBytes -= reply.sizeBytes;
     const job = this.#jobs.get(reply);
     if (job !== undefined) this.#options.scheduler.delete(job);
+    if (this.#decoding.get(job?.priority) === job) this.#decoding.delete(job?.priority);
     this.#jobs.delete(reply);
     // In another iteration of the event loop, so that complete replies are processed before more
     // are received.

@@ -771,3 +771,26 @@ test.each([
   stream.data(Uint8Array.of(0));
   expect([peer.isDestroyed, peer.written]).toEqual([true, []]);
 });
+
+test("encodes a large reply in portions, before the next one, unless the stream closes", async () => {
+  const entry = { ...ZERO_KV_ENTRY, Value: new Uint8Array(10_000) };
+  const large = { ...nothing, value: { Entries: Array.from({ length: 1000 }, () => entry) } };
+  const { peer, stream, clock, scheduler, replies } = startStream(async ({ Key }) =>
+    Key === "large" ? large : nothing,
+  );
+  const waitForPortions = async (count: number): Promise<void> => {
+    for (let left = count; left > 0; left -= 1) await scheduler.wait("normal", "large replies");
+  };
+
+  stream.data(requests("large", "small"));
+  await waitForPortions(3);
+  expect([peer.replies(), replies.hasRoom]).toEqual([[], false]);
+  await clock.until(waitForPortions(60));
+  expect([peer.replies(), replies.hasRoom]).toEqual([["1", "2"], true]);
+
+  stream.data(request("large"));
+  await waitForPortions(3);
+  stream.closed();
+  await clock.until(waitForPortions(60));
+  expect([peer.replies(), replies.hasRoom]).toEqual([["1", "2"], true]);
+});

@@ -6,8 +6,6 @@
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { MILLISECOND } from "../../go/index.ts";
 import {
-  LIMITS,
-  replyTooLarge,
   type LimitLog,
   type Account,
   type MemoryBudget,
@@ -30,6 +28,7 @@ import {
 } from "../methods/server-codecs.ts";
 import type { PushStream } from "../methods/server-hooks.ts";
 import { callerOf, type RpcHandlers } from "../methods/table.ts";
+import { AT_ONCE_MAX_BYTES, encodeLargeReply, hasManyLargeReplies } from "./large-replies.ts";
 import { SMALL_REPLY_BYTES, type ReplyQueue } from "./reply-queue.ts";
 import {
   rpcMessageArena,
@@ -89,8 +88,11 @@ const FEED_HEADER: RpcRequestHeader = { Seq: 0n, ServiceMethod: "Health.Feed" };
 /** The text for an error without a message, because an empty error text means success. */
 const NO_TEXT = "unknown error";
 
-/** The writer for all replies. They share one, because its buffer has already grown. */
-const writer = new MsgpackWriter({ maxBytes: LIMITS.reply_size.value, tooLarge: replyTooLarge });
+const NEEDS_PORTIONS = new Error("the reply is too large to be encoded at once");
+/** The writer for all but large replies. They share one, because its buffer has already grown. */
+const writer = new MsgpackWriter({ maxBytes: AT_ONCE_MAX_BYTES, tooLarge: () => NEEDS_PORTIONS });
+/** An error can repeat a text of its request, which limits its size. */
+const errorWriter = new MsgpackWriter();
 /**
  * A writer that accepts only small replies. Encoding a reply with it shows whether the reply is
  * small enough to overtake large ones.
@@ -160,6 +162,8 @@ export class ServerStream implements StreamEvents, PushStream {
    * current call has waited.
    */
   #startJob: Job | undefined;
+  /** Writes the reply with its header, until that is encoded in portions. */
+  #largeReply: WriteReply | undefined;
   #peerHasEnded = false;
   /** Whether the stream handles no further requests. */
   #isStopped = false;
@@ -306,7 +310,9 @@ export class ServerStream implements StreamEvents, PushStream {
 
   /** Whether the next request has to wait for the current one, or for the scheduler. */
   get #isWaiting(): boolean {
-    return (this.#aborting ?? this.#delayed ?? this.#startJob?.queue) !== undefined;
+    return (
+      (this.#aborting ?? this.#delayed ?? this.#largeReply ?? this.#startJob?.queue) !== undefined
+    );
   }
 
   #takeRequest(): RpcMessage<RpcRequestHeader> | undefined {
@@ -456,15 +462,18 @@ export class ServerStream implements StreamEvents, PushStream {
       this.#sendReply(header, error, write);
       return;
     }
-    // Account for the result itself, so that replies with the same cached result count it only
-    // once.
-    const result = (write.reply as { readonly value?: unknown } | undefined)?.value ?? write.reply;
-    if (typeof result === "object" && result !== null && !this.#hold(result)) {
+    if (!this.#holdResult(write)) {
       this.#reply(header, this.#options.memory.replies.exceeded().message, nothing);
       return;
     }
     this.#delayed = () => this.#sendReply(header, error, write);
     replies.wait(this.#delayed);
+  }
+
+  /** Accounts for a result itself, so that replies with the same cached result count it once. */
+  #holdResult({ reply }: WriteReply): boolean {
+    const result = (reply as { readonly value?: unknown } | undefined)?.value ?? reply;
+    return typeof result !== "object" || result === null || this.#hold(result);
   }
 
   #hold(value: object, sizeBytes?: number): boolean {
@@ -478,7 +487,7 @@ export class ServerStream implements StreamEvents, PushStream {
     this.#held = undefined;
   }
 
-  #sendReply(header: RpcRequestHeader, error: string, write: (into: MsgpackWriter) => void): void {
+  #sendReply(header: RpcRequestHeader, error: string, write: WriteReply): void {
     this.#delayed = undefined;
     this.#releaseHeld();
     const finished = this.#aborting;
@@ -495,9 +504,42 @@ export class ServerStream implements StreamEvents, PushStream {
     try {
       this.#write(header, error, write);
     } catch (failure) {
-      this.#options.limitLog.report(failure, this.#options.from);
-      this.#write(header, messageOf(failure) || NO_TEXT, nothing);
+      if (failure === NEEDS_PORTIONS) this.#sendInPortions(header, write);
+      else this.#writeFailure(header, failure);
     }
+    this.#next();
+    this.#reportMemory();
+  }
+
+  #writeFailure(header: RpcRequestHeader, failure: unknown): void {
+    this.#options.limitLog.report(failure, this.#options.from);
+    this.#write(header, messageOf(failure) || NO_TEXT, nothing);
+  }
+
+  #sendInPortions(header: RpcRequestHeader, write: WriteReply): void {
+    const { scheduler, memory } = this.#options;
+    writer.reset();
+    if (hasManyLargeReplies(scheduler) && !this.#holdResult(write)) {
+      return this.#writeFailure(header, memory.replies.exceeded());
+    }
+
+    const { Seq, ServiceMethod } = header;
+    this.#largeReply = (into) => {
+      writeRpcResponseHeader(into, { Error: "", Seq, ServiceMethod });
+      write(into);
+    };
+    void this.#sendLargeReply(header);
+  }
+
+  async #sendLargeReply(header: RpcRequestHeader): Promise<void> {
+    try {
+      const encoding = encodeLargeReply(this.#options.scheduler, () => this.#largeReply);
+      const bytes = await encoding.finally(() => this.#releaseHeld());
+      if (!this.#isStopped) this.#send(header, bytes, false);
+    } catch (failure) {
+      if (!this.#isStopped) this.#writeFailure(header, failure);
+    }
+    this.#largeReply = undefined;
     this.#next();
     this.#reportMemory();
   }
@@ -514,16 +556,17 @@ export class ServerStream implements StreamEvents, PushStream {
   #write(header: RpcRequestHeader, error: string, write: (into: MsgpackWriter) => void): void {
     const { Seq, ServiceMethod, Base } = header;
     const { deltas } = this.#options;
-    writeRpcResponseHeader(writer.reset(), { Error: error, Seq, ServiceMethod });
-    const headerBytes = writer.lengthBytes;
-    write(writer);
+    const into = error === "" ? writer : errorWriter;
+    writeRpcResponseHeader(into.reset(), { Error: error, Seq, ServiceMethod });
+    const headerBytes = into.lengthBytes;
+    write(into);
 
-    if (Base !== undefined && deltas?.accepts(writer.lengthBytes - headerBytes)) {
-      const reply = writer.copyFrom(headerBytes);
-      writeRpcResponseHeader(writer.reset(), { Error: error, IsDelta: true, Seq, ServiceMethod });
-      deltas.write(writer, reply, Base);
+    if (Base !== undefined && deltas?.accepts(into.lengthBytes - headerBytes)) {
+      const reply = into.copyFrom(headerBytes);
+      writeRpcResponseHeader(into.reset(), { Error: error, IsDelta: true, Seq, ServiceMethod });
+      deltas.write(into, reply, Base);
     }
-    this.#send(header, writer.finish(rpcMessageArena), error !== "");
+    this.#send(header, into.finish(rpcMessageArena), error !== "");
   }
 
   /**
@@ -567,6 +610,7 @@ export class ServerStream implements StreamEvents, PushStream {
   #stop(): void {
     if (this.#isStopped) return;
     this.#isStopped = true;
+    this.#largeReply = undefined;
     this.#args = undefined;
     this.#reader = rpcRequestReader();
     if (this.#delayed !== undefined) this.#options.replies.remove(this.#delayed);
@@ -598,7 +642,9 @@ export class ServerStream implements StreamEvents, PushStream {
     const bytes = this.#isClosed ? 0 : requestBytes + this.#callBytes + smallReplyBytes;
     const more = bytes - this.#reportedBytes;
     this.#reportedBytes = bytes;
-    const replyBytes = this.#isClosed ? 0 : this.#replyBytes;
+    // A reply counts as unsent during its encoding, so a connection has one large reply at a time.
+    const unsentBytes = this.#largeReply === undefined ? this.#replyBytes : AT_ONCE_MAX_BYTES;
+    const replyBytes = this.#isClosed ? 0 : unsentBytes;
     const previousReplyBytes = this.#reportedReplyBytes;
     this.#reportedReplyBytes = replyBytes;
     this.#options.memory.add(more);

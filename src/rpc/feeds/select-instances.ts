@@ -2,6 +2,7 @@
  * Selects instances by status, tags, node metadata and a filter. Servers do so for a query, and
  * client agents for the result of a feed.
  */
+import { forEachInSteps, runSteps, type Steps } from "../../collections/index.ts";
 import {
   entriesOf,
   foldCase,
@@ -19,15 +20,15 @@ type Metadata = Readonly<Record<string, string>>;
  *
  * @param matches the compiled `Filter` of the query
  */
-export function selectInstances(
+export function* selectInstancesInSteps(
   instances: readonly CheckServiceNode[],
   args: HealthServiceQuery,
   matches: (instance: CheckServiceNode) => boolean,
-): Instances {
+): Steps<Instances> {
   const reasonsAgainst = exclusionRule(args, matches);
   const Nodes: CheckServiceNode[] = [];
   const Excluded: ExcludedInstance[] = [];
-  for (const instance of instances) {
+  yield* forEachInSteps(instances, (instance) => {
     const Reasons = reasonsAgainst(instance);
     if (Reasons.length === 0) Nodes.push(instance);
     else {
@@ -35,9 +36,13 @@ export function selectInstances(
       const otherName = Service === args.ServiceName ? {} : { Service };
       Excluded.push({ Node: instance.Node.Node, ServiceID, Reasons, ...otherName });
     }
-  }
+  });
   return { Nodes, Excluded };
 }
+
+/** Runs `selectInstancesInSteps` without a pause. */
+export const selectInstances = (...args: Parameters<typeof selectInstancesInSteps>): Instances =>
+  runSteps(selectInstancesInSteps(...args));
 
 /** Whether the arguments select records by what they contain. */
 export function selectsByContent(args: object): boolean {

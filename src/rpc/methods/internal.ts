@@ -1,4 +1,5 @@
 /** Internal: dumps of the catalog for the web UI, user events, and the gossip keyring. */
+import { runSteps } from "../../collections/index.ts";
 import { refused } from "../../errors/index.ts";
 import { timeAt } from "../../go/index.ts";
 import {
@@ -168,7 +169,7 @@ export const INTERNAL = {
     reply: answer(CATALOG_OVERVIEW, { toWire: (value) => value, fromWire: (wire) => wire }),
     fallback: async (call, args) => {
       const { value, meta } = await call("Internal.NodeDump", nodeDump, { ...args, Filter: "" });
-      return { value: overviewOf(value.Dump), meta };
+      return { value: runSteps(overviewOf(value.Dump)), meta };
     },
   }),
   /** Returns one node with its services and checks. `Dump` is empty for an unknown node. */

@@ -2,7 +2,9 @@
 import {
   list,
   msgpackCodec,
+  repeated,
   requireLocalRecords,
+  struct,
   TxnError,
   TxnOp,
   TxnRequest,
@@ -47,7 +49,11 @@ export const TXN = {
       ...requestArgs(TxnRequest),
       fromWire: (wire: TxnRequest) => ({ ...wire, Ops: localOps(wire.Ops) }),
     },
-    reply: unconvertedReply(msgpackCodec(TxnResponse)),
+    reply: unconvertedReply(
+      msgpackCodec(
+        struct("TxnResponse", { ...TxnResponse.properties, Results: repeated(list(TxnResult)) }),
+      ),
+    ),
   }),
   /** Runs a transaction whose operations only read. It is not a blocking query. */
   "Txn.Read": query<QueryOptions & { readonly Ops: readonly TxnOp[] }, TxnResponse>({

@@ -9,6 +9,7 @@ import {
   type Authorizer,
   type ResolvedToken,
 } from "../../acl/index.ts";
+import { filterInSteps, type Steps } from "../../collections/index.ts";
 import {
   ANONYMOUS_ACCESSOR_ID,
   entriesOf,
@@ -68,12 +69,16 @@ export const filterNodes = (
   instances.filter(({ Node, Service }) => canReadInstance(caller, Node.Node, Service.Service));
 
 /** Returns the instances of a service that the caller may see. */
-export const readableInstances = (
+export function* readableInstances(
   caller: ResolvedToken,
   service: string,
   instances: readonly CheckServiceNode[],
-): readonly CheckServiceNode[] =>
-  canReadServiceOnAllNodes(caller.authorizer, service) ? instances : filterNodes(caller, instances);
+): Steps<readonly CheckServiceNode[]> {
+  if (canReadServiceOnAllNodes(caller.authorizer, service)) return instances;
+  return yield* filterInSteps(instances, ({ Node, Service }) =>
+    canReadInstance(caller, Node.Node, Service.Service),
+  );
+}
 
 function filterInstances(
   caller: ResolvedToken,

@@ -3,6 +3,7 @@
  * allowed return nothing.
  */
 import { requireAccess, type ResolvedToken } from "../../acl/index.ts";
+import { filterInSteps, type Steps } from "../../collections/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import {
   foldCase,
@@ -155,17 +156,16 @@ const canReadCheck = ({ authorizer }: ResolvedToken, { Node, ServiceName }: Heal
     ? authorizer.allows("node", Node, "read")
     : authorizer.allows("service", ServiceName, "read");
 
-export function readableResults(
+export function* readableResults(
   caller: ResolvedToken,
   results: readonly TxnResult[] | null,
-): readonly TxnResult[] | null {
+): Steps<readonly TxnResult[] | null> {
   const { authorizer } = caller;
-  return (
-    results?.filter(({ KV, Node, Service, Check }) => {
-      if (KV !== null) return canReadKey(caller, KV.Key);
-      if (Node !== null) return authorizer.allows("node", Node.Node, "read");
-      if (Service !== null) return authorizer.allows("service", Service.Service, "read");
-      return Check === null || canReadCheck(caller, Check);
-    }) ?? null
-  );
+  if (results === null) return null;
+  return yield* filterInSteps(results, ({ KV, Node, Service, Check }) => {
+    if (KV !== null) return canReadKey(caller, KV.Key);
+    if (Node !== null) return authorizer.allows("node", Node.Node, "read");
+    if (Service !== null) return authorizer.allows("service", Service.Service, "read");
+    return Check === null || canReadCheck(caller, Check);
+  });
 }

@@ -194,7 +194,7 @@ test("evaluates equal blocking queries once", async () => {
     MinQueryIndex: 1,
     MaxQueryTimeMs: WAIT_MS,
   });
-  const reads = vi.spyOn(store, "read");
+  const reads = vi.spyOn(store, "addResult");
   const replies = Array.from({ length: 100 }, () => delegate.call("Health.ServiceNodes", args));
   apply({ type: "Register", body: registration("m", { service: { ID: "w", Service: "web" } }) });
   const answers = await platform.clock.until(Promise.all(replies));

@@ -10,10 +10,10 @@ import {
   escapeKeyPart,
   type CachedResult,
   type IndexView,
-  type ReadView,
   type ResultWaiter,
 } from "../state/index.ts";
 import { metaOf, type EndpointContext, type HandlerContext } from "./handler.ts";
+import { longReadsOf, stepsOf, type Evaluate, type LongResult } from "./long-reads.ts";
 import type { Expiring, TimerBucket } from "./timer-buckets.ts";
 
 export interface Query<T extends object> {
@@ -21,8 +21,11 @@ export interface Query<T extends object> {
    * Identifies the method and all its arguments: equal keys share one evaluation. See `cacheKeyOf`.
    */
   readonly cacheKey: string;
-  /** Returns everything that the reply contains. The index may increase without a new value. */
-  readonly evaluate: (view: ReadView) => T;
+  /**
+   * Returns everything that the reply contains. The index may increase without a new value. If its
+   * work grows with the keys or the catalog, it must be a generator of steps (long-reads.ts).
+   */
+  readonly evaluate: Evaluate<T>;
   /** Returns the current index of this value; 0 is reported as 1. */
   readonly index: (indexes: IndexView, value: T) => number;
   /**
@@ -79,9 +82,9 @@ export const catalogQueryHandler = <A extends PeerQuery, T extends object>(
     if (!PeerName) return query;
     return {
       cacheKey: `${cacheKeyOf("peer", PeerName)}\0${query.cacheKey}`,
-      evaluate: (view) => {
+      *evaluate(view) {
         const catalog = view.ofPeer(PeerName);
-        const value = query.evaluate(catalog);
+        const value = yield* stepsOf(query.evaluate, catalog);
         view.copiedBytes += catalog.copiedBytes;
         return value;
       },
@@ -108,36 +111,37 @@ function run<T extends object>(
   options: QueryOptions,
   signal: AbortSignal | undefined,
 ): Answer<T> | Promise<Answer<T>> {
-  const first = evaluate(context, query);
-  if (options.MinQueryIndex === 0 || first.index > options.MinQueryIndex) {
-    return toAnswer(context, first);
-  }
-  return new Promise((resolve, reject) => {
-    new BlockingQuery(
-      context,
-      { options, query, firstIndex: first.index, signal },
-      first,
-      resolve,
-      reject,
-    ).start();
+  const first = longReadsOf(context).read(query, options.Token, signal);
+  const respond = (result: Result<T>): Answer<T> | Promise<Answer<T>> => {
+    const firstIndex = indexOf(context, query, result);
+    if (options.MinQueryIndex === 0 || firstIndex > options.MinQueryIndex) {
+      return { value: result.value, meta: metaOf(context, firstIndex) };
+    }
+    return block(context, { options, query, firstIndex, signal }, result);
+  };
+  return first instanceof Promise ? first.then(respond) : respond(first);
+}
+
+const block = <T extends object>(
+  context: HandlerContext,
+  request: BlockingRequest<T>,
+  first: Result<T>,
+) =>
+  new Promise<Answer<T>>((resolve, reject) => {
+    new BlockingQuery(context, request, resolve, reject).start(first);
   });
-}
 
-interface Evaluated<T extends object> {
-  readonly result: CachedResult<T>;
-  readonly index: number;
-}
+type Result<T extends object> = CachedResult<T> | LongResult<T>;
 
-function evaluate<T extends object>(context: EndpointContext, query: Query<T>): Evaluated<T> {
-  const result = context.store.read(query.cacheKey, query.evaluate);
-  const index = Math.max(1, query.index(context.store.indexes, result.value));
-  return { result, index };
-}
+const isLong = <T extends object>(result: Result<T>): result is LongResult<T> =>
+  "indexes" in result;
 
-const toAnswer = <T extends object>(
-  context: EndpointContext,
-  { result, index }: Evaluated<T>,
-): Answer<T> => ({ value: result.value, meta: metaOf(context, index) });
+const indexOf = <T extends object>(
+  { store }: EndpointContext,
+  query: Query<T>,
+  result: Result<T>,
+): number =>
+  Math.max(1, query.index(isLong(result) ? result.indexes : store.indexes, result.value));
 
 interface BlockingRequest<T extends object> {
   readonly options: QueryOptions;
@@ -164,9 +168,10 @@ class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
   readonly #resolve: (answer: Answer<T>) => void;
   readonly #reject: (reason: unknown) => void;
   readonly #restoreCount: number;
-  #current: Evaluated<T>;
+  /** The last result. Undefined during a long read. */
+  #current: CachedResult<T> | undefined;
   /** The result that has this query as a waiter. */
-  #watched: CachedResult<object>;
+  #watched: CachedResult<object> | undefined;
   #timeout: TimerBucket | undefined;
   /**
    * The timer that delays the query's next evaluation, so that several changes of its
@@ -178,7 +183,6 @@ class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
   constructor(
     context: HandlerContext,
     request: BlockingRequest<T>,
-    first: Evaluated<T>,
     resolve: (answer: Answer<T>) => void,
     reject: (reason: unknown) => void,
   ) {
@@ -188,15 +192,13 @@ class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
     this.#resolve = resolve;
     this.#reject = reject;
     this.#restoreCount = context.store.restoreCount;
-    this.#current = first;
-    this.#watched = first.result;
   }
 
   get priority(): "watch" {
     return "watch";
   }
 
-  start(): void {
+  start(first: Result<T>): void {
     const { options, signal } = this.#request;
     if (signal?.aborted === true) {
       this.#reject(signal.reason);
@@ -205,14 +207,18 @@ class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
     const { delayMs, grainMs } = timeoutOf(this.#context, options.MaxQueryTimeMs);
     this.#timeout = this.#context.timeouts.add(this, delayMs, grainMs);
     signal?.addEventListener("abort", this);
-    this.#wait();
+    this.#wait(first);
   }
 
-  #wait(): void {
+  #wait(result: Result<T>): void {
+    // The state can have changed during a long read. If it has not, the result is cached now.
+    if (isLong(result)) return this.run();
+
+    this.#current = result;
     const { watchedTable } = this.#request.query;
     this.#watched =
       watchedTable === undefined || this.#delay !== undefined
-        ? this.#current.result
+        ? result
         : this.#context.store.read(cacheKeyOf("table", watchedTable), (view) => ({
             size: view.table(watchedTable).size,
           }));
@@ -227,46 +233,57 @@ class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
   /** Schedules the reply, because the query's wait time has ended. */
   expire(): void {
     this.#isDue = true;
-    this.#context.platform.scheduler.add(this);
+    if (this.#current !== undefined) this.#context.platform.scheduler.add(this);
   }
 
   run(): void {
     // A result that wakes its waiters has removed them already. Only after a timeout must the query
     // remove itself.
-    if (this.#isDue) this.#watched.removeWaiter(this);
-    const previous = this.#current.result;
+    if (this.#isDue) this.#watched?.removeWaiter(this);
+    const { query, options, signal } = this.#request;
+    // A timeout can pass during a long read, and its answer must not have an older state.
+    const isDue = this.#isDue;
     try {
-      this.#current = evaluate(this.#context, this.#request.query);
+      const result = longReadsOf(this.#context).read(query, options.Token, signal);
+      if (!(result instanceof Promise)) return this.#answerOrWait(result, isDue);
+      this.#current = undefined;
+      result.then((long) => this.#answerOrWait(long, isDue)).catch((error) => this.#fail(error));
     } catch (error) {
-      this.stop();
-      this.#reject(error);
-      return;
+      this.#fail(error);
     }
+  }
+
+  #answerOrWait(result: Result<T>, isDue: boolean): void {
+    if (isLong(result)) this.#request.signal?.throwIfAborted();
+    const index = indexOf(this.#context, this.#request.query, result);
     // After a restore, Consul ends all blocking queries, whatever their index.
     const isRestored = this.#context.store.restoreCount !== this.#restoreCount;
-    const hasNewIndex = this.#hasNewIndex();
-    if (this.#isDue || isRestored || (hasNewIndex && this.#current.result !== previous)) {
+    const isNew = this.#isNewIndex(index);
+    if (isDue || isRestored || (isNew && result !== this.#current)) {
       this.stop();
-      this.#resolve(toAnswer(this.#context, this.#current));
+      this.#resolve({ value: result.value, meta: metaOf(this.#context, index) });
       return;
     }
 
-    if (hasNewIndex) this.#delay ??= this.#context.timeouts.add(this, COMBINE_MS, COMBINE_GRAIN_MS);
-    this.#wait();
+    if (isNew) this.#delay ??= this.#context.timeouts.add(this, COMBINE_MS, COMBINE_GRAIN_MS);
+    this.#wait(result);
+  }
+
+  #fail(error: unknown): void {
+    this.stop();
+    this.#reject(error);
   }
 
   /** Called when the signal aborts. */
   handleEvent(): void {
-    this.stop();
-    this.#reject(this.#request.signal?.reason);
+    this.#fail(this.#request.signal?.reason);
   }
 
   /**
    * Whether the query should return because its index has changed. A lower index counts too, for
    * example after a node was deleted, because it tells the caller to start over.
    */
-  #hasNewIndex(): boolean {
-    const { index } = this.#current;
+  #isNewIndex(index: number): boolean {
     return index > this.#request.options.MinQueryIndex || index < this.#request.firstIndex;
   }
 
@@ -274,7 +291,7 @@ class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
     this.#timeout?.remove(this);
     this.#delay?.remove(this);
     this.#request.signal?.removeEventListener("abort", this);
-    this.#watched.removeWaiter(this);
+    this.#watched?.removeWaiter(this);
     this.#context.platform.scheduler.delete(this);
   }
 }

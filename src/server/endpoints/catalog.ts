@@ -1,5 +1,6 @@
 /** Catalog: registers and lists nodes, services and checks. */
 import type { ResolvedToken } from "../../acl/index.ts";
+import { filterInSteps, forEachInSteps, type Steps } from "../../collections/index.ts";
 import { refused } from "../../errors/index.ts";
 import { goQuote } from "../../go/index.ts";
 import {
@@ -155,12 +156,15 @@ export const catalogHandlers: Handlers<"Catalog"> = {
         metaCacheKey(NodeMetaFilters),
         nearNodeOf(args),
       ),
-      evaluate: (view) => {
-        const found = view
-          .nodes()
-          .filter(({ Node }) => nodes.has(Node))
-          .filter((node) => missingMeta(node.Meta, NodeMetaFilters) === undefined && matches(node));
-        return { Nodes: sortByDistance(view, nearNodeOf(args), found, ({ Node }) => Node) };
+      *evaluate(view) {
+        const found = yield* filterInSteps(
+          view.nodes(),
+          (node) =>
+            nodes.has(node.Node) &&
+            missingMeta(node.Meta, NodeMetaFilters) === undefined &&
+            matches(node),
+        );
+        return { Nodes: yield* sortByDistance(view, nearNodeOf(args), found, ({ Node }) => Node) };
       },
       index: (indexes) => indexes.index(indexRow.nodes),
     };
@@ -182,20 +186,20 @@ export const catalogHandlers: Handlers<"Catalog"> = {
       // Gateways such as APISIX learn of a moved instance only from the index of this list. With a
       // filter, the value itself depends on all instances.
       watchedTable: hasMetaFilter || Filter !== "" ? undefined : "services",
-      evaluate: (view) => {
+      *evaluate(view) {
         if (!hasMetaFilter && Filter === "") return { Services: view.tagsByService() };
         const nodes = hasMetaFilter
-          ? nodesWithMeta(view, NodeMetaFilters, selectReadableNodes(reader))
+          ? yield* nodesWithMeta(view, NodeMetaFilters, selectReadableNodes(reader))
           : undefined;
-        const instances = view.services().filter(isReadable);
+        const instances = yield* filterInSteps(view.services(), isReadable);
         const found =
           Filter === ""
             ? instances
-            : instances.filter((record) => {
+            : yield* filterInSteps(instances, (record) => {
                 const node = view.nodeOf(record);
                 return node !== undefined && matches(serviceNode(node, record.Service));
               });
-        return { Services: tagsByService(found, nodes) };
+        return { Services: yield* tagsByService(found, nodes) };
       },
       index: (indexes) =>
         indexes.index(
@@ -250,8 +254,8 @@ export const catalogHandlers: Handlers<"Catalog"> = {
     const nodes = selectReadableNodes(caller, Node);
     return {
       cacheKey: cacheKeyOf("Catalog.NodeServices", Node, filterKey, nodes.cacheKey),
-      evaluate: (view) => {
-        const found = servicesOfNode(view, Node, nodes, matches);
+      *evaluate(view) {
+        const found = yield* servicesOfNode(view, Node, nodes, matches);
         if (found === undefined) return { NodeServices: null };
         const Services = Object.create(null) as Record<string, NodeService>;
         for (const service of found.services) Services[service.ID] = service;
@@ -272,8 +276,8 @@ export const catalogHandlers: Handlers<"Catalog"> = {
         nodes.cacheKey,
         centralConfigKeyOf(args, caller),
       ),
-      evaluate: (view) => {
-        const found = servicesOfNode(view, Node, nodes, matches, (records) =>
+      *evaluate(view) {
+        const found = yield* servicesOfNode(view, Node, nodes, matches, (records) =>
           withCentralConfig(view, args, caller, records),
         );
         // As in Consul, `Services` is null for a node without services. With a filter, it is always
@@ -316,30 +320,31 @@ function checksWithDefaults({ Node, Check, Checks }: RegisterRequest): readonly 
   }));
 }
 
-function nodesWithMeta(
+function* nodesWithMeta(
   view: ReadView,
   wanted: Readonly<Record<string, string>>,
   readable: NodeSet,
-): Set<string> {
-  const nodes = view
-    .nodes()
-    .filter((node) => readable.has(node.Node) && missingMeta(node.Meta, wanted) === undefined);
+): Steps<Set<string>> {
+  const nodes = yield* filterInSteps(
+    view.nodes(),
+    (node) => readable.has(node.Node) && missingMeta(node.Meta, wanted) === undefined,
+  );
   return new Set(nodes.map((node) => node.Node));
 }
 
-function tagsByService(
+function* tagsByService(
   instances: readonly ServiceRecord[],
   nodes: ReadonlySet<string> | undefined,
-): Record<string, string[]> {
+): Steps<Record<string, string[]>> {
   const tags = new Map<string, Set<string>>();
-  for (const { Node, Service } of instances) {
-    if (nodes !== undefined && !nodes.has(Node)) continue;
+  yield* forEachInSteps(instances, ({ Node, Service }) => {
+    if (nodes !== undefined && !nodes.has(Node)) return;
     const distinct = tags.get(Service.Service) ?? new Set();
     tags.set(Service.Service, distinct);
     for (const tag of Service.Tags ?? []) distinct.add(tag);
-  }
+  });
   const byService = Object.create(null) as Record<string, string[]>;
-  for (const [name, distinct] of tags) byService[name] = [...distinct];
+  yield* forEachInSteps(tags, ([name, distinct]) => (byService[name] = [...distinct]));
   return byService;
 }
 
@@ -370,19 +375,20 @@ function instancesQuery(
       nearNodeOf(args),
       centralConfigKeyOf(args, caller),
     ),
-    evaluate: (view) => {
-      const found = withCentralConfig(view, args, caller, instances(view))
-        .filter(
-          ({ Node, Service }) =>
-            nodes.has(Node) && missingTag(Service.Tags, ServiceTags) === undefined,
-        )
-        .flatMap((record) => {
-          const node = view.nodeOf(record);
-          if (node === undefined || missingMeta(node.Meta, NodeMetaFilters)) return [];
-          return [serviceNode(node, record.Service)];
-        })
-        .filter(matches);
-      return { ServiceNodes: sortByDistance(view, nearNodeOf(args), found, ({ Node }) => Node) };
+    *evaluate(view) {
+      const records = yield* withCentralConfig(view, args, caller, instances(view));
+      const found: ServiceNode[] = [];
+      yield* forEachInSteps(records, (record) => {
+        const { Node, Service } = record;
+        if (!nodes.has(Node) || missingTag(Service.Tags, ServiceTags) !== undefined) return;
+        const node = view.nodeOf(record);
+        if (node === undefined || missingMeta(node.Meta, NodeMetaFilters)) return;
+        const instance = serviceNode(node, Service);
+        if (matches(instance)) found.push(instance);
+      });
+      return {
+        ServiceNodes: yield* sortByDistance(view, nearNodeOf(args), found, ({ Node }) => Node),
+      };
     },
   };
 }
@@ -416,18 +422,21 @@ function serviceNode(node: Node, service: NodeService): ServiceNode {
   return node.PeerName ? { ...instance, PeerName: node.PeerName } : instance;
 }
 
-function servicesOfNode(
+function* servicesOfNode(
   view: ReadView,
   nameOrId: string,
   readable: NodeSet,
   matches: (record: ServiceRecord) => boolean,
-  merge = (records: readonly ServiceRecord[]) => records,
-): { readonly node: Node; readonly services: readonly NodeService[] } | undefined {
+  merge?: (records: readonly ServiceRecord[]) => Steps<readonly ServiceRecord[]>,
+): Steps<{ readonly node: Node; readonly services: readonly NodeService[] } | undefined> {
   const node = view.nodeByNameOrId(nameOrId, readable.has);
   if (node === undefined) return undefined;
-  const services = merge(view.servicesOfNode(node.Node))
-    .map(({ Service }) => withNonNullTags(Service))
-    .filter((Service) => matches({ Node: node.Node, Service }));
+  const stored = view.servicesOfNode(node.Node);
+  const records = merge === undefined ? stored : yield* merge(stored);
+  const services = yield* filterInSteps(
+    records.map(({ Service }) => withNonNullTags(Service)),
+    (Service) => matches({ Node: node.Node, Service }),
+  );
   return { node, services };
 }
 

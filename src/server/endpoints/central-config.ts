@@ -1,5 +1,6 @@
 /** `?merge-central-config`: instances that are proxies, with the settings of config entries. */
 import type { ResolvedToken } from "../../acl/index.ts";
+import { mapInSteps, type Steps } from "../../collections/index.ts";
 import {
   mergeCompletely,
   resolveServiceConfig,
@@ -31,17 +32,17 @@ export function centralConfigKeyOf(
  * @throws {LimitError} if the settings of all instances together are too large: each repeats those
  *   of the entries
  */
-export function withCentralConfig(
+export function* withCentralConfig(
   view: ReadView,
   { MergeCentralConfig = false }: Options,
   caller: ResolvedToken | undefined,
   instances: readonly ServiceRecord[],
-): readonly ServiceRecord[] {
+): Steps<readonly ServiceRecord[]> {
   if (!MergeCentralConfig) return instances;
   const maxBytes = LIMITS.merged_settings_size.value;
   let totalBytes = 0;
   const { find } = view.configEntries;
-  const merged = instances.map((record) => {
+  const merged = yield* mapInSteps(instances, (record) => {
     const { Service } = record;
     if (!isProxyKind(Service.Kind)) return record;
     const request = serviceConfigRequest(Service);

@@ -1,5 +1,6 @@
 /** Health: lists checks, and instances by their checks. */
 import type { ResolvedToken } from "../../acl/index.ts";
+import { filterInSteps, forEachInSteps } from "../../collections/index.ts";
 import {
   CheckServiceNode as CheckServiceNodeSchema,
   HealthCheck as HealthCheckSchema,
@@ -8,7 +9,7 @@ import {
 } from "../../model/index.ts";
 import {
   missingMeta,
-  selectInstances,
+  selectInstancesInSteps,
   type HealthServiceQuery,
   type Instances,
   type NodeMetaQuery,
@@ -128,13 +129,14 @@ function instancesQuery(
       nearNodeOf(args),
       centralConfigKeyOf(args, caller),
     ),
-    evaluate: (view) => {
+    *evaluate(view) {
       // The records are not copied: feeds compare them by identity.
-      const records = withCentralConfig(view, args, caller, instances(view));
-      const comparable = records.filter(({ Node }) => nodes.has(Node));
-      const { Nodes, Excluded } = selectInstances(join(view, comparable), args, matches);
+      const records = yield* withCentralConfig(view, args, caller, instances(view));
+      const comparable = yield* filterInSteps(records, ({ Node }) => nodes.has(Node));
+      const joined = yield* join(view, comparable);
+      const { Nodes, Excluded } = yield* selectInstancesInSteps(joined, args, matches);
       return {
-        Nodes: sortByDistance(view, nearNodeOf(args), Nodes, ({ Node }) => Node.Node),
+        Nodes: yield* sortByDistance(view, nearNodeOf(args), Nodes, ({ Node }) => Node.Node),
         Excluded,
       };
     },
@@ -169,12 +171,20 @@ function checksQuery(
       filterKey,
       nearNodeOf(args),
     ),
-    evaluate: (view) => {
-      const all = checks(view);
-      const found = hasMetaFilter ? all.filter((check) => isOnWantedNode(view, check)) : all;
-      const HealthChecks = found.map(withNonNullServiceTags).filter(matches);
+    *evaluate(view) {
+      const HealthChecks: HealthCheck[] = [];
+      yield* forEachInSteps(checks(view), (stored) => {
+        if (hasMetaFilter && !isOnWantedNode(view, stored)) return;
+        const check = withNonNullServiceTags(stored);
+        if (matches(check)) HealthChecks.push(check);
+      });
       return {
-        HealthChecks: sortByDistance(view, nearNodeOf(args), HealthChecks, ({ Node }) => Node),
+        HealthChecks: yield* sortByDistance(
+          view,
+          nearNodeOf(args),
+          HealthChecks,
+          ({ Node }) => Node,
+        ),
       };
     },
     index: (indexes: IndexView) =>

@@ -2,9 +2,16 @@
  * Joins instances with their nodes and checks. All instances on a node share one list of the node's
  * checks, unless they have checks of their own.
  */
+import { forEachInSteps, mapInSteps, type Steps } from "../../collections/index.ts";
 import { requireReplyFits } from "../../limits/index.ts";
 import { foldCase, type CheckServiceNode, type HealthCheck, type Node } from "../../model/index.ts";
-import type { ReadView, RecordChange, ServiceRecord, Tables } from "../state/index.ts";
+import {
+  indexRow,
+  type ReadView,
+  type RecordChange,
+  type ServiceRecord,
+  type Tables,
+} from "../state/index.ts";
 
 export class InstanceJoin {
   readonly #view: ReadView;
@@ -48,12 +55,13 @@ export class InstanceJoin {
 }
 
 /** Omits instances without a node. */
-export function joinInstances(
+export function* joinInstances(
   view: ReadView,
   records: readonly ServiceRecord[],
-): readonly CheckServiceNode[] {
+): Steps<readonly CheckServiceNode[]> {
   const join = new InstanceJoin(view);
-  return records.map((record) => join.get(record)).filter((one) => one !== undefined);
+  const joined = yield* mapInSteps(records, (record) => join.get(record));
+  return joined.filter((one) => one !== undefined);
 }
 
 /**
@@ -62,18 +70,16 @@ export function joinInstances(
  */
 export class NodeChanges {
   /**
-   * The value of `#count` at the last change of a node or its checks. A changed instance is another
+   * The Raft index of the last change of a node or its checks. A changed instance is another
    * record anyway.
    */
   readonly #changedAt = new WeakMap<Node, number>();
-  #count = 0;
 
-  add({ nodes, checks }: Tables, changes: readonly RecordChange[]): void {
-    this.#count += 1;
+  add({ nodes, checks }: Tables, index: number, changes: readonly RecordChange[]): void {
     for (const { table, previous, next } of changes) {
       let node = table === nodes ? (previous as Node | undefined) : undefined;
       if (table === checks) node = nodes.get(foldCase(((next ?? previous) as HealthCheck).Node));
-      if (node !== undefined) this.#changedAt.set(node, this.#count);
+      if (node !== undefined) this.#changedAt.set(node, index);
     }
   }
 
@@ -86,20 +92,23 @@ export class NodeChanges {
   newJoin(signal: AbortSignal): typeof joinInstances {
     let joined = new Map<ServiceRecord, CheckServiceNode>();
     let joinedAt = 0;
-    return (view, records) => {
-      signal.throwIfAborted();
+    const changedAt = this.#changedAt;
+    return function* (view, records) {
+      // A long read can outlast its feed, because other callers share it.
+      if (signal.aborted) return yield* joinInstances(view, records);
       const join = new InstanceJoin(view);
       const next = new Map<ServiceRecord, CheckServiceNode>();
       let checkCount = 0;
-      for (const record of records) {
+      yield* forEachInSteps(records, (record) => {
         const known = joined.get(record);
-        const isCurrent = known !== undefined && (this.#changedAt.get(known.Node) ?? 0) <= joinedAt;
+        const isCurrent = known !== undefined && (changedAt.get(known.Node) ?? 0) <= joinedAt;
         const instance = isCurrent ? known : join.get(record);
-        if (instance === undefined) continue;
+        if (instance === undefined) return;
         requireReplyFits((checkCount += instance.Checks?.length ?? 0));
         next.set(record, instance);
-      }
-      [joined, joinedAt] = [next, this.#count];
+      });
+      // The view of a long read can be older than the last change.
+      [joined, joinedAt] = [next, view.index(indexRow.nodes, indexRow.checks)];
       return [...next.values()];
     };
   }

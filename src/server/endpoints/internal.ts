@@ -1,6 +1,6 @@
 /** Internal and AgentTask: dumps of the catalog for the web UI, and its changes on other agents. */
 import { readerOfImports, type ResolvedToken } from "../../acl/index.ts";
-import { getOrCreate } from "../../collections/index.ts";
+import { filterInSteps, getOrCreate, type Steps } from "../../collections/index.ts";
 import { refused } from "../../errors/index.ts";
 import { goQuote, parseIp } from "../../go/index.ts";
 import {
@@ -18,7 +18,7 @@ import { canReadInstance, readablePart, summarizeInPortions } from "../access/in
 import { indexRow, nodeInfo, nodeInfos, type IndexView, type ReadView } from "../state/index.ts";
 import { valueOf, type HandlerContext, type Handlers } from "./handler.ts";
 import { listChanges } from "./history.ts";
-import { InstanceJoin } from "./instance-join.ts";
+import { joinInstances } from "./instance-join.ts";
 import { FilterCache, partialReader, readableFilter } from "./list-options.ts";
 import { topologyHandlers } from "./mesh-topology.ts";
 import { exportedServicesForPeer } from "./peering.ts";
@@ -47,14 +47,12 @@ const indexWithImports = (indexes: IndexView): number =>
 function nodeSelection(Filter: string, caller: ResolvedToken | undefined) {
   const matches = nodeFilters.get(Filter, caller);
   const reader = Filter === "" ? undefined : partialReader(caller);
-  const readableOf = (node: NodeInfo): NodeInfo | undefined =>
-    reader === undefined ? node : readablePart(reader, node);
   return {
     cacheKey: reader ? permissionKeyOf(reader) : "",
-    select: (view: ReadView) =>
-      nodeInfos(view)
-        .flatMap((node) => readableOf(node) ?? [])
-        .filter(matches),
+    select: (node: NodeInfo): NodeInfo | undefined => {
+      const readable = reader === undefined ? node : readablePart(reader, node);
+      return readable !== undefined && matches(readable) ? readable : undefined;
+    },
   };
 }
 
@@ -85,9 +83,14 @@ export const internalHandlers: Handlers<"Internal"> = {
     const imported = nodeSelection(Filter, caller && readerOfImports(caller));
     return {
       cacheKey: cacheKeyOf("Internal.NodeDump", Filter, local.cacheKey),
-      evaluate: (view): NodeDump => {
-        const ImportedDump = view.importedCatalogs().flatMap(imported.select);
-        return { Dump: local.select(view), ...(ImportedDump.length > 0 ? { ImportedDump } : {}) };
+      *evaluate(view): Steps<NodeDump> {
+        const ofPeers: NodeInfo[][] = [];
+        for (const catalog of view.importedCatalogs()) {
+          ofPeers.push(yield* nodeInfos(catalog, imported.select));
+        }
+        const ImportedDump = ofPeers.flat();
+        const Dump = yield* nodeInfos(view, local.select);
+        return { Dump, ...(ImportedDump.length > 0 ? { ImportedDump } : {}) };
       },
       index: indexWithImports,
     };
@@ -105,10 +108,10 @@ export const internalHandlers: Handlers<"Internal"> = {
     const imported = instanceFilter(Filter, caller && readerOfImports(caller));
     return {
       cacheKey: cacheKeyOf("Internal.ServiceDump", local.filterKey, PeerName),
-      evaluate: (view): ServiceDump => {
+      *evaluate(view): Steps<ServiceDump> {
         const catalogs = PeerName === "" ? view.importedCatalogs() : [view.ofPeer(PeerName)];
-        const ImportedNodes = catalogs.flatMap(allInstances).filter(imported.matches);
-        const Nodes = PeerName === "" ? allInstances(view).filter(local.matches) : [];
+        const ImportedNodes = yield* instancesOf(catalogs, imported.matches);
+        const Nodes = PeerName === "" ? yield* instancesOf([view], local.matches) : [];
         return { Nodes, ...(ImportedNodes.length > 0 ? { ImportedNodes } : {}) };
       },
       index: (indexes) =>
@@ -117,7 +120,9 @@ export const internalHandlers: Handlers<"Internal"> = {
   }),
   "Internal.CatalogOverview": queryHandler(() => ({
     cacheKey: cacheKeyOf("Internal.CatalogOverview"),
-    evaluate: (view) => overviewOf(nodeInfos(view)),
+    *evaluate(view) {
+      return yield* overviewOf(yield* nodeInfos(view));
+    },
     index,
   })),
   "Internal.CatalogSummary": summaryHandler,
@@ -176,10 +181,16 @@ const summarize = ({ store, history, platform }: HandlerContext): Promise<Catalo
     timeOf: (check) => history.failingSince(check),
   });
 
-function allInstances(view: ReadView): CheckServiceNode[] {
-  view.dependOnCatalog();
-  const join = new InstanceJoin(view);
-  return view.services().flatMap((record) => join.get(record) ?? []);
+function* instancesOf(
+  catalogs: readonly ReadView[],
+  matches: (instance: CheckServiceNode) => boolean,
+): Steps<CheckServiceNode[]> {
+  const found: CheckServiceNode[][] = [];
+  for (const view of catalogs) {
+    view.dependOnCatalog();
+    found.push(yield* filterInSteps(yield* joinInstances(view, view.services()), matches));
+  }
+  return found.flat();
 }
 
 /** Ours, not Consul's: maintenance mode and deregistration on other nodes. */

@@ -1,12 +1,13 @@
 /** KVS: keys, values and locks. */
 import type { ResolvedToken } from "../../acl/index.ts";
+import { filterInSteps, forEachInSteps, type Steps } from "../../collections/index.ts";
 import { refused, RollcallError } from "../../errors/index.ts";
 import { goQuote, startsWith } from "../../go/index.ts";
 import { LIMITS, nameTooLong } from "../../limits/index.ts";
 import {
   isKvWrite,
   keyCutter,
-  searchKeys,
+  keyMatcher,
   validateUuidPrefix,
   type Command,
   type DirEntry,
@@ -117,15 +118,15 @@ export const kvHandlers: Handlers<"KVS"> = {
     const parts = [Key, String(Since), After, String(Limit), reader.cacheKey];
     return {
       cacheKey: cacheKeyOf("KVS.List", ...parts),
-      evaluate: (view) => {
+      *evaluate(view) {
         if (After !== "" || Limit > 0) {
           const options = { prefix: Key, after: After, limit: Limit, readable: reader.readable };
-          const { entries, highestIndex } = readKeyPage(view, options);
+          const { entries, highestIndex } = yield* readKeyPage(view, options);
           return { Entries: entries, highestIndex };
         }
-        const { entries, highestIndex } = entriesUnder(view, Key, reader);
+        const { entries, highestIndex } = yield* entriesUnder(view, Key, reader);
         if (Since === 0) return { Entries: entries, highestIndex };
-        const changed = entries.filter(({ ModifyIndex }) => ModifyIndex > Since);
+        const changed = yield* filterInSteps(entries, ({ ModifyIndex }) => ModifyIndex > Since);
         return { Entries: changed, Count: entries.length, highestIndex };
       },
       index: prefixIndex,
@@ -137,16 +138,18 @@ export const kvHandlers: Handlers<"KVS"> = {
     const parts = [Seperator, Prefix, Search, After, String(Limit), reader.cacheKey];
     return {
       cacheKey: cacheKeyOf("KVS.ListKeys", ...parts),
-      evaluate: (view) => {
+      *evaluate(view) {
         if (After !== "" || Limit > 0) {
           const page = { prefix: Prefix, after: After, limit: Limit, readable: reader.readable };
           const options = { ...page, separator: Seperator, search: Search };
-          const { names, highestIndex } = readKeyPage(view, options);
+          const { names, highestIndex } = yield* readKeyPage(view, options);
           return { Keys: names, highestIndex };
         }
-        const { entries, highestIndex } = entriesUnder(view, Prefix, reader);
-        const keys = truncateKeys(entries, Prefix, Seperator);
-        return { Keys: searchKeys(keys, Search), highestIndex };
+        const { entries, highestIndex } = yield* entriesUnder(view, Prefix, reader);
+        return {
+          Keys: yield* namesOf(entries, keyCutter(Prefix, Seperator), Search),
+          highestIndex,
+        };
       },
       index: prefixIndex,
     };
@@ -248,17 +251,19 @@ const NO_ENTRIES: readonly DirEntry[] = [];
  * read have no effect on it, or it would reveal their names, character by character. The exception
  * is a deleted key that is a prefix of readable ones.
  */
-function entriesUnder(
+function* entriesUnder(
   view: ReadView,
   prefix: string,
   { readable }: KeyReader,
-): { readonly entries: readonly DirEntry[]; readonly highestIndex: number } {
+): Steps<{ readonly entries: readonly DirEntry[]; readonly highestIndex: number }> {
   const entries =
     readable === undefined
-      ? view.keysUnder(prefix)
-      : [...view.keysAfter(prefix, "", readable.intervals)].filter(({ Key }) => readable.has(Key));
+      ? yield* view.keysInSteps(prefix)
+      : yield* filterInSteps(view.keysAfter(prefix, "", readable.intervals), ({ Key }) =>
+          readable.has(Key),
+        );
   if (prefix === "" && readable === undefined) return { entries, highestIndex: 0 };
-  let highestIndex = indexOfDeletedKeys(view, prefix, readable);
+  let highestIndex = yield* indexOfDeletedKeys(view, prefix, readable);
   for (const { ModifyIndex } of entries) if (ModifyIndex > highestIndex) highestIndex = ModifyIndex;
   return { entries, highestIndex };
 }
@@ -271,16 +276,21 @@ function prefixIndex(
   return Math.max(highestIndex, indexes.earlyReapedIndex());
 }
 
-/** Truncates keys after the first separator that follows the prefix, and removes duplicates. */
-function truncateKeys(entries: readonly DirEntry[], prefix: string, separator: string): string[] {
-  if (separator === "") return entries.map(({ Key }) => Key);
-  const cut = keyCutter(prefix, separator);
-  const keys: string[] = [];
-  for (const { Key } of entries) {
-    const truncated = cut(Key);
-    if (keys.at(-1) !== truncated) keys.push(truncated);
-  }
-  return keys;
+/** Returns the distinct names that `cut` makes of the keys, if they contain the search text. */
+function* namesOf(
+  entries: readonly DirEntry[],
+  cut: (key: string) => string,
+  search: string,
+): Steps<string[]> {
+  const isWanted = keyMatcher(search);
+  const names: string[] = [];
+  let previous: string | undefined;
+  yield* forEachInSteps(entries, ({ Key }) => {
+    const name = cut(Key);
+    if (name !== previous && isWanted(name)) names.push(name);
+    previous = name;
+  });
+  return names;
 }
 
 /**

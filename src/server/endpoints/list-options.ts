@@ -4,7 +4,7 @@
  */
 import type { ResolvedToken } from "../../acl/index.ts";
 import { canReadCatalog, canReadNode, canReadService } from "../access/index.ts";
-import { getOrCreate } from "../../collections/index.ts";
+import { forEachInSteps, getOrCreate, type Steps } from "../../collections/index.ts";
 import { compileFilter } from "../../model/filter/index.ts";
 import {
   foldCase,
@@ -164,26 +164,26 @@ export const nearNodeOf = ({ Near = "" }: QueryOptions): string => foldCase(Near
  * stable; items without a coordinate are last. If `near` has no coordinate, the order does not
  * change.
  */
-export function sortByDistance<T>(
+export function* sortByDistance<T>(
   view: ReadView,
   near: string,
   items: readonly T[],
   nodeOf: (item: T) => string,
-): readonly T[] {
+): Steps<readonly T[]> {
   if (near === "") return items;
   const origin = new Map(view.coordinatesOfNode(near).map((one) => [one.Segment, one]));
   if (origin.size === 0) return items;
   const distances = new Map<string, number>();
   const measure = (node: string): number => distanceBetween(origin, view.coordinatesOfNode(node));
-  const distanceTo = (node: string): number => getOrCreate(distances, node, measure);
-  return items.toSorted((a, b) => compare(distanceTo(nodeOf(a)), distanceTo(nodeOf(b))));
-}
+  const byDistance = new Map<number, T[]>();
+  yield* forEachInSteps(items, (item) => {
+    getOrCreate(byDistance, getOrCreate(distances, nodeOf(item), measure), () => []).push(item);
+  });
 
-/**
- * Compares two distances. Equal ones are tested first, because the difference of two infinities is
- * NaN.
- */
-const compare = (a: number, b: number): number => (a === b ? 0 : a - b);
+  // Plain numbers are sorted in a small part of the time that measuring them takes.
+  const sorted = Float64Array.from(byDistance.keys()).toSorted();
+  return [...sorted].flatMap((distance) => byDistance.get(distance) ?? []);
+}
 
 /**
  * Coordinates are comparable within one segment only.

@@ -2,7 +2,8 @@
  * PreparedQuery: stores and runs service queries. The result is in random order, or nearest first
  * (Consul HTTP API, "Execute Prepared Query").
  */
-import { readerOfImports, requireAccessToStored } from "../../acl/index.ts";
+import { readerOfImports, requireAccessToStored, type ResolvedToken } from "../../acl/index.ts";
+import { filterInSteps, type Steps } from "../../collections/index.ts";
 import { refused, RollcallError } from "../../errors/index.ts";
 import { durationError, parseDuration } from "../../go/index.ts";
 import { LimitError, memoryUpTo } from "../../limits/index.ts";
@@ -38,9 +39,10 @@ import { newId } from "./acl-id.ts";
 import { afterOtherWrites } from "./after-other-writes.ts";
 import { connectInstances } from "./gateway-services.ts";
 import { APPLY_FAILED, metaOf, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
-import { InstanceJoin } from "./instance-join.ts";
+import { joinInstances } from "./instance-join.ts";
 import { sortByDistance } from "./list-options.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
+import { longReadsOf } from "./long-reads.ts";
 
 type ServiceQuery = PreparedQuery["Service"];
 
@@ -95,19 +97,13 @@ export const preparedQueryHandlers: Handlers<"PreparedQuery"> = {
     const near = query.Service.Peer === "" ? nearNode(view, query.Service, args) : "";
     // Other datacenters use this token, too.
     const Token = query.Token === "" ? args.Token : query.Token;
-    const local = await execute(context, query, { ...args, Token }, (shuffled) =>
-      nearFirst(
-        sortByDistance(view, near, shuffled, ({ Node }) => Node.Node),
-        near,
-      ),
-    );
+    const local = await execute(context, query, { ...args, Token }, near);
     return local.value.Nodes.length > 0
       ? local
       : failOver(context, query, { ...args, Token }, local);
   },
   /** The nodes of the datacenter that sent the query have no distance to those of this one. */
-  "PreparedQuery.ExecuteRemote": (context, args) =>
-    execute(context, args.Query, args, (shuffled) => shuffled),
+  "PreparedQuery.ExecuteRemote": (context, args) => execute(context, args.Query, args),
 };
 
 /**
@@ -241,7 +237,7 @@ async function failOver(
     try {
       answer = await (Peer === ""
         ? datacenters.execute({ ...args, Datacenter, Query })
-        : execute(context, Query, args, (shuffled) => shuffled));
+        : execute(context, Query, args));
     } catch {
       // `execute` has logged the error.
       continue;
@@ -265,19 +261,24 @@ function failoverTargets(
   ).values();
 }
 
+/** Runs a query in this datacenter, and sorts by the distance from the node `near`, if any. */
 async function execute(
   context: EndpointContext,
   { Service, DNS }: PreparedQuery,
   { Connect, Limit, Token }: Pick<PreparedQueryRemoteExecution, "Connect" | "Limit" | "Token">,
-  sort: (shuffled: readonly CheckServiceNode[]) => readonly CheckServiceNode[],
+  near = "",
 ): Promise<Answer<PreparedQueryResult>> {
   const { Peer } = Service;
   const token = await context.acl?.tokens.resolve(Token);
   const caller = token && Peer !== "" ? readerOfImports(token) : token;
-  const all = instances(context.store.view().ofPeer(Peer), Service, Connect);
-  const readable = caller === undefined ? all : readableInstances(caller, Service.Service, all);
-  const found = readable.filter(instanceRule(Service));
-  const sorted = sort(shuffle(found, context.platform.random));
+  const evaluate = (view: ReadView) =>
+    findInstances(view, Service, {
+      isMesh: Service.Connect || Connect,
+      caller,
+      near,
+      random: context.platform.random,
+    });
+  const { sorted, isPartial } = await longReadsOf(context).readUncached(evaluate, Token);
   const value = {
     Service: Service.Service,
     Nodes: Limit > 0 ? sorted.slice(0, Limit) : sorted,
@@ -286,23 +287,40 @@ async function execute(
     Failovers: 0,
   };
   const meta = metaOf(context, 1);
-  const isFiltered = Token !== "" && readable.length < all.length;
+  const isFiltered = Token !== "" && isPartial;
   return { value, meta: isFiltered ? { ...meta, IsFilteredByAcls: true } : meta };
 }
 
-function instances(view: ReadView, wanted: ServiceQuery, connect: boolean): CheckServiceNode[] {
+interface Search {
+  readonly isMesh: boolean;
+  readonly caller: ResolvedToken | undefined;
+  readonly near: string;
+  readonly random: Random;
+}
+
+/** Returns the instances that a query selects, and whether the caller may not read some. */
+function* findInstances(
+  view: ReadView,
+  wanted: ServiceQuery,
+  { isMesh, caller, near, random }: Search,
+): Steps<{ readonly sorted: readonly CheckServiceNode[]; readonly isPartial: boolean }> {
   // A query that a Consul server has stored must not return local instances in place of those of a
   // sameness group.
   requireLocalScope({ SamenessGroup: wanted.SamenessGroup });
-  const isMesh = wanted.Connect || connect;
-  const records = isMesh ? connectInstances(view, wanted.Service) : view.instances(wanted.Service);
-  const join = new InstanceJoin(view);
-  return records.flatMap((record) => {
-    const found = join.get(record);
-    if (found === undefined) return [];
-    return [{ ...found, Checks: found.Checks.length === 0 ? null : found.Checks }];
-  });
+  const { Service: name } = wanted;
+  const catalog = view.ofPeer(wanted.Peer);
+  const records = isMesh ? connectInstances(catalog, name) : catalog.instances(name);
+  const all = yield* joinInstances(catalog, records);
+  const readable = caller === undefined ? all : yield* readableInstances(caller, name, all);
+  const found = yield* filterInSteps(readable, instanceRule(wanted));
+
+  const shuffled = shuffle(found.map(withNullForNoChecks), random);
+  const sorted = yield* sortByDistance(view, near, shuffled, ({ Node }) => Node.Node);
+  return { sorted: nearFirst(sorted, near), isPartial: readable.length < all.length };
 }
+
+const withNullForNoChecks = (instance: CheckServiceNode): CheckServiceNode =>
+  instance.Checks?.length === 0 ? { ...instance, Checks: null } : instance;
 
 /**
  * Returns whether an instance matches the query. The time does not depend on the length of the

@@ -204,9 +204,9 @@ export class ServiceFeeds implements StoreObserver, Disposable {
     });
   }
 
-  applied(tables: Tables, _index: number, changes: readonly RecordChange[]): boolean {
+  applied(tables: Tables, index: number, changes: readonly RecordChange[]): boolean {
     if (this.#feeds.size === 0) return false;
-    this.#nodeChanges.add(tables, changes);
+    this.#nodeChanges.add(tables, index, changes);
     const { aclTokens, aclPolicies, aclRoles } = tables;
     const isOfAcls = ({ table }: RecordChange): boolean =>
       table === aclTokens || table === aclPolicies || table === aclRoles;

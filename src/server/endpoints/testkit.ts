@@ -186,9 +186,8 @@ export function endpointsUnderTest(
 
 /** Evaluates every query again, even if two queries have the same cache key by mistake. */
 class UncachedStore extends Store {
-  override read<T extends object>(_: string, evaluate: (view: ReadView) => T): CachedResult<T> {
-    const view = this.view();
-    return new CachedResult(evaluate(view), view.dependencies);
+  override addResult<T extends object>(_: string, value: T, view: ReadView): CachedResult<T> {
+    return new CachedResult(value, view.dependencies);
   }
 }
 

@@ -3,6 +3,7 @@
  * is invalid, none is applied.
  */
 import type { ResolvedToken } from "../../acl/index.ts";
+import { runInPortions, type Steps } from "../../collections/index.ts";
 import { refused } from "../../errors/index.ts";
 import { compareKeys, goQuote, startsWith } from "../../go/index.ts";
 import { LimitError, LIMITS } from "../../limits/index.ts";
@@ -18,7 +19,7 @@ import {
 } from "../../model/index.ts";
 import { legacyServerError } from "../../rpc/index.ts";
 import { isIgnored, readableResults, txnAccessFaults } from "../access/index.ts";
-import { faultOfCheckKey } from "../state/index.ts";
+import { faultOfCheckKey, type ReadView } from "../state/index.ts";
 import {
   ANY_ADDRESSES,
   MISSING_SERVICE_NAME,
@@ -28,6 +29,7 @@ import {
 import { expectedKeys, GET_OR_EMPTY, withoutGetOrEmpty } from "./get-or-empty.ts";
 import { metaOf, valueOf, withAuthor, type EndpointContext, type Handlers } from "./handler.ts";
 import { entryFault, replicatedKeyFault } from "./kv.ts";
+import { longReadsOf } from "./long-reads.ts";
 
 /**
  * The largest number of operations in a transaction. It is more than agents accept from their
@@ -58,7 +60,7 @@ export const txnHandlers: Handlers<"Txn"> = {
       valueOf(
         await context.apply({ type: "Txn", body: { Datacenter: context.datacenter, Ops: [] } }),
       );
-      return read(context, Ops, caller);
+      return longReadsOf(context).readUncached((view) => read(context, view, Ops, caller), Token);
     }
 
     const applied = withoutIgnored(caller, Ops);
@@ -86,7 +88,8 @@ export const txnHandlers: Handlers<"Txn"> = {
       const Errors = all.filter((error) => !isUnexpected(error));
       if (all.length === 0 || Errors.length > 0 || attempt === ATTEMPTS_MAX) {
         const shown = Errors.length > 0 ? Errors : value.Errors;
-        return readable(caller, { ...value, Errors: shown }, Ops, applied);
+        const steps = readable(caller, { ...value, Errors: shown }, Ops, applied);
+        return runInPortions(steps, () => context.platform.scheduler.wait("normal", "long reads"));
       }
 
       for (const { OpIndex } of all) exists[OpIndex] = exists[OpIndex] !== true;
@@ -99,7 +102,7 @@ export const txnHandlers: Handlers<"Txn"> = {
       if (faults !== undefined) return { Results: null, Errors: faults };
     }
   },
-  "Txn.Read": async (context, { Ops, Token }) => {
+  "Txn.Read": async (context, { Ops, Token }, signal) => {
     requireFewOps(Ops);
     const index = context.settings.isLegacyApi ? 0 : 1;
     // The store would apply a write and roll it back, which takes seconds for a large tree.
@@ -112,17 +115,25 @@ export const txnHandlers: Handlers<"Txn"> = {
     // Await only a real promise, so that the request usually runs without a pause. The scheduler
     // then measures its time before it starts the next request.
     const caller = resolved instanceof Promise ? await resolved : resolved;
-    return { value: read(context, Ops, caller), meta: metaOf(context, index) };
+    const evaluate = (view: ReadView) => read(context, view, Ops, caller);
+    const value = longReadsOf(context).readUncached(evaluate, Token, signal);
+    return { value: value instanceof Promise ? await value : value, meta: metaOf(context, index) };
   },
 };
 
-function read(context: EndpointContext, ops: readonly TxnOp[], caller: Caller): TxnResponse {
+/** Validates in its first step, in which the view still has the current state. */
+function* read(
+  context: EndpointContext,
+  view: ReadView,
+  ops: readonly TxnOp[],
+  caller: Caller,
+): Steps<TxnResponse> {
   const Errors = validate(context, ops, caller);
   if (Errors !== undefined) return { Results: null, Errors };
   const applied = withoutIgnored(caller, ops);
-  const exists = expectedKeys(context.store.view(), applied);
-  const response = context.store.readTxn(withoutGetOrEmpty(applied, exists));
-  return readable(caller, response, ops, applied);
+  const exists = expectedKeys(view, applied);
+  const response = yield* context.store.readTxn(withoutGetOrEmpty(applied, exists), view);
+  return yield* readable(caller, response, ops, applied);
 }
 
 function requireFewOps(ops: readonly TxnOp[]): void {
@@ -164,16 +175,16 @@ const withoutIgnored = (caller: Caller, ops: readonly TxnOp[]): readonly TxnOp[]
  * Removes results that the caller may not read. The errors have the indexes of the given
  * operations.
  */
-function readable(
+function* readable(
   caller: Caller,
   { Results, Errors }: TxnResponse,
   given: readonly TxnOp[],
   applied: readonly TxnOp[],
-): TxnResponse {
+): Steps<TxnResponse> {
   if (caller === undefined) return { Results, Errors };
   const indexOf = ({ OpIndex }: TxnError): number => given.indexOf(applied[OpIndex] as TxnOp);
   return {
-    Results: readableResults(caller, Results),
+    Results: yield* readableResults(caller, Results),
     Errors: Errors?.map((error) => ({ ...error, OpIndex: indexOf(error) })) ?? null,
   };
 }

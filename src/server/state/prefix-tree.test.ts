@@ -1,6 +1,7 @@
 /** @module-tag slow */
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { runSteps } from "../../collections/index.ts";
 import { startCpuTimer } from "../../platform/testkit.ts";
 import { kvs } from "../endpoints/testkit.ts";
 import { PrefixTree, type PrefixNode } from "./prefix-tree.ts";
@@ -44,7 +45,9 @@ test.each([
     const store = new Store();
     for (let i = 1; i <= 500; i += 1) store.apply(i, kvs("set", `${"a".repeat(8000)}${i}`));
     for (let length = 5000; length < 8000; length += 1) {
-      store.read(String(length), (view) => ({ index: view.tombstoneIndex(prefixOf(length)) }));
+      store.read(String(length), (view) => ({
+        index: runSteps(view.tombstoneIndex(prefixOf(length))),
+      }));
     }
     const cpuSeconds = startCpuTimer();
     store.apply(501, kvs("delete-tree", ""));

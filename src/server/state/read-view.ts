@@ -2,6 +2,7 @@
  * Reads of the state store. A view records the dependencies of its reads, so a blocking query wakes
  * when one of them changes, and no endpoint lists dependencies by hand.
  */
+import { ITEMS_PER_STEP, type Steps } from "../../collections/index.ts";
 import { refused } from "../../errors/index.ts";
 import { compareKeys } from "../../go/index.ts";
 import {
@@ -122,6 +123,10 @@ export class ReadView extends IndexView {
   constructor(tables: Tables) {
     super(tables);
     this.#tables = tables;
+  }
+  /** The records, for a read that is not cached. No dependencies are recorded. */
+  get tables(): Tables {
+    return this.#tables;
   }
   get dependencies(): readonly string[] {
     if (this.#peers === undefined) return this.#ownDependencies();
@@ -412,6 +417,16 @@ export class ReadView extends IndexView {
       if (entry.Key !== after || after === "") yield entry;
     }
   }
+  /** Returns the same as `keysUnder`. A step has many keys, because it only collects them. */
+  *keysInSteps(prefix: string): Steps<DirEntry[]> {
+    this.#dependencies.add(dependency.keyPrefix(prefix));
+    const entries: DirEntry[] = [];
+    for (const [key, entry] of this.#tables.kv.rows.entriesFrom(prefix)) {
+      if (!startsWith(key, prefix)) break;
+      if (entries.push(entry) % (8 * ITEMS_PER_STEP) === 0) yield;
+    }
+    return entries;
+  }
   keysUnder(prefix: string): DirEntry[] {
     this.#dependencies.add(dependency.keyPrefix(prefix));
     return this.#tables.kv.rows.values(prefix);
@@ -423,7 +438,7 @@ export class ReadView extends IndexView {
    *
    * @param intervals the parts of the prefix that count
    */
-  tombstoneIndex(prefix: string, intervals = allKeysFrom(prefix)): number {
+  *tombstoneIndex(prefix: string, intervals = allKeysFrom(prefix)): Steps<number> {
     if (intervals.length > 0) this.#dependencies.add(dependency.keyPrefix(prefix));
     const { rows } = this.#tables.tombstones;
     let highest = 0;
@@ -432,7 +447,9 @@ export class ReadView extends IndexView {
       for (const [, { Index }] of rows.prefixesOf(first)) highest = Math.max(highest, Index);
       return rows.entriesFrom(first);
     });
+    let count = 0;
     for (const { Key, Index } of tombstones) {
+      if (++count % ITEMS_PER_STEP === 0) yield;
       if (!startsWith(Key, prefix)) break;
       highest = Math.max(highest, Index);
     }

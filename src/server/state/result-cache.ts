@@ -93,6 +93,8 @@ export class CachedResult<T extends object> implements Watch {
 const RECORD_BYTES = 1024;
 const TEXT_BYTES = 128;
 const REFERENCE_BYTES = 8;
+/** The size of a longer list is estimated from evenly spaced items, to keep that work short. */
+const SAMPLED_ITEMS_MAX = 16_384;
 
 /**
  * Estimates the memory that a result needs besides the state. The items of its lists are stored
@@ -108,8 +110,10 @@ export function estimateResultBytes(value: object, maxBytes: number): number {
 }
 
 function estimateListBytes(list: readonly unknown[]): number {
+  const stride = Math.ceil(list.length / SAMPLED_ITEMS_MAX);
   let sizeBytes = 0;
-  for (const item of list) {
+  for (let at = 0; at < list.length; at += stride) {
+    const item = list[at];
     if (Array.isArray(item)) sizeBytes += estimateListBytes(item);
     else if (typeof item !== "object") sizeBytes += TEXT_BYTES;
     else {
@@ -120,7 +124,7 @@ function estimateListBytes(list: readonly unknown[]): number {
       }
     }
   }
-  return sizeBytes;
+  return stride * sizeBytes;
 }
 
 interface Entry {

@@ -25,7 +25,7 @@ import { updateSessionChecks } from "./kv/session-checks.ts";
 import { cloneTables, emptyTables, listTables, sizeOfTables, type Tables } from "./tables.ts";
 import { applyTxn } from "./txn-write.ts";
 import { ValueArena } from "./kv/value-arena.ts";
-import { dependency, WatchRegistry } from "./watch-registry.ts";
+import { dependency, WatchRegistry, type ChangedDependencies } from "./watch-registry.ts";
 import { WriteTx, type ApplyEffects, type RecordChange } from "./write-tx.ts";
 
 export type ApplyResult =
@@ -247,10 +247,10 @@ export class Store {
     return { kind: "done", value, effects };
   }
 
-  /** Runs a transaction without writes on the current state. */
-  readTxn(ops: readonly TxnOp[]): TxnResponse {
-    const tx = new WriteTx(this.#tables, this.#values, this.#watches, this.#lastIndex);
-    const response = runSteps(applyTxn(tx, ops));
+  /** Runs a transaction without writes on the state of a view. */
+  *readTxn(ops: readonly TxnOp[], view = this.view()): Steps<TxnResponse> {
+    const tx = new WriteTx(view.tables, this.#values, this.#watches, this.#lastIndex);
+    const response = yield* applyTxn(tx, ops);
     tx.rollback();
     return response;
   }
@@ -267,16 +267,38 @@ export class Store {
    * @param cacheKey identifies the read and all of its arguments
    */
   read<T extends object>(cacheKey: string, evaluate: (view: ReadView) => T): CachedResult<T> {
-    const cached = this.#results.get(cacheKey);
-    if (cached !== undefined) return cached as CachedResult<T>;
+    const cached = this.findResult<T>(cacheKey);
+    if (cached !== undefined) return cached;
     const view = this.view();
-    const value = evaluate(view);
+    return this.addResult(cacheKey, evaluate(view), view);
+  }
+
+  findResult<T extends object>(cacheKey: string): CachedResult<T> | undefined {
+    return this.#results.get(cacheKey) as CachedResult<T> | undefined;
+  }
+
+  /**
+   * Caches a value for a key that has no result.
+   *
+   * @param view has read the value. None of its dependencies may have changed since.
+   */
+  addResult<T extends object>(cacheKey: string, value: T, view: ReadView): CachedResult<T> {
     const result = new CachedResult(value, view.dependencies);
     const usefulBytes = CACHE_BASE_BYTES + CACHE_STATE_MULTIPLE * this.sizeBytes;
     this.#results.maxBytes = Math.min(this.#cacheMaxBytes, usefulBytes);
     const valueBytes = estimateResultBytes(value, this.#results.maxBytes) + view.copiedBytes;
     this.#results.add(cacheKey, result, valueBytes + CACHE_KEY_COPIES * cacheKey.length);
     return result;
+  }
+
+  /** Returns a view of the current state that later commands do not change, in constant time. */
+  frozenView(): ReadView {
+    return new ReadView(this.snapshot());
+  }
+
+  /** Records what commands change from now on. See `WatchRegistry.recordChanges`. */
+  recordChanges(expected: readonly string[]): ChangedDependencies {
+    return this.#watches.recordChanges(expected);
   }
 
   /** Sets the largest size of one generation of the result cache. Call it before the first read. */

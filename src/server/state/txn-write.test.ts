@@ -1,5 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { runSteps } from "../../collections/index.ts";
 import {
   ZERO_CHECK,
   ZERO_KV_ENTRY,
@@ -181,10 +182,10 @@ test("a failed transaction lists all errors and changes no record, no index and 
 
 test("readTxn applies no command", () => {
   const { store } = storeUnderTest();
-  const response = store.readTxn([kv("get", "a"), kv("get-tree", "")]);
+  const response = runSteps(store.readTxn([kv("get", "a"), kv("get-tree", "")]));
   expect(response.Results?.map(({ KV }) => KV?.Key)).toEqual(["a", "a", "b"]);
   expect(store.lastIndex).toBe(3);
-  expect(whatOf(store.readTxn([kv("get", "z")]))).toEqual([`key "z" doesn't exist`]);
+  expect(whatOf(runSteps(store.readTxn([kv("get", "z")])))).toEqual([`key "z" doesn't exist`]);
 });
 
 test("a transaction changes nothing, or has the same result as its operations one by one", () => {

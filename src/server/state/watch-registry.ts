@@ -40,6 +40,9 @@ const NODE_HEADS = [dependency.node(""), dependency.nodeServices(""), dependency
 /** Returns whether a dependency is one node, its services or its checks. */
 export const isOfNode = (name: string): boolean => NODE_HEADS.some((head) => name.startsWith(head));
 
+const isOfKeys = (name: string): boolean =>
+  name.startsWith(KEY_HEAD) || name.startsWith(KEY_PREFIX_HEAD);
+
 export interface Watch {
   readonly dependencies: readonly string[];
   /** Called once, after which the registry has removed the watch. */
@@ -51,7 +54,14 @@ export interface Watch {
   wake(): void;
 }
 
+/** The dependencies that commands have changed during a long read. Dispose it after the read. */
+export interface ChangedDependencies extends Disposable {
+  /** Returns false only if none of these dependencies has changed. */
+  mayAffect(dependencies: readonly string[]): boolean;
+}
+
 export class WatchRegistry {
+  readonly #recordings = new Set<Set<string>>();
   readonly #watches = new Map<string, Set<Watch>>();
   /** The watched dependencies that are prefixes of keys. */
   readonly #prefixes = new PrefixTree<string>();
@@ -82,10 +92,35 @@ export class WatchRegistry {
     }
   }
 
+  /**
+   * Records the dependencies that are invalidated from now on, for a read that does not know all of
+   * its own yet.
+   *
+   * @param expected Commands invalidate only the keys and prefixes that are watched, so the
+   *   recording watches those in this list. Any other key or prefix counts as changed.
+   */
+  recordChanges(expected: readonly string[]): ChangedDependencies {
+    const changed = new Set<string>();
+    const watches = expected
+      .filter(isOfKeys)
+      .map((name): Watch => ({ dependencies: [name], expire: () => {}, wake: () => {} }));
+    for (const watch of watches) this.add(watch);
+    this.#recordings.add(changed);
+    return {
+      mayAffect: (names) =>
+        names.some((name) => changed.has(name) || (isOfKeys(name) && !expected.includes(name))),
+      [Symbol.dispose]: () => {
+        this.#recordings.delete(changed);
+        for (const watch of watches) this.remove(watch);
+      },
+    };
+  }
+
   /** Calls and removes every watch on one of these dependencies. */
   invalidate(dependencies: Iterable<string>): void {
     let found: Set<Watch> | undefined;
     for (const name of dependencies) {
+      if (this.#recordings.size > 0) for (const changed of this.#recordings) changed.add(name);
       const watches = this.#watches.get(name);
       if (watches === undefined) continue;
       found ??= new Set();

@@ -1,4 +1,5 @@
 /** Pages of lists of keys: the part after a key, up to a number of names. */
+import { ITEMS_PER_STEP, type Steps } from "../../../collections/index.ts";
 import { compareKeys } from "../../../go/index.ts";
 import { keyCutter, keyMatcher, type DirEntry, type KeyInterval } from "../../../model/index.ts";
 import type { ReadView } from "../read-view.ts";
@@ -33,15 +34,17 @@ export interface KeyPage {
   readonly highestIndex: number;
 }
 
-export function readKeyPage(view: ReadView, options: KeyPageOptions): KeyPage {
+export function* readKeyPage(view: ReadView, options: KeyPageOptions): Steps<KeyPage> {
   const { prefix, after, limit, separator = "", search = "", readable } = options;
   const isWanted = keyMatcher(search);
   const cut = keyCutter(prefix, separator);
   const names: string[] = [];
   const entries: DirEntry[] = [];
   const usesTableIndex = prefix === "" && readable === undefined;
-  let highestIndex = usesTableIndex ? 0 : indexOfDeletedKeys(view, prefix, readable);
+  let highestIndex = usesTableIndex ? 0 : yield* indexOfDeletedKeys(view, prefix, readable);
+  let count = 0;
   for (const entry of view.keysAfter(prefix, after, readable?.intervals)) {
+    if (++count % ITEMS_PER_STEP === 0) yield;
     if (readable?.has(entry.Key) === false) continue;
     const name = cut(entry.Key);
     // Skip the further keys of a folder that is listed already.
@@ -61,10 +64,11 @@ export function readKeyPage(view: ReadView, options: KeyPageOptions): KeyPage {
  * Returns the highest index of the deleted keys under a prefix. 0 only if the caller may read all
  * keys: it stands for the index of the table, which hidden keys change too.
  */
-export function indexOfDeletedKeys(
+export function* indexOfDeletedKeys(
   view: ReadView,
   prefix: string,
   readable: ReadableKeys | undefined,
-): number {
-  return Math.max(readable === undefined ? 0 : 1, view.tombstoneIndex(prefix, readable?.intervals));
+): Steps<number> {
+  const index = yield* view.tombstoneIndex(prefix, readable?.intervals);
+  return Math.max(readable === undefined ? 0 : 1, index);
 }

@@ -1,5 +1,6 @@
 /** The key/value commands, one row per rule (Consul: agent/consul/state/kvs.go). */
 import { expect, test } from "vitest";
+import { runSteps } from "../../../collections/index.ts";
 import { kvs, registration, session } from "../../endpoints/testkit.ts";
 import type { Command, DirEntry } from "../../../model/index.ts";
 import { Store } from "../store.ts";
@@ -156,11 +157,11 @@ test("reaping deletes tombstones and lowers the index of their prefix", () => {
   const { store, apply } = storeWithSessions();
   apply(kvs("set", "p/1"));
   apply(kvs("delete", "p/1"));
-  expect(store.view().tombstoneIndex("p/")).toBe(5);
+  expect(runSteps(store.view().tombstoneIndex("p/"))).toBe(5);
   apply({ type: "Tombstone", body: { Datacenter: "dc1", Op: "reap", ReapIndex: 4 } });
-  expect(store.view().tombstoneIndex("p/")).toBe(5);
+  expect(runSteps(store.view().tombstoneIndex("p/"))).toBe(5);
   apply({ type: "Tombstone", body: { Datacenter: "dc1", Op: "reap", ReapIndex: 5 } });
-  expect(store.view().tombstoneIndex("p/")).toBe(0);
+  expect(runSteps(store.view().tombstoneIndex("p/"))).toBe(0);
 });
 
 test("one command deletes a tree of any size", () => {

@@ -1,0 +1,92 @@
+/**
+ * No read blocks a server for long, whatever the size of its result. Each read goes to the leader,
+ * to a follower with a token that may not read everything, and through a client agent.
+ */
+import { expect, test } from "vitest";
+import { eventually, startCluster, type AgentProcess, type Cluster } from "../harness/index.ts";
+import { restoreLargeState, type LargeState } from "../harness/large-state.ts";
+import { longestOf, measureStalls, meteredCommand, type Stall } from "../harness/stall-meter.ts";
+import { READS, SUBSCRIPTION, type Read } from "./read-requests.ts";
+
+const WORK_MAX_MS = 250;
+/** Shorter stalls are left out of the printed table. */
+const PRINTED_MIN_MS = 50;
+const ROOT = "root";
+const CONFIG = `
+  acl { enabled = true, default_policy = "allow", tokens { initial_management = "${ROOT}" } }
+  telemetry { prometheus_retention_time = "1m" }`;
+const RULES = `
+  node "node-2" { policy = "deny" }
+  service "service-2" { policy = "deny" }
+  key_prefix "app/002" { policy = "deny" }`;
+/** The reads of the generated records. The others may fail, for example for an unknown policy. */
+const MUST_SUCCEED =
+  /^\/v1\/(catalog|health|kv|txn|query|internal\/ui\/(nodes|services|summary|catalog))/;
+
+async function create(agent: AgentProcess, path: string, record: object, method = "PUT") {
+  const send = () => agent.request(path, { method, body: JSON.stringify(record) });
+  return (await eventually(path, send, ({ status }) => status === 200)).json();
+}
+
+/** Loads a state into all servers, and returns the secret of a token with `RULES`. */
+async function load(cluster: Cluster, state: LargeState): Promise<string> {
+  const leader = await cluster.waitForLeader();
+  await create(leader, "/v1/acl/policy", { Name: "ready" });
+  await restoreLargeState(leader.address, state, ROOT);
+
+  const query = { Name: "nearest", Service: { Service: "service-0", Near: "node-1" } };
+  await create(leader, "/v1/query", query, "POST");
+  await create(leader, "/v1/acl/policy", { Name: "most", Rules: RULES });
+  const token = await create(leader, "/v1/acl/token", { Policies: [{ Name: "most" }] });
+  for (const server of cluster.servers) {
+    const read = () => server.request("/v1/acl/policy/name/most?stale");
+    await eventually(`${server.name} has the state`, read, ({ status }) => status === 200);
+  }
+  return (token as { SecretID: string }).SecretID;
+}
+
+async function fetchTerm(server: AgentProcess): Promise<string> {
+  const self = (await server.request("/v1/agent/self")).json();
+  return (self as { Stats: { raft: { term: string } } }).Stats.raft.term;
+}
+
+async function expectNoStalls(state: LargeState, reads: readonly Read[]): Promise<void> {
+  const server = { command: meteredCommand() };
+  const flags = [`-hcl=${CONFIG}`];
+  await using cluster = await startCluster({
+    servers: [server, server],
+    clients: 1,
+    flags,
+    token: ROOT,
+  });
+  const restricted = await load(cluster, state);
+  const leader = await cluster.waitForLeader();
+  const term = await fetchTerm(leader);
+  const metered = cluster.servers.map(({ address, program }) => ({
+    address,
+    pid: program.child.pid ?? 0,
+  }));
+
+  for (const read of reads) {
+    const stalls: Stall[] = [];
+    for (const agent of read === SUBSCRIPTION ? cluster.servers : cluster.agents) {
+      const token = agent.role === "server" && agent !== leader ? restricted : ROOT;
+      const send = async (): Promise<void> => {
+        const status = await read.send(agent.address, token);
+        if (MUST_SUCCEED.test(read.name)) expect.soft(status, read.name).toBe(200);
+      };
+      stalls.push(...(await measureStalls(metered, send)));
+    }
+
+    const { workMs, collectionMs, cpuMs } = longestOf(stalls);
+    if (cpuMs >= PRINTED_MIN_MS) {
+      process.stdout.write(`${workMs} ms, and ${collectionMs} ms of collections: ${read.name}\n`);
+    }
+    expect.soft(workMs, read.name).toBeLessThanOrEqual(WORK_MAX_MS);
+  }
+  expect(await fetchTerm(leader)).toBe(term);
+}
+
+test("reads 1,000,000 keys and 100,000 instances without a stall", { tags: "long" }, () =>
+  expectNoStalls({ keyCount: 1_000_000 }, [...READS, SUBSCRIPTION]),
+);

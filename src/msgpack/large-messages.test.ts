@@ -1,0 +1,39 @@
+import { expect, test } from "vitest";
+import { runSteps } from "../collections/index.ts";
+import { decodeLargeMessage, encodeLargeMessage } from "./large-messages.ts";
+import { lazyCodec } from "./msgpack-codec.ts";
+import { MsgpackReader } from "./msgpack-reader.ts";
+import { list, struct, text } from "./msgpack-schema.ts";
+import { MsgpackWriter } from "./msgpack-writer.ts";
+
+const ITEMS = { kind: "repeated", of: list(struct({ Name: text, Note: text })) } as const;
+const codec = lazyCodec(() => struct({ A: ITEMS, B: text, C: ITEMS, D: text }));
+const itemsOf = (length: number) =>
+  Array.from({ length }, (_, at) => ({ Name: `item ${at}`, Note: "" }));
+const limitOf = (maxBytes: number) => ({ maxBytes, tooLarge: () => new Error("too large") });
+
+test.each([
+  [0, 1, false],
+  [9000, 0, false],
+  [9000, 20, true],
+])("treats lists of %i and %i items like the codec; omits zeros: %s", (a, c, omitsZeros) => {
+  const value = { A: itemsOf(a), B: "between", C: itemsOf(c), D: "end" };
+  const write = (into: MsgpackWriter) => codec.write(Object.assign(into, { omitsZeros }), value);
+  const whole = new MsgpackWriter();
+  write(whole);
+  const bytes = whole.finish();
+  const encode = () => encodeLargeMessage(write, limitOf(bytes.length));
+  const decode = () => decodeLargeMessage(new MsgpackReader(bytes), (from) => codec.read(from));
+
+  expect(Buffer.compare(runSteps(encode()), bytes)).toBe(0);
+  expect(runSteps(decode())).toEqual(value);
+  expect([...encode()].length).toBeGreaterThan(bytes.length / 5000);
+  expect([...decode()].length).toBeGreaterThan(bytes.length / 5000);
+  expect(() => runSteps(encodeLargeMessage(write, limitOf(bytes.length - 1)))).toThrow("too large");
+});
+
+test("refuses a truncated message", () => {
+  const bytes = codec.encode({ A: itemsOf(100), B: "", C: [], D: "" }).subarray(0, 1000);
+  const steps = decodeLargeMessage(new MsgpackReader(bytes), (from) => codec.read(from));
+  expect(() => runSteps(steps)).toThrow("truncated");
+});

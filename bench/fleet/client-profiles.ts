@@ -23,18 +23,22 @@ export interface ClientProfile {
   readonly pingSeconds: number | undefined;
 }
 
+/** The agents of this release and of the previous one send the same calls for this workload. */
+const ROLLCALL: ClientProfile = {
+  watch: "feed",
+  syncSeconds: (count) => 90 * syncScale(count),
+  servicesMethod: "Catalog.NodeServices",
+  readsTogether: true,
+  sendsServiceWithCheck: false,
+  shufflesServers: false,
+  provesGossipKey: true,
+  /** The connections send the pings of src/rpc/yamux/yamux-session.ts. */
+  pingSeconds: undefined,
+};
+
 export const CLIENT_PROFILES: Partial<Record<ProductName, ClientProfile>> = {
-  rollcall: {
-    watch: "feed",
-    syncSeconds: (count) => 90 * syncScale(count),
-    servicesMethod: "Catalog.NodeServices",
-    readsTogether: true,
-    sendsServiceWithCheck: false,
-    shufflesServers: false,
-    provesGossipKey: true,
-    /** The connections send the pings of src/rpc/yamux/yamux-session.ts. */
-    pingSeconds: undefined,
-  },
+  rollcall: ROLLCALL,
+  previous: ROLLCALL,
   consul: {
     watch: "subscribe",
     syncSeconds: (count) => 60 + 30 * syncScale(count),

@@ -56,7 +56,7 @@ export async function measureFleet(
   const onError = (text: string) => errors.push(text);
   const load = new Load({ limitMs: 1000 * settings.limitSeconds, onError, onWrong: fail });
   const profile = required(CLIENT_PROFILES[name], `the client profile of ${name}`);
-  const watch = (name === "rollcall" && settings.watch) || profile.watch;
+  const watch = (name !== "consul" && settings.watch) || profile.watch;
   if (!isWatchProtocol(watch)) throw new Error(`fleet: ${watch} is not a protocol for watches`);
   const fleet = new Fleet(load, { ...profile, watch }, settings.agents);
   try {

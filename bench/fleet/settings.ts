@@ -49,5 +49,5 @@ export const describe = ({
   `Each second, ${changes} checks change for 1,000 agents. This is measured for ${steadySeconds} s, after ${warmUpSeconds} s of warm-up. ` +
   `In the largest fleet, a deployment then replaces ${SHAPE.popularSizes[0]} instances, ${replacements} each second. Last, a follower is killed. ` +
   "Gossip with the agents is left out, and so is the work of the agents themselves. " +
-  "An earlier release is not measured, because the generator cannot act as its client agents. " +
+  "The agents get no DNS lookups. " +
   "The deployment and the loss can use up the machine: their times then include the delays of the generator.";

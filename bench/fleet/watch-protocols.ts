@@ -133,7 +133,8 @@ const feedStates = new Map<string, readonly FeedItem[] | undefined>();
 /**
  * Subscribes as src/rpc/feeds/feed-delegate.ts does: after a failure or a move to another server,
  * it resumes at the last index. That class would decode and keep each list for each agent. A server
- * without feeds gets blocking queries.
+ * without feeds gets blocking queries. It omits the ping before a query times out, because the
+ * default timeout of five minutes is longer than the steady phase.
  */
 async function followFeed(service: WatchedService, watcher: Watcher, load: Load) {
   const { agent } = watcher;

@@ -95,6 +95,7 @@ export const fleetWorkload: Comparison<FleetSettings> = {
   name: "fleet",
   title: "Fleet",
   describe,
+  compares: ["previous"],
   isOptional: true,
   fullRounds: 3,
   limitSeconds: 3 * 3600,

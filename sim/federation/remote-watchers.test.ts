@@ -79,8 +79,8 @@ const BUGS: readonly (readonly [title: string, violation: RegExp, add: () => voi
     () => {
       const { update } = Subscription.prototype;
       const spy = vi.spyOn(Subscription.prototype, "update");
-      spy.mockImplementation(function (this: Subscription, state) {
-        update.call(this, this.state ?? state);
+      spy.mockImplementation(function (this: Subscription, state, ...rest) {
+        update.call(this, this.state ?? state, ...rest);
       });
     },
   ],

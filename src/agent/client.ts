@@ -12,6 +12,7 @@ import {
   DEFAULT_QUERY,
   dialServer,
   FeedDelegate,
+  FeedLookups,
   isOutdated,
   knownServer,
   localFeedServers,
@@ -48,6 +49,8 @@ export interface ClientOptions {
 export interface Client extends AsyncDisposable {
   readonly kind: "client";
   readonly delegate: Delegate;
+  /** Answers repeated DNS lookups without a call. */
+  readonly lookups: FeedLookups;
   readonly snapshots: Snapshots;
   /** Resolves tokens with the help of a server; undefined if access control is disabled. */
   readonly permissions: PermissionSource | undefined;
@@ -75,8 +78,9 @@ export interface Client extends AsyncDisposable {
 
 /** Starts a client, which knows no server until `memberChanged` reports one. */
 export function startClient(options: ClientOptions): Client {
-  const { datacenter } = options.config;
-  const { clock } = options.platform;
+  const { config, memory } = options;
+  const { datacenter } = config;
+  const { clock, scheduler } = options.platform;
   const scope = new DisposableScope();
   const logger = options.logger.named("client");
   let isLeaving = false;
@@ -84,6 +88,8 @@ export function startClient(options: ClientOptions): Client {
   const connections = connectServers(options, logger, scope);
   const { pool, servers } = connections;
   const delegate = scope.use(createDelegate(options, logger, connections, () => isLeaving));
+  const feeds = { clock, scheduler, memory, config, pool };
+  const lookups = new FeedLookups({ ...feeds, servers: localFeedServers(datacenter, servers) });
   const current = (): RemoteServer => {
     if (servers.current !== undefined) return servers.current;
     throw noServers();
@@ -92,6 +98,7 @@ export function startClient(options: ClientOptions): Client {
   return {
     kind: "client",
     delegate,
+    lookups: scope.use(lookups),
     permissions: createPermissions(options, logger, delegate),
     snapshots: forwardSnapshots(options, current),
     withOutageDeadline: (inner) =>

@@ -48,9 +48,12 @@ const LOOKUPS: { readonly [M in MethodName]?: Lookup<M> } = {
 };
 
 /** Counts the calls, under Consul's names. */
-export function withMetrics(delegate: Delegate, meter: Meter): Delegate {
+export function withMetrics(
+  delegate: Delegate,
+  meter: Meter,
+  lookups = new LookupCounter(meter),
+): Delegate {
   const countFailure = (): void => meter.count("client.rpc.failed");
-  const emptyLookups = new EmptyLookups();
   return {
     call(method, args, options) {
       meter.count("client.rpc");
@@ -59,10 +62,7 @@ export function withMetrics(delegate: Delegate, meter: Meter): Delegate {
       if (lookup !== undefined) {
         const response = reply as Promise<Methods["Catalog.ServiceNodes"]["reply"]>;
         void response.then(({ value }) => {
-          const query = args as ServiceQuery;
-          const instanceCount = lookup.count(value);
-          const isNamed = instanceCount > 0 || emptyLookups.admit(query);
-          countLookup(meter, lookup.names, isNamed ? query : undefined, instanceCount);
+          lookups.count(method, args as ServiceQuery, lookup.count(value));
         }, countFailure);
         return reply;
       }
@@ -70,6 +70,23 @@ export function withMetrics(delegate: Delegate, meter: Meter): Delegate {
       return reply;
     },
   };
+}
+
+/** Counts the lookups of services, whether a server or a feed has answered them. */
+export class LookupCounter {
+  readonly #meter: Meter;
+  readonly #emptyLookups = new EmptyLookups();
+
+  constructor(meter: Meter) {
+    this.#meter = meter;
+  }
+
+  count(method: MethodName, query: ServiceQuery, instanceCount: number): void {
+    const names = LOOKUPS[method]?.names;
+    if (names === undefined) return;
+    const isNamed = instanceCount > 0 || this.#emptyLookups.admit(query);
+    countLookup(this.#meter, names, isNamed ? query : undefined, instanceCount);
+  }
 }
 
 /**

@@ -30,6 +30,8 @@ const CACHE_SHARES = {
    * of `results`. On a server they are those of other datacenters, and are added as `usage` is.
    */
   feeds: 0.05,
+  /** The share of the instances from which a client agent answers DNS. It has no `usage`. */
+  lookups: 0.04,
   /**
    * The share of the earlier replies to queries for other datacenters, from which only differences
    * are sent. A server has it twice, as a sender and as a receiver. It is added as `usage` is.

@@ -1,6 +1,13 @@
 /** RPC between servers and agents: the method table, connections, and snapshots. */
 export { UNKNOWN_HEALTH } from "./methods/operator.ts";
-export { DEFAULT_QUERY, isOutdated, isWatch, outdatedMetaOf, toPeer } from "./methods/query.ts";
+export {
+  CURRENT_AGE_MAX_MS,
+  DEFAULT_QUERY,
+  isOutdated,
+  isWatch,
+  outdatedMetaOf,
+  toPeer,
+} from "./methods/query.ts";
 export type { Answer, NodeQuery, PeerQuery, QueryMeta, QueryOptions } from "./methods/query.ts";
 export type { AclRecordQuery, TokenListQuery, TokenQuery } from "./methods/acl.ts";
 export type { NodeMetaQuery, ServiceQuery } from "./methods/catalog.ts";
@@ -89,8 +96,10 @@ export * from "./feeds/fail-open.ts";
 export { followQuery } from "./cache/follow-query.ts";
 export { LastReply } from "./cache/last-reply.ts";
 export { filterByStatus, hasFeed } from "./methods/health.ts";
-export { FeedDelegate, localFeedServers, type FeedDelegateOptions } from "./feeds/feed-delegate.ts";
-export { FeedEncoder, type ServiceState } from "./feeds/feed-events.ts";
+export { FeedDelegate, type FeedDelegateOptions } from "./feeds/feed-delegate.ts";
+export { FeedLookups } from "./feeds/feed-lookups.ts";
+export { localFeedServers } from "./feeds/feed-subscriptions.ts";
+export { FEED_PAUSE_MAX_MS, FeedEncoder, type ServiceState } from "./feeds/feed-events.ts";
 export {
   missingMeta,
   missingTag,

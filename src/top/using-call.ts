@@ -71,6 +71,7 @@ interface Args {
   readonly Datacenter?: unknown;
   readonly MinQueryIndex?: number;
   readonly IsVisit?: unknown;
+  readonly IsDns?: unknown;
   readonly PeerName?: string;
   readonly Status?: string;
   readonly ServiceName?: string;
@@ -123,7 +124,7 @@ export function useOfRpc(
     datacenter: typeof args.Datacenter === "string" ? args.Datacenter : "",
     subjects: subjectsOfArgs(method, args),
     // Only the DNS server of a Rollcall agent asks for this status.
-    isDns: args.Status === "not-critical",
+    isDns: args.Status === "not-critical" || args.IsDns === true,
     isVisit: args.IsVisit === true,
     isWaiting: method === "Health.Feed" || Number(args.MinQueryIndex) > 0,
   };

@@ -10,7 +10,14 @@ import {
   type Delegate,
   type ReportFailOpen,
 } from "../../rpc/index.ts";
-import { withMaxStale, withMetrics, withToken, withUsage } from "../delegate-decorators.ts";
+import type { Client } from "../client.ts";
+import {
+  LookupCounter,
+  withMaxStale,
+  withMetrics,
+  withToken,
+  withUsage,
+} from "../delegate-decorators.ts";
 import { describeToken, type DescribeToken } from "../describe-token.ts";
 import { withRestrictionLog } from "../mesh/unsupported-restrictions.ts";
 import type { Role } from "../role.ts";
@@ -44,7 +51,8 @@ export function createCalls(base: Base, { role, rpcRate, recorder }: Cluster): C
   const { platform, logger, metrics, config } = base;
   const { clock } = platform;
 
-  const limited = rpcRate.limitDelegate(withMetrics(role.delegate, metrics));
+  const lookups = new LookupCounter(metrics);
+  const limited = rpcRate.limitDelegate(withMetrics(role.delegate, metrics, lookups));
   const common = withRestrictionLog(withMaxStale(limited), clock, logger);
   const permissions =
     role.permissions && withRecoveryToken(timedPermissions(base, role, role.permissions), config);
@@ -52,7 +60,7 @@ export function createCalls(base: Base, { role, rpcRate, recorder }: Cluster): C
 
   const recorded = withUsage(common, recorder.usage);
   const caching = cachingDelegate(common, cache, () => config().dns);
-  const forDns = role.kind === "client" ? role.withOutageDeadline(caching) : caching;
+  const forDns = role.kind === "client" ? clientLookups(base, role, lookups, caching) : caching;
   const reportFailOpen = createFailOpenReporter(clock, metrics, logger);
 
   // Without access control, this agent's own server requires no token, so none is added.
@@ -69,6 +77,26 @@ export function createCalls(base: Base, { role, rpcRate, recorder }: Cluster): C
     reportFailOpen,
     permissions,
     describeToken: (secret) => describeToken(role.permissions, config().acl.tokens, secret),
+  };
+}
+
+/**
+ * Returns the delegate for the DNS lookups of a client agent. With `use_cache` they all pass the
+ * agent cache, which must have their results in an outage.
+ */
+function clientLookups(
+  { config }: Base,
+  client: Client,
+  counter: LookupCounter,
+  next: Delegate,
+): Delegate {
+  const limited = client.withOutageDeadline(next);
+  const feeds = client.lookups.before(limited, (method, query, { Nodes }) =>
+    counter.count(method, query, Nodes.length),
+  );
+  return {
+    call: (method, args, options) =>
+      (config().dns.useCache ? limited : feeds).call(method, args, options),
   };
 }
 

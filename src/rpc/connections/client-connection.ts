@@ -20,7 +20,7 @@ import {
   outcomeOf,
   TimedOut,
 } from "../call-failure.ts";
-import { ClientStream, type OnPush } from "./client-stream.ts";
+import { ClientStream } from "./client-stream.ts";
 import { CONNECTION_TYPE, prefaceOf } from "./connection-dispatcher.ts";
 import type { DeltaCall } from "../deltas/reply-deltas.ts";
 import type { GrpcCalls } from "../grpc-call.ts";
@@ -32,6 +32,9 @@ import { isMovable, METHODS, type RemoteMethodName, type RemoteMethods } from ".
 import { rpcMessageArena, writeRpcRequestHeader, type RpcResponseHeader } from "../wire/index.ts";
 import { YamuxSession } from "../yamux/yamux-session.ts";
 
+/** The connection on which a pushed event has arrived. Its silence limits the age of that event. */
+export type PushSource = Pick<YamuxSession, "silenceMs" | "probe">;
+
 export interface CallOptions {
   readonly signal?: AbortSignal;
   /** Timeout of the reply; none if absent. */
@@ -42,7 +45,7 @@ export interface CallOptions {
    * Receives the events that the server pushes for `Health.Feed`. Such a call waits for changes
    * without a timeout, and `interrupt` ends it.
    */
-  readonly onPush?: OnPush | undefined;
+  readonly onPush?: ((from: MsgpackReader, source: PushSource) => void) | undefined;
   /**
    * Whether the caller has no other way to get its result. Such a call to another datacenter waits
    * for the end of a cut of the link. Other calls that may be repeated fail as early as they do
@@ -394,7 +397,7 @@ export class ClientConnection implements Disposable {
         onPush &&
           ((from) => {
             this.#hasReply = true;
-            onPush(from);
+            onPush(from, session);
           }),
       );
       this.#hasReply = true;

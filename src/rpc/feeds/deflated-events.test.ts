@@ -42,7 +42,7 @@ test("reads an event that the first version with compression has sent", () => {
     g6VFcnJvcqCjU2VxAK1TZXJ2aWNlTWV0aG9koIGoRGVmbGF0ZWTaAJ1rhgTrAlC4MqAG7II2SNBObIIH7i2GZc3Q
     AJ7YDAvixeWpSUjx1IAtnBrBvl6UZwDzQxss9TUs8nRZWp6apGsIyR5Ny1wrCvKLUxtW+6YWZ7gnlqSWJ1Y2wLSB
     7AJ7f+KiMkNYEDTBwoARFgiMEM9vMM9yMS501Pd39DSrME13jYKEBuNaj8Rit8ycktQiUMI8DAkdLpTgOQwNnwkA`;
-  expect(read(Buffer.from(recorded, "base64"))).toEqual(read(messageWith(1)));
+  expect(read(Buffer.from(recorded, "base64"))).toEqual({ ...read(messageWith(1)), HasAge: false });
 });
 
 test("neither compresses nor inflates an event of more than 8 MiB", () => {

@@ -39,7 +39,6 @@ const dictionary = Buffer.from(
   "latin1",
 );
 
-const NO_EVENT = { Index: 0, Count: 0, IsResumption: false, HasFilterNote: false };
 const writer = new MsgpackWriter();
 /** The results of `deflateMessage`. All subscribers of a feed share the message of a change. */
 const deflated = new WeakMap<Uint8Array, Uint8Array>();
@@ -53,7 +52,7 @@ export function deflateMessage(message: Uint8Array): Uint8Array {
   const Deflated = deflateRawSync(message, { dictionary, level: LEVEL });
   writeRpcResponseHeader(writer.reset(), PUSH_HEADER);
   writer.omitsZeros = true;
-  feedEventCodec.write(writer, { ...NO_EVENT, Stamps: null, Added: null, Deflated });
+  feedEventCodec.write(writer, { ...feedEventCodec.zero, Deflated });
   const result = writer.finish();
   deflated.set(message, result);
   return result;

@@ -52,7 +52,10 @@ class Feed {
     const reader = rpcResponseReader();
     reader.add(change ?? this.#encoder.resumptionOf(state, knownIndex, hasNote));
     this.#sentIndex = index;
-    this.#options.onPush?.(reader.take()?.body ?? expect.fail("incomplete message"));
+    this.#options.onPush?.(reader.take()?.body ?? expect.fail("incomplete message"), {
+      silenceMs: 0,
+      probe: () => {},
+    });
   }
 }
 

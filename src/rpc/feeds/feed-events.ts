@@ -40,12 +40,22 @@ const FeedEvent = struct("FeedEvent", {
    * Only a resumption sets this field.
    */
   HasFilterNote: bool(),
+  /**
+   * Whether this event sets `AgeMs`, which then holds until the next such event. Resumptions do so,
+   * except those of Rollcall 1.2.0.
+   */
+  HasAge: bool(),
+  /** The age of the server's state if that is outdated (`CURRENT_AGE_MAX_MS`), and otherwise 0. */
+  AgeMs: int(),
   /** The whole message, compressed, in place of the other fields (feeds/deflated-events.ts). */
   Deflated: bytes(),
 });
 export type FeedEvent = Static<typeof FeedEvent>;
 export const feedEventCodec = msgpackCodec(FeedEvent);
 export const instanceCodec = msgpackCodec(CheckServiceNode);
+
+/** The longest time for which a feed collects changes, to send them as one event. */
+export const FEED_PAUSE_MAX_MS = 250;
 
 /**
  * The length of a stamp, the hash that identifies one version of an instance, in base64 characters:
@@ -104,11 +114,22 @@ export class FeedEncoder {
    * Returns the message for a subscriber that has the instances of `knownIndex` from any server.
    * With 0, it contains all instances.
    */
-  resumptionOf(state: ServiceState, knownIndex: number, HasFilterNote: boolean): Uint8Array {
+  resumptionOf(
+    state: ServiceState,
+    knownIndex: number,
+    HasFilterNote: boolean,
+    AgeMs = 0,
+  ): Uint8Array {
     this.#update(state);
     const isKnown = ({ changedAt }: EncodedInstance) => knownIndex > 0 && changedAt <= knownIndex;
     const Stamps = this.#encoded.filter(isKnown).map(({ stamp }) => stamp);
-    return this.#messageOf({ IsResumption: true, Stamps, HasFilterNote }, isKnown);
+    const event = { IsResumption: true, Stamps, HasFilterNote, HasAge: true, AgeMs };
+    return this.#messageOf(event, isKnown);
+  }
+
+  /** Returns the message that changes only the age, for a subscriber that has this state. */
+  ageOf({ instances, index }: ServiceState, AgeMs: number): Uint8Array {
+    return encodeEvent({ Index: index, Count: instances.length, HasAge: true, AgeMs });
   }
 
   #update({ instances, index }: ServiceState): void {
@@ -138,23 +159,23 @@ export class FeedEncoder {
     if (fromIndex === 0) return;
     const removed = new Set(byStamp.keys());
     for (const { stamp } of this.#encoded) removed.delete(stamp);
-    const event = { IsResumption: false, Stamps: [...removed], HasFilterNote: false };
+    const event = { Stamps: [...removed] };
     this.#change = { fromIndex, message: this.#messageOf(event, (one) => byStamp.has(one.stamp)) };
   }
 
-  #messageOf(
-    event: Pick<FeedEvent, "IsResumption" | "Stamps" | "HasFilterNote">,
-    isKnown: (one: EncodedInstance) => boolean,
-  ): Uint8Array {
+  #messageOf(event: Partial<FeedEvent>, isKnown: (one: EncodedInstance) => boolean): Uint8Array {
     const Added = this.#encoded.flatMap((one, Position) =>
       isKnown(one) ? [] : { Position, Stamp: one.stamp, Instance: one.encoding },
     );
-    writeRpcResponseHeader(writer.reset(), PUSH_HEADER);
-    writer.omitsZeros = true;
-    const Count = this.#encoded.length;
-    feedEventCodec.write(writer, { ...event, Index: this.#index, Count, Added, Deflated: null });
-    return writer.finish();
+    return encodeEvent({ ...event, Index: this.#index, Count: this.#encoded.length, Added });
   }
+}
+
+function encodeEvent(event: Partial<FeedEvent>): Uint8Array {
+  writeRpcResponseHeader(writer.reset(), PUSH_HEADER);
+  writer.omitsZeros = true;
+  feedEventCodec.write(writer, { ...feedEventCodec.zero, ...event });
+  return writer.finish();
 }
 
 function encodeInstance(instance: CheckServiceNode): readonly [bytes: Uint8Array, stamp: string] {

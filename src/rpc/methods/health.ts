@@ -202,9 +202,10 @@ const FEED_ARGS: ArgsCodec<FeedArgs, Required<FeedArgs>> = {
       Token: text(),
       Index: int(),
       Deflate: bool(),
+      IsDns: bool(),
     }),
   ),
-  toWire: (args) => ({ Datacenter: "", Deflate: false, ...args }),
+  toWire: (args) => ({ Datacenter: "", Deflate: false, IsDns: false, ...args }),
   fromWire: (wire) => wire,
 };
 

@@ -115,7 +115,7 @@ export interface QueryMeta {
  * The age up to which a result counts as current: two election timeouts with `raft_multiplier = 1`.
  * The state of a follower that keeps up is about 50 ms old.
  */
-const CURRENT_AGE_MAX_MS = 2000;
+export const CURRENT_AGE_MAX_MS = 2000;
 
 /**
  * Whether a result may lack changes because its server has no leader, or does not keep up with it.

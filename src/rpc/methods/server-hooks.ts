@@ -115,6 +115,11 @@ export interface FeedArgs {
   readonly Index: number;
   /** Asks for compressed events. Rollcall 1.2.0 ignores it. */
   readonly Deflate?: boolean;
+  /**
+   * Whether the subscriber answers DNS lookups from the feed. A server accepts only a limited
+   * number of such subscriptions. Rollcall 1.2.0 ignores it.
+   */
+  readonly IsDns?: boolean;
 }
 
 /** The stream of a call that sends messages before its reply. */

@@ -111,6 +111,10 @@ export class YamuxSession implements Disposable {
 
   #keepalive: Disposable;
   #receivedAt: number;
+  /** When the last bytes arrived. Unlike for `#receivedAt`, they need not answer anything. */
+  #readAt = -Infinity;
+  /** The listeners of `probe`. */
+  readonly #probes = new Set<() => void>();
   /**
    * The time by which the peer must answer our ping. Infinity once the peer has sent anything after
    * the last ping.
@@ -172,6 +176,11 @@ export class YamuxSession implements Disposable {
     return this.#isSilent;
   }
 
+  /** The time since the last bytes of the peer arrived. */
+  get silenceMs(): number {
+    return this.#options.clock.now() - this.#readAt;
+  }
+
   get streamCount(): number {
     return this.#streams.size + this.#queued.length;
   }
@@ -223,6 +232,13 @@ export class YamuxSession implements Disposable {
     this.#sender.send(YAMUX_TYPE.ping, YAMUX_FLAG.syn, 0, id);
   }
 
+  /** Sends a ping without a deadline, and calls `listener` after the next bytes of the peer. */
+  probe(listener: () => void): void {
+    if (this.#isClosed) return;
+    if (this.#probes.size === 0) this.#sender.send(YAMUX_TYPE.ping, YAMUX_FLAG.syn, 0, 0);
+    this.#probes.add(listener);
+  }
+
   [Symbol.dispose](): void {
     if (this.#isClosed) return;
     this.goAway();
@@ -262,7 +278,7 @@ export class YamuxSession implements Disposable {
   #read(chunk: Uint8Array): void {
     if (this.#isClosed) return;
     this.#receivedBytes = (this.#receivedBytes + chunk.length) >>> 0;
-    const now = this.#options.clock.now();
+    const now = (this.#readAt = this.#options.clock.now());
     try {
       this.#decoder.read(chunk, {
         header: (header) => {
@@ -283,6 +299,9 @@ export class YamuxSession implements Disposable {
       return;
     }
     if (this.#output.isFull) pauseReading(this.#connection, this);
+    if (this.#probes.size === 0) return;
+    for (const listener of this.#probes) listener();
+    this.#probes.clear();
   }
 
   /**

@@ -33,6 +33,7 @@ import { SimRandom } from "../../platform/sim/index.ts";
 import { ACL_CONFIG, aclUnderTest, MANAGEMENT_SECRET } from "../access/testkit.ts";
 import { ReadView } from "../state/index.ts";
 import { InstanceJoin } from "./instance-join.ts";
+import { DNS_SUBSCRIPTIONS_MAX } from "./service-feeds.ts";
 import { query, registration } from "./testkit.ts";
 
 afterEach(() => void vi.restoreAllMocks());
@@ -524,3 +525,48 @@ test("5,000 instances fit into the budget of an agent on a machine with 8 GiB", 
   await run();
   expect(requests).toEqual(["Health.Feed"]);
 });
+
+/** Starts a subscription without a connection, and reports whether it has got an event. */
+function subscribeDirectly({ server }: Setup, IsDns: boolean) {
+  const subscription = { isAccepted: false, leaving: new AbortController() };
+  const args = { ServiceName: "web", Connect: false, Token: MANAGEMENT_SECRET, Index: 999, IsDns };
+  const stream = { hasRoom: () => true, push: () => void (subscription.isAccepted = true) };
+  server.feeds.push(args, stream, subscription.leaving.signal).catch(() => {});
+  return subscription;
+}
+
+test(
+  "a server limits the subscriptions for DNS, but not those of watchers",
+  { tags: "slow" },
+  async () => {
+    const setup = await start();
+    const [first] = Array.from({ length: DNS_SUBSCRIPTIONS_MAX - 1 }, () =>
+      subscribeDirectly(setup, true),
+    );
+    const later = [false, true, true, false].map((isDns) => subscribeDirectly(setup, isDns));
+    first?.leaving.abort();
+    await setup.run();
+    later.push(subscribeDirectly(setup, true), subscribeDirectly(setup, true));
+    await setup.run();
+    expect(later.map(({ isAccepted }) => isAccepted)).toEqual([
+      true,
+      true,
+      false,
+      true,
+      true,
+      false,
+    ]);
+  },
+);
+
+test.each(["requests", "replies"] as const)(
+  "a server refuses subscriptions for DNS while it uses a quarter of its pool for %s",
+  async (pool) => {
+    const serverMemory = testMemory();
+    const setup = await start({ serverMemory });
+    serverMemory.open(pool, "other").grow(serverMemory.poolBytes(pool) / 4);
+    const subscriptions = [true, false].map((isDns) => subscribeDirectly(setup, isDns));
+    await setup.run();
+    expect(subscriptions.map(({ isAccepted }) => isAccepted)).toEqual([false, true]);
+  },
+);

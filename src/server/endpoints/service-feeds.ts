@@ -1,7 +1,7 @@
 /**
  * The feeds of a server: one blocking query for each service, whose result all subscribers share,
  * whatever their tokens. A feed is a stale read of this server's store, and so exists only while
- * the server is current.
+ * the server is current. It outlasts an election, and then tells its subscribers how old it is.
  *
  * A feed never filters. It serves only tokens that may read all its instances, and checks that
  * again before each event. A caller without this permission creates no feed.
@@ -10,8 +10,10 @@ import type { MemoryBudget } from "../../limits/index.ts";
 import { foldCase } from "../../model/index.ts";
 import { clientOfToken, every, pause, type Job } from "../../platform/index.ts";
 import {
+  CURRENT_AGE_MAX_MS,
   DEFAULT_QUERY,
   deflateMessage,
+  FEED_PAUSE_MAX_MS,
   FeedEncoder,
   type FeedArgs,
   type PushStream,
@@ -31,7 +33,6 @@ import { TimerBuckets } from "./timer-buckets.ts";
  * the time gets only a small part of a core.
  */
 const PAUSE_MS_PER_SUBSCRIBER = 1.25;
-const PAUSE_MAX_MS = 250;
 /**
  * The estimated memory of a feed with its blocking query, without its instances. A client can open
  * a feed for any name.
@@ -42,6 +43,21 @@ const FEED_BYTES = 4096;
  * expire, and a reload can change the default policy, without any command.
  */
 const ACCESS_CHECK_MS = 5000;
+/**
+ * The longest time between two checks of the state's age, which jumps when a server catches up, or
+ * when a leader steps down.
+ */
+const AGE_CHECK_MS = 500;
+/**
+ * The largest number of subscriptions for DNS. They only save work, so an agent that is refused
+ * sends a query for each lookup.
+ */
+export const DNS_SUBSCRIPTIONS_MAX = 8192;
+/**
+ * The used share of a memory pool from which subscriptions for DNS are refused, so that they do not
+ * displace connections and the feeds of watchers.
+ */
+const DNS_POOL_SHARE = 0.25;
 
 /**
  * The reasons for which a subscription ends:
@@ -65,6 +81,8 @@ interface FeedReceiver {
    * no room are skipped. An exception ends the subscription.
    */
   readonly send: (state: ServiceState, encoder: FeedEncoder, access: FeedAccess) => void;
+  /** Reports whether `send` must be called, although the subscriber has the state already. */
+  readonly needsEvent?: () => boolean;
 }
 
 type Subject = Omit<FeedArgs, "Index">;
@@ -111,6 +129,10 @@ export class ServiceFeeds implements StoreObserver, Disposable {
   /** The timer and the request for commits, while there are feeds. */
   #running: readonly (Disposable | undefined)[] = [];
   #isCurrent = false;
+  /** Whether the state of this server was outdated at the last `#checkAge`. */
+  #isOutdated = false;
+  #ageTimer: Disposable | undefined;
+  #dnsCount = 0;
 
   constructor(context: EndpointContext, memory: MemoryBudget) {
     this.#context = { ...context, timeouts: new TimerBuckets(context.platform.clock) };
@@ -133,17 +155,38 @@ export class ServiceFeeds implements StoreObserver, Disposable {
    */
   async push(args: FeedArgs, stream: PushStream | undefined, signal: AbortSignal): Promise<void> {
     const isHere = !args.Datacenter || args.Datacenter === this.#context.datacenter;
-    if (stream === undefined || !isHere) return;
+    if (stream === undefined || !isHere || (args.IsDns && !this.#hasRoomForDns())) return;
+
     let sentIndex: number | undefined;
+    let isSentOutdated = false;
+    const needsEvent = (): boolean => isSentOutdated !== this.#isOutdated;
     const send: FeedReceiver["send"] = (state, encoder, access) => {
-      const change = sentIndex === undefined ? undefined : encoder.changeTo(state, sentIndex);
-      const knownIndex = sentIndex ?? args.Index;
-      sentIndex = state.index;
+      const ageMs = this.#isOutdated ? Math.ceil(this.#context.leadership.stateAgeMs()) : 0;
+      let message: Uint8Array | undefined;
+      if (sentIndex === state.index) message = encoder.ageOf(state, ageMs);
+      else if (sentIndex !== undefined && !needsEvent()) {
+        message = encoder.changeTo(state, sentIndex);
+      }
       const hasFilterNote = access === "with filter note";
-      const message = change ?? encoder.resumptionOf(state, knownIndex, hasFilterNote);
+      message ??= encoder.resumptionOf(state, sentIndex ?? args.Index, hasFilterNote, ageMs);
+      sentIndex = state.index;
+      isSentOutdated = this.#isOutdated;
       stream.push(args.Deflate ? deflateMessage(message) : message);
     };
-    await this.subscribe(args, { hasRoom: (retry) => stream.hasRoom(retry), send }, signal);
+    const hasRoom = (retry: () => void): boolean => stream.hasRoom(retry);
+
+    if (args.IsDns) this.#dnsCount += 1;
+    try {
+      await this.subscribe(args, { hasRoom, send, needsEvent }, signal);
+    } finally {
+      if (args.IsDns) this.#dnsCount -= 1;
+    }
+  }
+
+  #hasRoomForDns(): boolean {
+    const hasRoom = (pool: "requests" | "replies"): boolean =>
+      this.#memory.usedBytes(pool) < DNS_POOL_SHARE * this.#memory.poolBytes(pool);
+    return this.#dnsCount < DNS_SUBSCRIPTIONS_MAX && hasRoom("requests") && hasRoom("replies");
   }
 
   /**
@@ -179,7 +222,8 @@ export class ServiceFeeds implements StoreObserver, Disposable {
       const wake = (): void => scheduler.add(subscriber);
       const run = (): void => {
         const { state } = feed;
-        if (state === undefined || state.index === subscriber.sentIndex) return;
+        if (state === undefined) return;
+        if (state.index === subscriber.sentIndex && !receiver.needsEvent?.()) return;
         if (!feed.subscribers.has(subscriber) || receiver.hasRoom?.(wake) === false) return;
         if (this.#accessOf(subject, feed.names) !== access) return leave("reset");
         subscriber.sentIndex = state.index;
@@ -229,6 +273,21 @@ export class ServiceFeeds implements StoreObserver, Disposable {
     for (const feed of this.#feeds.values()) feed.end(end);
   }
 
+  /** Wakes the subscribers whenever the state of this server becomes outdated, or current again. */
+  #checkAge(): void {
+    const { clock, scheduler } = this.#context.platform;
+    const leftMs = Math.ceil(CURRENT_AGE_MAX_MS - this.#context.leadership.stateAgeMs());
+    const isOutdated = leftMs <= 0;
+    const delayMs = isOutdated ? AGE_CHECK_MS : Math.min(leftMs, AGE_CHECK_MS);
+    this.#ageTimer = clock.after(delayMs, () => this.#checkAge());
+    if (isOutdated === this.#isOutdated) return;
+
+    this.#isOutdated = isOutdated;
+    for (const { subscribers } of this.#feeds.values()) {
+      for (const one of subscribers) if (one.sentIndex > 0) scheduler.add(one);
+    }
+  }
+
   #checkAccess(): void {
     for (const { subscribers, names } of this.#feeds.values()) {
       for (const { subject, access, leave } of subscribers) {
@@ -252,6 +311,7 @@ export class ServiceFeeds implements StoreObserver, Disposable {
       const { clock, scheduler } = this.#context.platform;
       const timer = every(clock, ACCESS_CHECK_MS, () => scheduler.add(this.#accessCheck));
       this.#running = [timer, this.requestCommits()];
+      this.#checkAge();
     }
     const ending = new AbortController();
     const end = (reason: FeedEnd): void => {
@@ -259,7 +319,9 @@ export class ServiceFeeds implements StoreObserver, Disposable {
       ending.abort(reason);
       account[Symbol.dispose]();
       this.#feeds.delete(key);
-      if (this.#feeds.size === 0) for (const part of this.#running) part?.[Symbol.dispose]();
+      if (this.#feeds.size === 0) {
+        for (const part of [...this.#running, this.#ageTimer]) part?.[Symbol.dispose]();
+      }
       for (const { leave } of feed.subscribers) leave(reason);
     };
     const account = this.#memory.open("replies", "feeds", () => end("unavailable"));
@@ -304,7 +366,7 @@ export class ServiceFeeds implements StoreObserver, Disposable {
       // Wait until the jobs of the subscribers have run, before reading the next state. So an
       // overloaded server sends fewer events, and all subscribers still share each event.
       await new Promise<void>((run) => scheduler.add({ ...jobOf(subject), run }));
-      const pauseMs = Math.min(PAUSE_MAX_MS, PAUSE_MS_PER_SUBSCRIBER * feed.subscribers.size);
+      const pauseMs = Math.min(FEED_PAUSE_MAX_MS, PAUSE_MS_PER_SUBSCRIBER * feed.subscribers.size);
       await pause(clock, pauseMs, signal);
     }
   }

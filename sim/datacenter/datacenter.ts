@@ -18,6 +18,8 @@ export interface DatacenterOptions {
   readonly rulesOf: RulesOf;
   /** HCL configuration of all agents, in addition to that of the simulation. */
   readonly settings?: string;
+  /** The DNS port of the client agents. Default: none. */
+  readonly clientDnsPort?: number;
 }
 
 interface LeaderTerm {
@@ -44,7 +46,7 @@ export class Datacenter {
   #addressCount = 0;
   #isStopped = false;
 
-  constructor({ seed, swarm, rulesOf, settings = "" }: DatacenterOptions) {
+  constructor({ seed, swarm, rulesOf, settings = "", clientDnsPort = -1 }: DatacenterOptions) {
     this.world = simPlatform({ seed });
     this.random = new SimRandom(`${seed} datacenter`);
     const { serverCount, replicaCount = 0, clientCount, latencyMs, lossRatio } = swarm;
@@ -60,7 +62,7 @@ export class Datacenter {
           seed,
           world: this.world,
           clockRate: 1 + swarm.drift * (2 * this.random.float() - 1),
-          settings: `${isServer ? serverSettings(swarm) : COMMON_SETTINGS} ${settings}`,
+          settings: `${isServer ? serverSettings(swarm) : clientSettings(clientDnsPort)} ${settings}`,
           rulesOf,
           onEvent: (agent, event) => this.#onAgentEvent(agent, event),
         },
@@ -188,11 +190,11 @@ export class Datacenter {
 }
 
 /**
- * The settings of all agents. Delays are short, so that their effects occur within a run of about a
- * minute.
+ * Returns the settings of client agents. Delays are short, so that their effects occur within a run
+ * of about a minute.
  */
-const COMMON_SETTINGS =
-  'ports { serf_wan = -1 dns = -1 } disable_coordinates = true session_ttl_min = "1s" ' +
+const clientSettings = (dnsPort: number): string =>
+  `ports { serf_wan = -1 dns = ${dnsPort} } disable_coordinates = true session_ttl_min = "1s" ` +
   'performance { leave_drain_time = "1s" }';
 
 function serverSettings(swarm: DatacenterSwarm): string {

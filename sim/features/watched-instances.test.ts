@@ -5,7 +5,9 @@
  */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { MANAGE_ALL } from "../../src/acl/index.ts";
+import { Subscription } from "../../src/rpc/feeds/subscription.ts";
 import { FeedEncoder } from "../../src/rpc/index.ts";
+import { YamuxSession } from "../../src/rpc/yamux/yamux-session.ts";
 import { TokenResolver } from "../../src/server/access/index.ts";
 import { testSeeds } from "../harness/seed-tests.ts";
 import { runWatchedInstances } from "./watched-instances.ts";
@@ -16,7 +18,9 @@ testSeeds(
   async ({ from, count }) => {
     const { mock, mockClear, mockRestore } = vi.spyOn(FeedEncoder.prototype, "changeTo");
     onTestFinished(mockRestore);
-    const totals = { responses: 0, restores: 0, policyChanges: 0, events: 0 };
+    const answers = vi.spyOn(Subscription.prototype, "answer");
+    onTestFinished(answers.mockRestore);
+    const totals = { responses: 0, restores: 0, policyChanges: 0, events: 0, lookups: 0 };
     for (let seed = from; seed < from + count; seed += 1) {
       const { violation, timeline, ...counts } = await runWatchedInstances(seed);
       expect(violation, `SEED=${seed}\n${timeline.join("\n")}`).toBeUndefined();
@@ -26,6 +30,10 @@ testSeeds(
       totals.events += mock.results.filter(
         (one) => one.type === "return" && one.value !== undefined,
       ).length;
+      totals.lookups += answers.mock.calls.filter(
+        ([{ Status }], at) => Status === "not-critical" && answers.mock.results[at]?.value,
+      ).length;
+      answers.mockClear();
       mockClear();
     }
 
@@ -43,6 +51,8 @@ test("seed 678839771056: a stale read reaches a follower whose catalog is still 
 });
 
 const BUGS = {
+  "a feed that does not age while its server is silent": () =>
+    vi.spyOn(YamuxSession.prototype, "silenceMs", "get").mockReturnValue(0),
   "a feed that checks no permissions": () =>
     vi
       .spyOn(TokenResolver.prototype, "find")

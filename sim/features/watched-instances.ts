@@ -9,6 +9,8 @@
  *    restored.
  * 3. At most 15 s after the first write that follows the last fault, each watcher has the same
  *    response as a caller of the leader.
+ * 4. The DNS answers of the client agents pass the checks of service-lookups.ts, and are current
+ *    within the same 15 s.
  */
 import { headerOf, type WireResponse } from "../../src/http/testkit.ts";
 import { SimRandom } from "../../src/platform/sim/index.ts";
@@ -21,6 +23,7 @@ import { httpClient, type SendHttp } from "../harness/http-client.ts";
 import { Violation } from "../checkers/invariants.ts";
 import { pick } from "../harness/pick.ts";
 import type { SimAgent } from "../harness/simulated-agent.ts";
+import { drawLookupSettings, ServiceLookups, type LookupSettings } from "./service-lookups.ts";
 import {
   callOf,
   describe,
@@ -33,18 +36,20 @@ import {
 } from "./watched-service.ts";
 
 /**
- * The settings enable ACLs and keep dead servers. Otherwise autopilot would remove a partitioned
- * server.
+ * Returns settings that enable ACLs and keep dead servers. Otherwise autopilot would remove a
+ * partitioned server.
  */
-const SETTINGS =
+const settingsOf = ({ token, hcl }: LookupSettings): string =>
   'autopilot { cleanup_dead_servers = false } acl { enabled = true default_policy = "deny" token_ttl = "2s" policy_ttl = "2s" ' +
-  `tokens { initial_management = "${ROOT}" agent = "${ROOT}" } }`;
+  `tokens { initial_management = "${ROOT}" agent = "${ROOT}" dns = "${token}" } } ${hcl}`;
 const FAULTS = ["partition", "client partition", "crash", "pause", "port cut"] as const;
 const RARE_FAULTS = ["power cut", "hung disk", "full heap", "exception", "slow host"] as const;
 
 const WATCHER_COUNT = 4;
 const FAULTS_MS = 12_000;
 const CHANGE_INTERVAL_MS = 300;
+/** The mean times between the lookups at an agent. With the longest, events outnumber lookups. */
+const LOOKUP_INTERVALS_MS = [250, 250, 1500];
 const SETTLE_MAX_MS = 120_000;
 /** The time within which a watcher must see a change, as docs/internals/guarantees.md promises. */
 const CURRENT_WITHIN_MS = 15_000;
@@ -85,6 +90,7 @@ class WatchedInstancesRun {
   readonly #swarm: DatacenterSwarm;
   readonly #datacenter: Datacenter;
   readonly #service: WatchedService;
+  readonly #lookups: ServiceLookups;
   #responseCount = 0;
   #nemesis: DatacenterNemesis | undefined;
   #violation: Violation | undefined;
@@ -103,9 +109,12 @@ class WatchedInstancesRun {
     };
     const newStore: ServerRules["newStore"] = (...options) =>
       this.#service.recorded(SERVER_RULES.newStore(...options));
-    const options = { seed, swarm: this.#swarm, rulesOf: () => ({ newStore }), settings: SETTINGS };
-    this.#datacenter = new Datacenter(options);
+    const dns = drawLookupSettings(random.fork("dns"));
+    const settings = settingsOf(dns);
+    const options = { seed, swarm: this.#swarm, rulesOf: () => ({ newStore }), settings };
+    this.#datacenter = new Datacenter({ ...options, clientDnsPort: 8600 });
     this.#service = new WatchedService(this.#datacenter, random);
+    this.#lookups = new ServiceLookups(this.#datacenter, this.#service, dns);
   }
 
   async run(): Promise<void> {
@@ -126,13 +135,14 @@ class WatchedInstancesRun {
       void this.#watch(watcher, httpClient(datacenter.world, `10.0.8.${at + 1}`), random);
       return watcher;
     });
+    for (const agent of clients) void this.#lookUp(agent, this.#random.fork("lookups"));
     const untilMs = clock.now() + FAULTS_MS;
     const changing = this.#service.keepChanging(untilMs, CHANGE_INTERVAL_MS);
     this.#nemesis = new DatacenterNemesis(datacenter, this.#swarm, this.#random.fork("nemesis"));
     await clock.run(FAULTS_MS);
     this.#nemesis.stop();
     await clock.until(changing, SETTLE_MAX_MS);
-    await clock.until(this.#settle(watchers), 2 * SETTLE_MAX_MS);
+    await clock.until(this.#settle(watchers, clients), 2 * SETTLE_MAX_MS);
     if (this.#violation !== undefined) throw this.#violation;
   }
 
@@ -170,7 +180,16 @@ class WatchedInstancesRun {
     }
   }
 
-  async #settle(watchers: readonly Watcher[]): Promise<void> {
+  async #lookUp(agent: SimAgent, random: SimRandom): Promise<void> {
+    const intervalMs = pick(random, LOOKUP_INTERVALS_MS);
+    while (!this.#isStopped) {
+      const problem = await this.#lookups.validateAnswer(agent, pick(random, ["", "a"]));
+      if (problem !== undefined) this.#report(problem);
+      await this.#datacenter.sleep(2 * intervalMs * random.float());
+    }
+  }
+
+  async #settle(watchers: readonly Watcher[], clients: readonly SimAgent[]): Promise<void> {
     const { clock } = this.#datacenter;
     await this.#service.changePort();
     const untilMs = clock.now() + CURRENT_WITHIN_MS;
@@ -180,6 +199,12 @@ class WatchedInstancesRun {
         if (clock.now() > untilMs) {
           this.#report(`${agent.name} stays behind: ${mode}${selection[0]}`);
         }
+        await this.#datacenter.sleep(RETRY_MS);
+      }
+    }
+    for (const agent of clients) {
+      while (this.#violation === undefined && !(await this.#lookups.isCurrent(agent))) {
+        if (clock.now() > untilMs) this.#report(`${agent.name} stays behind in DNS`);
         await this.#datacenter.sleep(RETRY_MS);
       }
     }

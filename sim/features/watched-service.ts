@@ -84,6 +84,10 @@ export class WatchedService {
   readonly #permittedUntil = new Map<string, number>();
   /** The last time at which a server replaced such a set by another one. */
   readonly #endedAtMs = new Map<string, number>();
+  /** The versions of the service and the permissions, and when the first server replaced each. */
+  readonly #versions = [{ index: 0, denied: EVERY_NODE, untilMs: Infinity }];
+  /** The highest Raft index that a server has applied. */
+  #appliedIndex = 0;
   #isRestoring = false;
   /** The highest port that an instance has had. */
   #lastPort = 2;
@@ -121,13 +125,23 @@ export class WatchedService {
     };
     const restored = (): void => {
       const index = record();
-      if (this.#isRestoring) this.restoredIndexes.add(index);
+      if (!this.#isRestoring) return;
+      this.restoredIndexes.add(index);
+      this.#versions.push({ index, denied: previous, untilMs: Infinity });
+    };
+    const applied = (index: number): void => {
+      const version = { index: record(), denied: previous, untilMs: Infinity };
+      if (index > this.#appliedIndex) {
+        this.#appliedIndex = index;
+        for (const one of this.#versions) one.untilMs = Math.min(one.untilMs, this.#clock.now());
+        this.#versions.push(version);
+      }
     };
     store.observe({ applied: () => false, restored });
     const apply = store.applyInSteps.bind(store);
     store.applyInSteps = function* (index, command) {
       const result = yield* apply(index, command);
-      record();
+      applied(index);
       return result;
     };
     return store;
@@ -252,6 +266,16 @@ export class WatchedService {
     return [...this.#permittedUntil]
       .filter(([, untilIndex]) => untilIndex >= index)
       .map(([denied]) => selected.filter(({ Node }) => !Node.Node.startsWith(denied)));
+  }
+
+  /** Returns the lists for a token, from the states and permissions that held since a time. */
+  latestSince(sinceMs: number, token: string): readonly (readonly Instance[])[] {
+    const versions = this.#versions.filter(({ untilMs }) => untilMs >= sinceMs);
+    const prefixes =
+      token === ROOT ? [NO_NODE] : [...new Set(versions.map(({ denied }) => denied))];
+    return [...new Set(versions.map(({ index }) => this.#states.get(index) ?? []))].flatMap((all) =>
+      prefixes.map((denied) => all.filter(({ Node }) => !Node.Node.startsWith(denied))),
+    );
   }
 
   /** Returns the prefix of the denied nodes, for each of the reader's permissions since a time. */

@@ -50,9 +50,13 @@ test("seed 678839771056: a stale read reaches a follower whose catalog is still 
   expect((await runWatchedInstances(678_839_771_056)).violation).toBeUndefined();
 });
 
+test("seed 372: old events arrive at the end of a partition, just before a lookup", async () => {
+  expect((await runWatchedInstances(372)).violation).toBeUndefined();
+});
+
 const BUGS = {
   "a feed that does not age while its server is silent": () =>
-    vi.spyOn(YamuxSession.prototype, "silenceMs", "get").mockReturnValue(0),
+    vi.spyOn(YamuxSession.prototype, "delayMaxMs", "get").mockReturnValue(0),
   "a feed that checks no permissions": () =>
     vi
       .spyOn(TokenResolver.prototype, "find")

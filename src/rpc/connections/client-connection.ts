@@ -33,7 +33,7 @@ import { rpcMessageArena, writeRpcRequestHeader, type RpcResponseHeader } from "
 import { YamuxSession } from "../yamux/yamux-session.ts";
 
 /** The connection on which a pushed event has arrived. Its silence limits the age of that event. */
-export type PushSource = Pick<YamuxSession, "silenceMs" | "probe">;
+export type PushSource = Pick<YamuxSession, "silenceMs" | "delayMaxMs" | "probe">;
 
 export interface CallOptions {
   readonly signal?: AbortSignal;

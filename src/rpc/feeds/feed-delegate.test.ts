@@ -54,6 +54,7 @@ class Feed {
     this.#sentIndex = index;
     this.#options.onPush?.(reader.take()?.body ?? expect.fail("incomplete message"), {
       silenceMs: 0,
+      delayMaxMs: 0,
       probe: () => {},
     });
   }

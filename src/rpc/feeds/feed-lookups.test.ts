@@ -19,7 +19,7 @@ const FIRST_EVENT = { IsResumption: true, HasAge: true, Added };
 function startAgent() {
   const { clock, scheduler } = simPlatform({ seed: 1 });
   const feeds: (CallOptions & { reply: () => void })[] = [];
-  const source = { silenceMs: 0, probe: () => {} };
+  const source = { silenceMs: 0, delayMaxMs: 0, probe: () => {} };
   const servers = { current: { name: "s1", address: "s1:8300" } as RemoteServer, demote() {} };
   const subscribe = (_server: unknown, _method: string, _args: unknown, options: CallOptions) =>
     new Promise<void>((reply) => feeds.push({ ...options, reply }));
@@ -93,7 +93,7 @@ test("lookups do not subscribe at a server of Consul", async () => {
 
 test("a feed answers only while it cannot be older than max_stale", async () => {
   const { lookUp, source } = await startSubscribed();
-  source.silenceMs = 2750;
+  source.delayMaxMs = 2750;
   expect(await lookUp(1, { MaxStaleMs: 5000 })).toBe("feed");
   expect(await lookUp(1, { MaxStaleMs: 4999 })).toBe("server");
 });

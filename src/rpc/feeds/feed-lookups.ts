@@ -29,8 +29,8 @@ const FIRST_CREDIT = 8;
 const CREDIT_MAX = 32;
 /** The number of lookups that go to a server after a subscription was refused or too expensive. */
 const BACKOFF_LOOKUPS = 32;
-/** How much older than its reported age the state of a feed can be. */
-const UNREPORTED_AGE_MS = CURRENT_AGE_MAX_MS + FEED_PAUSE_MAX_MS;
+/** The longest delay of a change on a server that does not report itself as outdated. */
+const SERVER_DELAY_MS = CURRENT_AGE_MAX_MS + FEED_PAUSE_MAX_MS;
 
 /** The recent lookups of one service with one token. */
 interface Demand {
@@ -105,7 +105,7 @@ export class FeedLookups implements Disposable {
 
   #allowsFeed({ Datacenter, Consistency, MaxStaleMs = Infinity }: HealthServiceQuery): boolean {
     const isLocal = Datacenter === "" || Datacenter === this.#options.config.datacenter;
-    return isLocal && Consistency === "stale" && MaxStaleMs > UNREPORTED_AGE_MS;
+    return isLocal && Consistency === "stale" && MaxStaleMs > SERVER_DELAY_MS;
   }
 
   #lookupOf(isConnect: boolean, query: HealthServiceQuery): Lookup {
@@ -132,9 +132,8 @@ export class FeedLookups implements Disposable {
     // The reply of an outdated server makes the agent look for a better one.
     if (subscription.isOutdated) return undefined;
 
-    const answer = subscription.answer(query, selectionKey);
-    const ageMaxMs = (query.MaxStaleMs ?? Infinity) - UNREPORTED_AGE_MS;
-    return answer !== undefined && answer.meta.LastContactMs <= ageMaxMs ? answer : undefined;
+    const isRecent = SERVER_DELAY_MS + subscription.delayMaxMs <= (query.MaxStaleMs ?? Infinity);
+    return isRecent ? subscription.answer(query, selectionKey) : undefined;
   }
 
   #follow({ key }: Topic, demand: Demand, subscription: Subscription): void {

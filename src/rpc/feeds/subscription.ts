@@ -114,6 +114,11 @@ export class Subscription {
     return this.#currentAt < Infinity;
   }
 
+  /** The longest time by which the network can have delayed the next event. */
+  get delayMaxMs(): number {
+    return this.#source?.delayMaxMs ?? Infinity;
+  }
+
   update(state: FeedState, event: FeedEvent, source: PushSource): void {
     const { IsResumption, HasFilterNote, HasAge, AgeMs } = event;
     this.state = state;

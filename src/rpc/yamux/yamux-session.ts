@@ -48,6 +48,8 @@ const KEEPALIVE = {
   dialer: { silenceMs: 4000, timeoutMs: 6000 },
   acceptor: { silenceMs: 30_000, timeoutMs: 10_000 },
 } as const;
+/** The time after a cut of the network within which TCP delivers the bytes that have waited. */
+const BACKLOG_MS = 500;
 /**
  * The frame with which a side shows that it is alive: the answer to a ping that nobody sent. A peer
  * requests such frames with a ping whose ID is greater than this one, by the allowed silence in
@@ -112,7 +114,9 @@ export class YamuxSession implements Disposable {
   #keepalive: Disposable;
   #receivedAt: number;
   /** When the last bytes arrived. Unlike for `#receivedAt`, they need not answer anything. */
-  #readAt = -Infinity;
+  #readAt: number;
+  /** The start and the end of the last silence that was longer than `BACKLOG_MS`. */
+  #gap = { fromAt: 0, untilAt: -Infinity };
   /** The listeners of `probe`. */
   readonly #probes = new Set<() => void>();
   /**
@@ -157,7 +161,7 @@ export class YamuxSession implements Disposable {
       waitForRoom: (stream) => this.#output.waitForRoom(stream),
       remove: (stream) => this.#remove(stream),
     };
-    this.#receivedAt = clock.now();
+    this.#receivedAt = this.#readAt = clock.now();
     this.#keepalive = clock.after(silenceMs, () => this.#checkSilence());
     connection.on("data", (chunk: Uint8Array) => this.#read(chunk));
     connection.on("end", () => this.#close(new RollcallError("net/dial", "EOF")));
@@ -179,6 +183,15 @@ export class YamuxSession implements Disposable {
   /** The time since the last bytes of the peer arrived. */
   get silenceMs(): number {
     return this.#options.clock.now() - this.#readAt;
+  }
+
+  /**
+   * How long ago the peer may have sent its last bytes. When a cut of the network ends, old bytes
+   * arrive first, so a silence still counts for a moment after its end.
+   */
+  get delayMaxMs(): number {
+    const now = this.#options.clock.now();
+    return now - (now < this.#gap.untilAt + BACKLOG_MS ? this.#gap.fromAt : this.#readAt);
   }
 
   get streamCount(): number {
@@ -278,7 +291,9 @@ export class YamuxSession implements Disposable {
   #read(chunk: Uint8Array): void {
     if (this.#isClosed) return;
     this.#receivedBytes = (this.#receivedBytes + chunk.length) >>> 0;
-    const now = (this.#readAt = this.#options.clock.now());
+    const now = this.#options.clock.now();
+    if (now - this.#readAt > BACKLOG_MS) this.#gap = { fromAt: this.#readAt, untilAt: now };
+    this.#readAt = now;
     try {
       this.#decoder.read(chunk, {
         header: (header) => {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { onCollection } from "./node/event-loop.ts";
 import { nodePlatform } from "./node/index.ts";
-import type { Job, Priority } from "./scheduler.ts";
+import { PRIORITIES, type Job, type Priority } from "./scheduler.ts";
 import { simPlatform } from "./sim/index.ts";
 import { SimScheduler } from "./sim/scheduler.ts";
 
@@ -274,6 +274,40 @@ test("after a long job, iterations without jobs follow while they have events", 
   await finish();
   // The pause is as long as the job and its iteration.
   expect(connectionCount).toBe(103);
+});
+
+/** Accepts one connection in each iteration, as Node does. Each takes 1 ms, and is "+" in `order`. */
+function acceptConnections({ clock, scheduler, order }: ReturnType<typeof setUp>, count: number) {
+  let leftCount = count;
+  const accept = (): void => {
+    leftCount -= 1;
+    order.push("+");
+    scheduler.noteAccepted();
+    scheduler.spend(1);
+    if (leftCount > 0) clock.after(0, accept);
+  };
+  accept();
+}
+
+test("accepts a burst of connections before any work except that of liveness", async () => {
+  const loop = setUp();
+  acceptConnections(loop, 10);
+  expect(PRIORITIES.filter((one) => loop.scheduler.mayStart(one))).toEqual(["liveness"]);
+
+  for (const client of "aqbl") loop.add(client, 1);
+  expect((await loop.finish()).replaceAll("|", "")).toBe("+l+++++++++aqb");
+  expect(loop.scheduler.mayStart("bulk")).toBe(true);
+});
+
+test("jobs keep a share of the time during a flood of connections", async () => {
+  const loop = setUp();
+  acceptConnections(loop, 1000);
+  loop.add("a", 1, 1000);
+
+  const order = (await loop.finish()).replaceAll("|", "");
+  const during = order.slice(0, order.lastIndexOf("+"));
+  expect(countOf(during, "a")).toBeGreaterThan(400);
+  expect(during).not.toContain("+".repeat(50));
 });
 
 const HOUR_MS = 3_600_000;

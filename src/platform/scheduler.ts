@@ -63,6 +63,8 @@ interface Sampler {
 }
 
 export const SLICE_MS = 10;
+/** The longest time for which new connections delay other work. An equal time without it follows. */
+const ACCEPT_MS = 30;
 /** Time of each kind or client in one round. */
 const ROUND_MS = 1;
 /**
@@ -197,6 +199,10 @@ export class Scheduler {
   /** Whether `#runNext` is due after the pending promises. */
   #isRunning = false;
   #togetherCount = 0;
+  /** When new connections stop delaying other work. */
+  #acceptEndsAtMs = -Infinity;
+  /** The number of iterations, including this one, in which only `liveness` work may start. */
+  #acceptingIterations = 0;
   /** The client of the job whose promises are running. */
   #charged: Share | undefined;
   #jobStartedAtMs = 0;
@@ -212,6 +218,8 @@ export class Scheduler {
 
   /** Reports whether work may start now. Otherwise the caller adds a job. */
   mayStart(priority: Priority): boolean {
+    if (this.#acceptingIterations > 0 && priority !== "liveness") return false;
+
     let aheadCount = this.#liveness.jobCount;
     if (priority !== "liveness") aheadCount += this.#watch.jobCount + this.#normal.jobCount;
     if (priority === "bulk") aheadCount += this.#bulk.jobCount;
@@ -280,6 +288,24 @@ export class Scheduler {
     return this.#hasTimer ? this.#nowMs - this.#busySinceMs : 0;
   }
 
+  /**
+   * Records that a listener has accepted a connection. Node accepts only one in each iteration of
+   * its event loop, so the last of 64 new connections would wait for 64 slices of work. Work other
+   * than `liveness` therefore waits until an iteration accepts nothing, for at most half of the
+   * time.
+   */
+  noteAccepted(): void {
+    this.#nowMs = this.#loop.now();
+    if (this.#nowMs >= this.#acceptEndsAtMs + ACCEPT_MS) {
+      this.#acceptEndsAtMs = this.#nowMs + ACCEPT_MS;
+    }
+    if (this.#nowMs >= this.#acceptEndsAtMs) return;
+
+    this.#acceptingIterations = 2;
+    // An idle process starts a slice first, because a pending timer would keep the old one in force.
+    if (this.#hasTime() && !this.#hasTimer) this.#setTimer();
+  }
+
   countWaiting(priority: Priority): number {
     return this.#levelOf(priority).jobCount;
   }
@@ -315,21 +341,25 @@ export class Scheduler {
 
   #setTimer(): void {
     this.#busySinceMs = this.#nowMs;
+    if (!this.#hasTimer) this.#loop.afterEvents(this.#onIteration);
     this.#hasTimer = true;
-    this.#loop.afterEvents(this.#onIteration);
   }
 
   readonly #onIteration = (): void => {
     this.#nowMs = this.#loop.now();
     this.#hasTimer = false;
     this.#sampleWaits();
+    const hadEvents = this.#nowMs - this.#busySinceMs >= IDLE_ITERATION_MS;
+
+    this.#acceptingIterations = Math.max(0, this.#acceptingIterations - 1);
+    if (this.#acceptingIterations > 0) this.#setTimer();
+
     // A simulated clock can fire timers before promises run.
     if (this.#isRunning || this.#root.round.first === undefined) return;
     // Node accepts only one connection in each iteration. So after a full slice, iterations without
     // jobs follow while they have events, for as long as the slice took.
     const sliceMs = this.#nowMs - this.#sliceStartedAtMs;
     this.#pauseEndsAtMs ??= this.#nowMs + Math.min(sliceMs, PAUSE_MAX_MS);
-    const hadEvents = this.#nowMs - this.#busySinceMs >= IDLE_ITERATION_MS;
     if (hadEvents && this.#nowMs < this.#pauseEndsAtMs) {
       this.#setTimer();
       return;
@@ -394,7 +424,7 @@ export class Scheduler {
   #startJob(): void {
     if (this.#longJobs === undefined) this.#loop.onCollection?.(this.#refundCollection);
     this.#longJobs ??= [];
-    this.#charged = this.#root.nextClient();
+    this.#charged = (this.#acceptingIterations > 0 ? this.#liveness : this.#root).nextClient();
     const job = this.#charged?.jobs.first;
     if (job === undefined) return;
     this.delete(job);

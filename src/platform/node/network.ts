@@ -23,6 +23,7 @@ import type {
   StreamListener,
 } from "../platform.ts";
 import { ConnectionLimit } from "./connection-limit.ts";
+import { nodeScheduler } from "./event-loop.ts";
 import { resolveHost, unmapped, type Addresses, type LookupOptions } from "./host-resolver.ts";
 import { findDefaultInterface, listInterfaces } from "./interfaces.ts";
 import { dial, dialAny, enableKeepalive, exchange, sourceAddressFor } from "./outgoing-sockets.ts";
@@ -194,6 +195,7 @@ async function listen(local: IpAddress | SocketPath, accept: Accept): Promise<St
   const { createServer } = process.getBuiltinModule("node:net");
   const streams = new Set<Socket>();
   const server = createServer({ noDelay: true }, (stream) => {
+    nodeScheduler.noteAccepted();
     enableKeepalive(stream);
     streams.add(stream);
     stream.on("close", () => streams.delete(stream));

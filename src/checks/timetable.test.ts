@@ -70,6 +70,14 @@ describe("timer buckets", () => {
     expect(clock.timerCount).toBe(0);
   });
 
+  test("are full seconds for delays of five or more whole seconds", async () => {
+    const { clock, schedule, ran } = setUp();
+    await clock.run(300);
+    for (const delayMs of [4000, 5000, 5500, 10_000]) schedule(`${delayMs}:`, delayMs);
+    await clock.run(11_000);
+    expect(ran).toStrictEqual(["4000: 4300", "5000: 5000", "5500: 5800", "10000: 10000"]);
+  });
+
   test("defer a run without delay that is scheduled by another run", async () => {
     const { clock, scheduler, random } = simPlatform({ seed: 1 });
     const timetable = new Timetable({ clock, scheduler }, random);
@@ -147,12 +155,12 @@ function repeatRuns(durationsMs: readonly number[], firstDelayMs: number) {
 
 describe("repeat", () => {
   test.each([
-    [0, ["0-0", "10000-10000", "20000-20000"]],
+    [0, ["0-0", "10000-10000", "20000-20000", "30000-30000"]],
     [5000, ["5000-5000", "15000-15000", "25000-25000"]],
-    [9950, ["9950-9950", "19950-19950", "29950-29950"]],
+    [9950, ["9950-9950", "20000-20000", "30000-30000"]],
   ])("starts the first run after %d ms", async (firstDelayMs, expected) => {
     const { clock, seen } = repeatRuns([0], firstDelayMs);
-    await clock.run(29_999);
+    await clock.run(30_000);
     expect(seen).toStrictEqual(expected);
   });
 

@@ -21,6 +21,20 @@ const GOLDEN_SECTION = (Math.sqrt(5) - 1) / 2;
  * the shortest interval.
  */
 export const BUCKET_MS = 50;
+/**
+ * The length of the buckets for long intervals. Other timers wake an agent at each full second
+ * anyway, and checks that run together share the processor's caches.
+ */
+const LONG_BUCKET_MS = 1000;
+/** The shortest interval that counts as long. A run is then at most a tenth of it early or late. */
+const LONG_INTERVAL_MS = 5000;
+
+/**
+ * Returns the length of the bucket for a delay. An interval such as 5.5 s keeps the short buckets,
+ * because each of its runs would be rounded in the same direction.
+ */
+const bucketMsOf = (delayMs: number): number =>
+  delayMs >= LONG_INTERVAL_MS && delayMs % LONG_BUCKET_MS === 0 ? LONG_BUCKET_MS : BUCKET_MS;
 
 /** The runs that share a timer. */
 interface TimerBucket {
@@ -53,7 +67,8 @@ export class Timetable {
   /** Calls `run` after about `delayMs`, never within this call. Dispose to cancel. */
   after(delayMs: number, run: () => void): Disposable {
     const now = this.#clock.now();
-    const at = (Math.round((now + delayMs) / BUCKET_MS) * BUCKET_MS) as Instant;
+    const bucketMs = bucketMsOf(delayMs);
+    const at = (Math.round((now + delayMs) / bucketMs) * bucketMs) as Instant;
     const bucket = this.#buckets.get(at) ?? this.#addBucket(at, at - now);
     // A new function, so that the set can contain the same `run` twice.
     const entry = (): void => run();

@@ -7,11 +7,8 @@ import { getAsset, isSea } from "node:sea";
 import { fileURLToPath } from "node:url";
 import { runCli, type Child, type ChildEnd, type ChildRequest, type CliHost } from "./cli/index.ts";
 import {
-  adaptToCpuQuota,
   exitIfDiskHangs,
   exitProcess,
-  keepAdaptingHeap,
-  limitDeadBuffers,
   nodePlatform,
   notifySystemd,
   originalEnv,
@@ -19,6 +16,7 @@ import {
   spawnPiped,
   startThreadPool,
   startWatchdog,
+  tuneV8,
   waitForGroup,
 } from "./platform/node/index.ts";
 
@@ -218,13 +216,7 @@ function nameProcess(): void {
 }
 
 if (process.platform === "linux") nameProcess();
-keepAdaptingHeap();
-if (isAgent) adaptToCpuQuota();
-// After a change of flags, Node compiles its own modules without their code cache. So only commands
-// that stream change them, and not at once.
-if (["agent", "backup", "snapshot"].includes(process.argv[2] ?? "")) {
-  setImmediate(limitDeadBuffers).unref();
-}
+tuneV8(process.argv.slice(2));
 // A small buffer keeps its whole chunk of the pool in memory, which `MemoryBudget` does not count.
 // Node 24 has chunks of 64 KiB.
 Buffer.poolSize = 8192;

@@ -22,6 +22,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "node:tls";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
+import { readNodeFlags } from "../../scripts/build/node-programs.mjs";
 import { required } from "../../scripts/required.mjs";
 import { messageOf } from "../harness/message-of.ts";
 import type { Command } from "../harness/processes.ts";
@@ -43,11 +44,6 @@ const PRINTED_PER_MINUTE = 3;
 const PROBE = "bench/mix/memory-probe.cjs";
 const MIB = 2 ** 20;
 const UNITS = { heap: MIB, buffers: MIB, descriptors: 1 };
-/** The flags with which bin/rollcall starts Node. */
-const NODE_FLAGS = required(
-  /^flags="(.+)"$/m.exec(readFileSync(inProject("bin/rollcall"), "utf8"))?.[1],
-  "the line `flags=` of bin/rollcall",
-);
 
 /** The figures of memory-probe.cjs for each agent, by the name of the agent. */
 type AgentFigures = Record<string, Record<string, number> | undefined>;
@@ -83,7 +79,7 @@ function copyProgram(directory: string): Command {
   }
   const probe = ["--expose-gc", "--require", join(directory, PROBE)];
   const launcher = join(directory, "bin/launch.cjs");
-  return [inProject(".cache/node/node"), ...NODE_FLAGS.split(" "), ...probe, "--", launcher];
+  return [inProject(".cache/node/node"), ...readNodeFlags(), ...probe, "--", launcher];
 }
 
 async function replaceAgentCertificates(cluster: SecureCluster) {

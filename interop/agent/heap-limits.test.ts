@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import { AGENT_NODE, run } from "../harness/index.ts";
 
-const MODULE = fileURLToPath(new URL("../../src/platform/node/heap-growth.ts", import.meta.url));
+const MODULE = fileURLToPath(new URL("../../src/platform/node/v8-settings.ts", import.meta.url));
 
 /**
  * Fills the heap while it is busy, becomes idle, and allocates a little more. The buffers are not

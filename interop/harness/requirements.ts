@@ -49,7 +49,7 @@ function outputOf(command: string, ...args: readonly string[]): string | undefin
 
 /** Tags that need the program of their name in `PATH`. */
 const COMMANDS = `
-  apt-get chromium cni-plugins consul-template coredns curl debootstrap dig dnsmasq docker-compose dpkg-deb etcd go haproxy helm ip iptables jq
+  apt-get cc chromium cni-plugins consul-template coredns curl debootstrap dig dnsmasq docker-compose dpkg-deb etcd go haproxy helm ip iptables jq
   mvn nginx node-consul nomad openssl patroni perl pkill prometheus promtool python-consul python3 rpmbuild
   serf systemd-notify terraform-provider-consul tofu traefik unbound vault zsh`
   .trim()
@@ -79,6 +79,9 @@ const OTHER_REQUIREMENTS: Readonly<Record<string, () => boolean>> = {
   "previous-release": hasPreviousRelease,
   /** A tree of scripts/test/peers.sh, with qemu and the libraries for arm64. */
   "arm64-emulator": () => findProgram("arm64-emulator") !== undefined,
+  /** The emulator of a whole machine, and the kernel that scripts/test/peers.sh provides for it. */
+  qemu: () =>
+    ["qemu-system-x86_64", "guest-linux"].every((name) => findProgram(name) !== undefined),
   /** Debian has the modules for virtual environments in a package of their own. */
   "python3-venv": () => outputOf("python3", "-c", "import ensurepip, pip") !== undefined,
   gpg: () => findProgram("gpg") !== undefined && findProgram("gpgv") !== undefined,

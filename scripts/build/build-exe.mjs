@@ -29,7 +29,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { inject } from "postject";
 import { nodeLicense } from "./licenses.mjs";
-import { HOST, nodeProgram, TARGETS } from "./node-programs.mjs";
+import { HOST, nodeProgram, TARGETS, readNodeFlags } from "./node-programs.mjs";
 
 /** @type {{ DIR: string }} */
 const { DIR } = createRequire(import.meta.url)("../../bin/launch.cjs");
@@ -89,9 +89,13 @@ function blobIn(directory) {
   mkdirSync(join(directory, codeCache));
   // A code cache is valid only for one processor architecture and version of V8.
   if (!isForeign) {
-    execFileSync(builder, [path("scripts/build/code-cache.mjs"), join(directory, codeCache)], {
-      stdio: "ignore",
-    });
+    execFileSync(
+      builder,
+      [path("scripts/build/code-cache.mjs"), "--production", join(directory, codeCache)],
+      {
+        stdio: "ignore",
+      },
+    );
   }
   const config = {
     // The executable contains this path.
@@ -99,17 +103,8 @@ function blobIn(directory) {
     output: join(directory, "blob"),
     disableExperimentalSEAWarning: true,
     useCodeCache: !isForeign,
-    // bin/rollcall passes the same flags.
     execArgv: [
-      // Of the memory of the container or machine. By default, the heap ends at 4 GiB.
-      "--max-old-space-size-percentage=75",
-      // With the 64 MB of Node 24, a minor collection during a restore blocks for up to 120 ms.
-      // With 16 MB, a busy agent needs 10 to 50 MB more memory, and a server saves 5 to 10 % of its
-      // time at the highest rate of writes.
-      "--max-semi-space-size=8",
-      // One thread less than there are cores, instead of four. On two cores, the threads of V8
-      // would displace the event loop.
-      "--v8-pool-size=0",
+      ...readNodeFlags(),
       // See bin/rollcall. With `--disable-sigusr1`, the agent would not receive the signal either.
       "--inspect-port=..:0",
       "--",

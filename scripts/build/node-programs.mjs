@@ -150,3 +150,11 @@ export function installCheckoutNode() {
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) installCheckoutNode();
+
+/** Returns the flags with which bin/rollcall starts the Node of the executable. */
+export function readNodeFlags() {
+  const script = readFileSync(new URL("../../bin/rollcall", import.meta.url), "utf8");
+  const flags = /^flags="(.+)"$/m.exec(script)?.[1];
+  if (flags === undefined) throw new Error("bin/rollcall has no line `flags=`");
+  return flags.split(" ");
+}

@@ -15,7 +15,12 @@ test.each([
 ])(
   "a heap of %i MB with %i MB of buffers and a limit of %i MB grows by %i percent, or by %i while idle",
   (usedMb, bufferMb, limitMb, busyPercent, idlePercent) => {
-    const sizes = { usedBytes: usedMb * MB, bufferBytes: bufferMb * MB, limitBytes: limitMb * MB };
+    const sizes = {
+      usedBytes: usedMb * MB,
+      bufferBytes: bufferMb * MB,
+      limitBytes: limitMb * MB,
+      hasSmallQuota: false,
+    };
     expect(growthPercentOf({ ...sizes, cpuMs: 1000 })).toBe(busyPercent);
     expect(growthPercentOf({ ...sizes, cpuMs: 0 })).toBe(idlePercent);
   },
@@ -30,6 +35,27 @@ test.each([
   [100, 1000, 100],
   [200, 150, 100],
 ])("a heap of %i MB with %i ms of CPU time grows by %i percent", (usedMb, cpuMs, percent) => {
-  const state = { usedBytes: usedMb * MB, bufferBytes: MB, limitBytes: 4096 * MB, cpuMs };
+  const state = {
+    usedBytes: usedMb * MB,
+    bufferBytes: MB,
+    limitBytes: 4096 * MB,
+    cpuMs,
+    hasSmallQuota: false,
+  };
   expect(growthPercentOf(state)).toBe(percent);
 });
+
+test.each([
+  // heap and limit in MB, growth in percent
+  [5, 216, 300],
+  [30, 216, 200],
+  [50, 216, 100],
+  [30, 120, 100],
+  [100, 216, 49],
+])(
+  "under a small CPU quota, an idle heap of %i of %i MB grows by %i percent",
+  (usedMb, limitMb, percent) => {
+    const sizes = { usedBytes: usedMb * MB, bufferBytes: MB, limitBytes: limitMb * MB };
+    expect(growthPercentOf({ ...sizes, cpuMs: 0, hasSmallQuota: true })).toBe(percent);
+  },
+);

@@ -1,8 +1,7 @@
-export { adaptToCpuQuota } from "./cpu-quota.ts";
 export { spawnPiped } from "./child-pipes.ts";
-export { keepAdaptingHeap, limitDeadBuffers } from "./heap-growth.ts";
 export { nodePlatform } from "./node-platform.ts";
 export { originalEnv } from "./processes.ts";
 export { signalGroup, startWatchdog, waitForGroup } from "./process-group.ts";
 export { notifySystemd } from "./systemd-notify.ts";
 export { exitIfDiskHangs, exitProcess, startThreadPool } from "./thread-pool.ts";
+export { tuneV8 } from "./v8-settings.ts";

@@ -1,0 +1,194 @@
+/**
+ * All settings of V8, each with its reason and its measured gain. Only the `rollcall` program
+ * applies them, because an embedded agent shares V8 with its program.
+ *
+ * After any change of a flag, Node compiles its own modules without their code cache. So each group
+ * of flags is set only by the commands that gain from it, and as late as possible.
+ */
+import { alignedDelayMs } from "../timers.ts";
+import { nodeClock } from "./clock.ts";
+import { readCpuQuota } from "./control-group.ts";
+import { BUSY_MS, growthPercentOf, LARGE_HEAP_BYTES, type HeapState } from "./heap-growth.ts";
+import { availableMemoryBytes, memoryLimitBytes } from "./host.ts";
+
+/**
+ * The flags that Node must get on its command line. bin/rollcall repeats them, and the build of the
+ * executable reads them there.
+ */
+export const COMMAND_LINE_FLAGS = [
+  // The heap may use this part of the container or machine. By default, it ends at 4 GiB.
+  "--max-old-space-size-percentage=75",
+  // With the 64 MB of Node 24, a minor collection during a restore blocks for up to 120 ms. With
+  // 16 MB, a busy agent needs 10 to 50 MB more memory, and a server saves 5 to 10 % of its time at
+  // the highest rate of writes.
+  "--max-semi-space-size=8",
+  // V8 compiles and collects on one background thread. Node's default of four threads displaces the
+  // event loop on two cores. One thread for each core makes 158 threads on 128 cores, which exceeds
+  // common limits of tasks.
+  "--v8-pool-size=1",
+];
+
+/**
+ * Less work for the optimizing compilers, which took 36 % of the CPU time of a new process under
+ * load. The C library also keeps the memory of their jobs.
+ */
+const CHEAP_COMPILER_FLAGS = ["--no-maglev-inlining", "--invocation-count-for-turbofan=20000"];
+
+/**
+ * Earlier optimization by Maglev, the faster of the two compilers. Under a light load, a function
+ * that runs once a second would otherwise stay unoptimized for many minutes.
+ */
+const EARLY_MAGLEV_FLAGS = [
+  "--invocation-count-for-maglev=100",
+  "--minimum-invocations-after-ic-update=50",
+];
+
+/**
+ * No long background jobs under a small CPU quota. A container with a tenth of a core may run for
+ * 10 ms in each period of 100 ms, on all its threads together. So a background job of 50 ms stops
+ * the whole process for half a second, although the event loop has little to do.
+ */
+const SMALL_QUOTA_FLAGS = [
+  // Maglev still optimizes, in jobs that are about ten times as short.
+  "--no-turbofan",
+  // These full collections only return free pages to the system. A heap that grows is still
+  // collected.
+  "--memory-reducer-gc-count=0",
+];
+
+/**
+ * At most 16 MB of dead buffers in a process with little memory. A stream such as a snapshot
+ * creates many buffers and few other objects, and V8 would collect them only at 128 MB.
+ */
+const SMALL_MEMORY_FLAGS = ["--scavenger-max-new-space-capacity-mb=4"];
+
+/** Only the V8 of Node 24 is known to have all flags of this file. */
+const HAS_FLAGS_OF_NODE_24 = process.versions.v8.startsWith("13.");
+/**
+ * The quota in cores below which a single job of the compiler or the collector can use up a whole
+ * period.
+ */
+const SMALL_QUOTA_CORES = 0.5;
+/**
+ * The memory from which the dead buffers that V8 permits fit beside two copies of a server's state.
+ */
+const AMPLE_MEMORY_BYTES = 1024 * 1024 * 1024;
+/** The time in which an agent starts. The code of the start is not worth optimizing. */
+const START_MS = 3000;
+/**
+ * The same under a small quota, together with the first requests. Early jobs of Maglev would triple
+ * the p99 of those requests.
+ */
+const SMALL_QUOTA_START_MS = 90_000;
+/** The interval in which the settings of the heap follow the load. */
+const HEAP_INTERVAL_MS = 1000;
+/** The modules that an agent loads while they still have their code cache. */
+const NEEDED_MODULES = ["node:crypto", "node:dgram", "node:tls"];
+
+/** Returns the flags of the collector for a process that has been busy, or has a small quota. */
+function heapFlagsOf(state: HeapState): readonly string[] {
+  const flags = [
+    // V8 can set the limit so close to the size of the heap that a full collection follows each
+    // minor one. Full collections then took a quarter of a busy server's time.
+    `--heap-growing-percent=${growthPercentOf(state)}`,
+    // After a restore, V8 would expect temporary objects of the same code to live long, and
+    // allocate them in the old generation. There they keep young garbage alive: with a million
+    // keys, each minor collection took 20 ms instead of 1 ms.
+    "--no-allocation-site-pretenuring",
+  ];
+  if (!HAS_FLAGS_OF_NODE_24) return flags;
+
+  const isLarge = state.usedBytes > LARGE_HEAP_BYTES;
+  return [
+    ...flags,
+    // Without this flag, every 64 MB of buffers cause a full garbage collection.
+    "--external-memory-accounted-in-global-limit",
+    // V8 blocks for 50 to 260 ms when it compacts an idle heap of 300 MB and returns its free pages.
+    `--${isLarge ? "no-" : ""}memory-reducer-favors-memory`,
+    // During a restore nearly all young objects survive, and copying them blocks for up to 50 ms.
+    // Earlier collections are shorter.
+    `--minor-gc-task-trigger=${isLarge ? 60 : 80}`,
+  ];
+}
+
+/**
+ * Applies the settings that suit a command and the limits of its process, now and for the rest of
+ * the process. Its timers do not keep the process alive.
+ *
+ * Call it before the event loop runs: V8 aborts the process if its memory reducer is switched off
+ * after it has started a collection.
+ *
+ * @param args the command line without the program, such as `["agent", "-dev"]`
+ * @param readQuota returns the CPU quota in cores
+ */
+export function tuneV8(args: readonly string[], readQuota: () => number = readCpuQuota): void {
+  const [command = ""] = args;
+  const hasSmallQuota = command === "agent" && readQuota() < SMALL_QUOTA_CORES;
+
+  if (command === "agent" && HAS_FLAGS_OF_NODE_24) {
+    // A development agent is mostly started for a few requests, so its start matters most.
+    if (hasSmallQuota || !args.includes("-dev")) tuneCompilers({ hasSmallQuota });
+  }
+  if (["agent", "backup", "snapshot"].includes(command)) setImmediate(limitDeadBuffers).unref();
+
+  if (hasSmallQuota) adaptHeapToLoad({ hasSmallQuota });
+  keepAdaptingHeap({ hasSmallQuota });
+}
+
+type Quota = Pick<HeapState, "hasSmallQuota">;
+
+function setFlags(flags: readonly string[]): void {
+  for (const flag of flags) process.getBuiltinModule("node:v8").setFlagsFromString(flag);
+}
+
+function tuneCompilers({ hasSmallQuota }: Quota): void {
+  for (const name of NEEDED_MODULES) process.getBuiltinModule(name);
+  setFlags(CHEAP_COMPILER_FLAGS);
+  if (hasSmallQuota) setFlags(SMALL_QUOTA_FLAGS);
+
+  const startMs = hasSmallQuota ? SMALL_QUOTA_START_MS : START_MS;
+  setTimeout(setFlags, startMs, EARLY_MAGLEV_FLAGS).unref();
+}
+
+/** Makes V8 collect dead buffers early, if the process has little memory. */
+export function limitDeadBuffers(): void {
+  if (HAS_FLAGS_OF_NODE_24 && availableMemoryBytes() < AMPLE_MEMORY_BYTES) {
+    setFlags(SMALL_MEMORY_FLAGS);
+  }
+}
+
+function keepAdaptingHeap(quota: Quota): void {
+  const adapt = (): void => {
+    adaptHeapToLoad(quota);
+    keepAdaptingHeap(quota);
+  };
+  setTimeout(adapt, Math.ceil(alignedDelayMs(nodeClock, HEAP_INTERVAL_MS))).unref();
+}
+
+let lastUsage: NodeJS.CpuUsage | undefined;
+/** The flags of the collector that are in effect. Undefined while V8 has its defaults. */
+let heapFlags: readonly string[] | undefined;
+
+/**
+ * Sets the flags of the collector for the CPU time that the process has used since the last call.
+ *
+ * Do not reset these flags for a large heap, not even briefly: it would be far beyond its default
+ * limit, and V8 would collect it in one step, which blocks for up to a second at 300 MB.
+ */
+export function adaptHeapToLoad({ hasSmallQuota }: Quota = { hasSmallQuota: false }): void {
+  const { user, system } = process.cpuUsage(lastUsage);
+  const cpuMs = lastUsage === undefined ? 0 : (user + system) / 1000;
+  lastUsage = process.cpuUsage();
+  if (heapFlags === undefined && cpuMs <= BUSY_MS && !hasSmallQuota) return;
+
+  const statistics = process.getBuiltinModule("node:v8").getHeapStatistics();
+  const flags = heapFlagsOf({
+    usedBytes: statistics.used_heap_size,
+    bufferBytes: statistics.external_memory,
+    limitBytes: memoryLimitBytes(),
+    cpuMs,
+    hasSmallQuota,
+  });
+  setFlags(flags.filter((flag) => heapFlags?.includes(flag) !== true));
+  heapFlags = flags;
+}

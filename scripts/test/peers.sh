@@ -277,6 +277,17 @@ provide_tree docker-26 trixie docker.io docker-cli tini
 provide_tree arm64-emulator bookworm qemu-user-static libc6-arm64-cross libstdc++6-arm64-cross libgcc-s1-arm64-cross \
   libatomic1-arm64-cross
 
+get_guest_linux() {
+  # A kernel and a shell for qemu. The first package only depends on the current kernel.
+  unpack bookworm linux-image-cloud-amd64 busybox-static
+  unpack bookworm "$(dpkg-deb --field "$home"/debs/linux-image-*.deb Depends | cut -d ' ' -f 1)"
+  mkdir "$home/root/guest"
+  mv "$home"/root/boot/vmlinuz-* "$home/root/guest/vmlinuz"
+  mv "$home/root/bin/busybox" "$home/root/guest/"
+  mv "$home/root/guest" "$cache/bin/guest-linux"
+}
+[ "${FULL_SIZE:-}" != 1 ] || provide guest-linux get_guest_linux
+
 provide_tree nspawn bookworm systemd-container libsystemd-shared libip4tc2 libkmod2 libseccomp2
 
 get_debian_root() {

@@ -5,7 +5,7 @@ set -euo pipefail
 missing=()
 # PROGRAM, or PROGRAM:PACKAGE
 rows=(chromium curl dig:bind9-dnsutils ip:iproute2 iptables jq openssl perl pip:python3-pip ps:procps strace unshare:util-linux zsh)
-[ "${1:-}" = --gate ] || rows+=(debootstrap gpg:gnupg gpgv rpmbuild:rpm wine)
+[ "${1:-}" = --gate ] || rows+=(debootstrap gpg:gnupg gpgv qemu-system-x86_64:qemu-system-x86 rpmbuild:rpm wine)
 for row in "${rows[@]}"; do
   command -v "${row%:*}" >/dev/null || missing+=("${row#*:}")
 done

@@ -1,21 +1,22 @@
 /**
- * `npm run bench`: measures Rollcall beside Consul, etcd and a bare Node program, in about 30
+ * `npm run bench`: measures Rollcall beside Consul, etcd and a bare Node program, in about 50
  * minutes. Writes the samples to bench/results.json, and generates bench/RESULTS.md, its chart, and
  * the figures of docs/deploy/sizing.md from that file.
  *
  *     CONSUL_1_16=/path/to/consul node scripts/run-typescript.mjs bench/run.ts [WORKLOAD…]
  *
  * With names of workloads (bench/workloads/), it replaces only their samples. By default it runs
- * all but `fleet`, which takes over an hour, `small`, which needs the permission to create control
- * groups, and `wan`, which needs root, perl and /dev/net/tun. The options:
+ * all but `fleet` and `growth`, which take long, `small`, which needs the permission to create
+ * control groups, and `wan`, which needs root, perl and /dev/net/tun. The options:
  *
- * - `--rounds N`: default 5, and 3 for `mix`, `fleet`, `small`, `wan` and `idle`. The pages call
- *   fewer rounds a trial.
+ * - `--rounds N`: default 5, and 3 for `mix`, `fleet`, `small`, `growth`, `wan` and `idle`. The pages
+ *   call fewer rounds a trial.
  * - `--program PATH`: the executable of Rollcall. The default is dist/rollcall.
  * - `--previous PATH`: the executable of an earlier release, as one more product, so that small
  *   losses cannot add up unnoticed.
  * - `--rows ID,ID`: measures only these rows of `server`, `cluster` and `wan`, for a trial.
- * - `--set NAME=VALUE`: changes a size, a rate or a duration of `mix`, `fleet`, `small` or `wan`.
+ * - `--set NAME=VALUE`: changes a size, a rate or a duration of `mix`, `fleet`, `small`, `growth` or
+ *   `wan`.
  * - `--without NAME`: omits consul, etcd or bare.
  * - `--output DIRECTORY`: reads and writes the results there, instead of in the checkout.
  * - `--pages`: only generates the pages.
@@ -43,6 +44,7 @@ import {
 import type { Product, ProductName, Settings, Workload } from "./harness/workload.ts";
 import { chart } from "./pages/chart.ts";
 import { FULL_ROUNDS } from "./pages/comparison.ts";
+import { growthChart } from "./pages/growth-chart.ts";
 import { resultsPage } from "./pages/results-page.ts";
 import { sizingPage } from "./pages/sizing-page.ts";
 import { WORKLOADS } from "./workloads/index.ts";
@@ -71,6 +73,7 @@ function write(path: string, text: string) {
 function writePages(results: Results) {
   write("bench/RESULTS.md", resultsPage(results));
   write("docs/drawings/benchmark.svg", chart(results));
+  if (results.growth) write("docs/drawings/growth.svg", growthChart(results.growth));
   write(
     "docs/deploy/sizing.md",
     sizingPage(results, readFileSync(inCheckout("docs/deploy/sizing.md"), "utf8")),

@@ -16,6 +16,8 @@ let lastSubnet = 0;
 /** The numbers of agents, and whether they run with `-dev`. */
 interface ClusterShape {
   readonly servers?: number;
+  /** The number of servers that elect the first leader. The others join it. Default: all. */
+  readonly bootstrapServers?: number;
   readonly clients?: number;
   readonly isDev?: boolean;
 }
@@ -56,13 +58,14 @@ export class Agent {
   }
 
   #agentArguments() {
-    const { agents, servers, isDev } = this.cluster;
+    const { agents, servers, isDev, bootstrapCount } = this.cluster;
     const durable = {
       data_dir: this.dataDir,
       performance: { raft_multiplier: 1 },
       retry_interval: "1s",
       ...(agents.length > 1 && { retry_join: servers.map(({ address }) => `${address}:8301`) }),
-      ...(this.isServer && { server: true, bootstrap_expect: servers.length }),
+      ...(this.isServer && { server: true }),
+      ...(agents.indexOf(this) < bootstrapCount && { bootstrap_expect: bootstrapCount }),
     };
     const config = {
       node_name: this.name,
@@ -118,6 +121,7 @@ export class Cluster {
   readonly isDev: boolean;
   readonly subnet: number;
   readonly serverCount: number;
+  readonly bootstrapCount: number;
   readonly directory: string;
   /** The servers, followed by the client agents. */
   readonly agents: readonly [Agent, ...Agent[]];
@@ -126,13 +130,14 @@ export class Cluster {
   constructor(
     product: Product,
     directory: string,
-    { servers = 1, clients = 0, isDev = false }: ClusterShape = {},
+    { servers = 1, bootstrapServers = servers, clients = 0, isDev = false }: ClusterShape = {},
   ) {
     this.product = product;
     this.kv = kvApiOf(product);
     this.isDev = isDev;
     this.subnet = ++lastSubnet;
     this.serverCount = servers;
+    this.bootstrapCount = bootstrapServers;
     this.directory = join(directory, `${product.name}-${this.subnet}`);
     mkdirSync(this.directory);
     this.agents = nonEmpty(

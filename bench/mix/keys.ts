@@ -17,7 +17,7 @@ const SESSION = { TTL: "120s", LockDelay: "0s", NodeChecks: [] };
 
 const valueOf = (version: number) => String(version).padEnd(VALUE_BYTES, " ");
 function entryOf(text: string) {
-  const [entry]: [{ Value: string; Session?: string }] = JSON.parse(text);
+  const [entry]: [{ Value: string; Session?: string; ModifyIndex: number }] = JSON.parse(text);
   return entry;
 }
 const versionOf = (text: string) => atob(entryOf(text).Value).trim();
@@ -30,6 +30,8 @@ interface WatchedKey extends Pick<Application, "team" | "token"> {
   startedVersion: number;
   /** The version of the last write that was acknowledged. */
   writtenVersion: number;
+  /** The Raft index of that write. */
+  modifyIndex: number;
 }
 
 export class Keys {
@@ -53,13 +55,27 @@ export class Keys {
       const Key = `${team}/config/${i}`;
       const path = `/v1/kv/${Key}`;
       const watched = new WatchedState(load, path, versionOf);
-      return { Key, path, team, token, watched, startedVersion: 0, writtenVersion: 0 };
+      return {
+        Key,
+        path,
+        team,
+        token,
+        watched,
+        startedVersion: 0,
+        writtenVersion: 0,
+        modifyIndex: 0,
+      };
     });
   }
 
-  create(cluster: SecureCluster) {
+  async create(cluster: SecureCluster) {
     const Value = btoa(valueOf(0));
-    return cluster.transact(this.#keys.map(({ Key }) => ({ KV: { Verb: "set", Key, Value } })));
+    await cluster.transact(this.#keys.map(({ Key }) => ({ KV: { Verb: "set", Key, Value } })));
+
+    await forEachConcurrently(this.#keys, async (key) => {
+      const [entry] = await cluster.manage<[{ ModifyIndex: number }]>("GET", key.path);
+      key.modifyIndex = entry.ModifyIndex;
+    });
   }
 
   watch(watcherCount: number) {
@@ -77,7 +93,9 @@ export class Keys {
   run({ keyReads, keyWrites, watchedKeyWrites }: Rates) {
     const load = this.#load;
     const unwatchedKeys = this.#keys.slice(this.#watchedKeys.length);
-    load.repeat("KV read", keyReads, () => this.#read(load.pick(this.#keys)));
+    // Each write is followed by a read of its own.
+    const otherReads = keyReads - keyWrites - watchedKeyWrites;
+    load.repeat("KV read", otherReads, () => this.#read(load.pick(this.#keys)));
     load.repeat("KV write", keyWrites, () => this.#change(load.pick(unwatchedKeys)));
     load.repeat("KV change", watchedKeyWrites, () => this.#change(load.pick(this.#watchedKeys)));
   }
@@ -97,10 +115,25 @@ export class Keys {
     );
   }
 
+  /**
+   * Writes with `cas`. A write that has failed during an election can still be applied later, and
+   * without `cas` it would then replace a newer version.
+   */
   async #write(key: WatchedKey) {
-    const { path, token, startedVersion } = key;
+    const { path, token, startedVersion, modifyIndex } = key;
     const agent = this.#load.pick(this.#agents);
-    await this.#load.write(agent, { path, token, body: valueOf(startedVersion) });
+    const body = valueOf(startedVersion);
+    await this.#load.write(agent, { path: `${path}?cas=${modifyIndex}`, token, body });
+
+    // The response has no index, and it is `false` if an earlier attempt has been applied.
+    const read = await this.#load.write(agent, { method: "GET", path, token });
+    if (read === undefined) return;
+    if (versionOf(read.text) !== String(startedVersion)) {
+      this.#load.onWrong(
+        `${path}: read version ${versionOf(read.text)} after version ${startedVersion}`,
+      );
+    }
+    key.modifyIndex = entryOf(read.text).ModifyIndex;
     key.writtenVersion = startedVersion;
   }
 }

@@ -124,7 +124,7 @@ export class Load {
     tick();
   }
 
-  /** Sends an idempotent write until it succeeds. */
+  /** Sends an idempotent request, by default a PUT, until it succeeds. */
   write(agent: SecureAgent, request: LoadRequest) {
     return retry(this.limitMs, () =>
       agent.http.send({ method: "PUT", ...request }).catch((error: Error) => {

@@ -1,7 +1,6 @@
 /**
- * Measures one round of the mix for one program, in a new cluster. It has a long warm-up, because a
- * cluster in production has run for a while: its caches are filled, its heaps have grown, and V8
- * has compiled the code.
+ * Measures one round of the mix for one program, in a new cluster: soon after its start, and again
+ * when it is warm.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { assertNotStarved, type Schedule } from "../harness/at-same-time.ts";
@@ -29,7 +28,7 @@ const mean = (values: readonly number[]) => sum(values) / values.length;
 /**
  * Returns the CPU time in percent of a core, the mean resident memory of one agent, and the time
  * from a change to its last watcher. `counts` has the writes of the leader, a follower and a client
- * agent.
+ * agent. `first` and `warm` each have these figures.
  *
  * @throws if a request fails, or an answer is wrong or missing
  */
@@ -51,11 +50,20 @@ async function measure(cluster: SecureCluster, load: Load, settings: MixRound) {
     return startMix(cluster, load, sizesOf(settings.size));
   });
   await settings.schedule.together();
-  await sleep(settings.warmUpSeconds * 1000);
-  const figures = await measureRound(cluster, load, services, settings);
+  const warmAt = performance.now() + settings.warmAfterSeconds * 1000;
+
+  const measureAfter = async (delayMs: number) => {
+    await sleep(Math.max(0, delayMs));
+    const figures = await measureRound(cluster, load, services, settings);
+    assertNotStarved(figures.p50Ms);
+    return figures;
+  };
+  const first = await measureAfter(settings.warmUpSeconds * 1000);
+  const warm =
+    settings.warmAfterSeconds > 0 ? await measureAfter(warmAt - performance.now()) : undefined;
+
   await load.drain();
-  assertNotStarved(figures.p50Ms);
-  return figures;
+  return { first, warm };
 }
 
 async function measureRound(

@@ -1,4 +1,5 @@
 /** The workload "mix", a production mix: its sizes and rates. */
+import { describeWarmRows } from "../harness/warm-rows.ts";
 import { Keys, Locks } from "./keys.ts";
 import { forEachConcurrently, inTurn, times, type Load } from "./load.ts";
 import { runLookups } from "./lookups.ts";
@@ -31,8 +32,11 @@ export const DEFAULT_SETTINGS = {
    * The share of the full size. Two products of the full size need more than two cores together.
    */
   size: 0.2,
-  warmUpSeconds: 60,
-  seconds: 120,
+  warmUpSeconds: 30,
+  /** The length of each of the two measurements. */
+  seconds: 40,
+  /** The time from the start of the load to the second measurement. 0 omits that measurement. */
+  warmAfterSeconds: 360,
 };
 export type MixSettings = typeof DEFAULT_SETTINGS;
 
@@ -53,7 +57,7 @@ export const sizesOf = (size: number) => ({
   watchers: Math.round(size * FULL_SIZE.watchers),
 });
 
-export function describe({ size } = DEFAULT_SETTINGS) {
+export function describe({ size, warmUpSeconds, seconds, warmAfterSeconds } = DEFAULT_SETTINGS) {
   const { clients, instances, watchers } = sizesOf(size);
   const rates = scaled(RATES, (rate) => Number((rate * size).toPrecision(2)));
   return (
@@ -61,9 +65,10 @@ export function describe({ size } = DEFAULT_SETTINGS) {
     `${instances} instances with checks, ${Math.ceil(size * COUNTS.locks)} locks and ${watchers} blocking queries. ` +
     `The clients check ${instances / ON_AGENT_EVERY} instances every 10 s; the others are on nodes without an agent. ` +
     `Each second has ${rates.lookups} DNS lookups, ${rates.keyReads} KV reads, ` +
-    `${rates.keyWrites + rates.watchedKeyWrites} KV writes, ${rates.checkChanges} changes of checks, ` +
+    `${rates.keyWrites + rates.watchedKeyWrites} KV writes with \`cas\`, ${rates.checkChanges} changes of checks, ` +
     `${rates.deployments} replaced instances and ${rates.lockHandovers} handovers of locks. ` +
-    "The servers share one disk, and the clients keep their files in memory."
+    "The servers share one disk, and the clients keep their files in memory. " +
+    `The load is measured for ${seconds} s after ${warmUpSeconds} s. ${describeWarmRows(warmAfterSeconds)}`
   );
 }
 

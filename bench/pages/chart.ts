@@ -39,6 +39,8 @@ const STYLE = `
     .win { fill: #15803d; }
     .level, .share { fill: #7d8882; }
     .loss { fill: #c2410c; }
+    .ours, .theirs { fill: none; stroke: #15803d; stroke-width: 2.5; }
+    .theirs { stroke: #7d8882; stroke-dasharray: 6 4; }
     @media (prefers-color-scheme: dark) {
       text { fill: #e4e8e5; }
       .faint { fill: #9aa59f; }
@@ -49,9 +51,11 @@ const STYLE = `
       .win { fill: #4ade80; }
       .level, .share { fill: #9aa59f; }
       .loss { fill: #fb923c; }
+      .ours { stroke: #4ade80; }
     }`;
 
-const text = (x: number, y: number, content: string, style: string = "", anchor = "start") =>
+/** Returns a text element. `style` has classes of the document. */
+export const text = (x: number, y: number, content: string, style: string = "", anchor = "start") =>
   `<text x="${x}" y="${y}"${style && ` class="${style}"`} text-anchor="${anchor}">${content.replaceAll("`", "")}</text>`;
 const bar = (x: number, y: number, width: number, style: string) =>
   `<rect x="${x}" y="${y - 10}" width="${Math.max(1, width)}" height="12" class="${style}"/>`;
@@ -111,13 +115,19 @@ export function chart(results: Results) {
     text(ratioX(RATIO.ticks[0]) - 12, 20, "Ratio to Consul: above 1, Rollcall is better", "bold"),
     text(SHARE.zeroAt, 20, "Share of bare Node", "bold"),
   ];
-  const height = y + 16;
+  const title =
+    "For each workload, the ratio of Rollcall to Consul, and its share of what a bare Node program reaches";
+  return svgDocument(title, y + 16, [...heads, ...ticks, ...elements]);
+}
+
+/** Returns a drawing with the width and the colors that all charts share. */
+export function svgDocument(title: string, height: number, elements: readonly string[]) {
   return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${height}" width="${WIDTH}" height="${height}" role="img">
-  <title>For each workload, the ratio of Rollcall to Consul, and its share of what a bare Node program reaches</title>
+  <title>${title}</title>
   <style>${STYLE}
   </style>
   <rect width="${WIDTH}" height="${height}" rx="6" class="page"/>
-  ${[...heads, ...ticks, ...elements].join("\n  ")}
+  ${elements.join("\n  ")}
 </svg>
 `;
 }

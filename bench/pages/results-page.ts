@@ -70,6 +70,12 @@ function table(groups: readonly ComparedWorkload[]) {
   return markdownTable([head, ...rows]);
 }
 
+const GROWTH_SECTION = `## Growing data
+
+![The rows of "Growing data" from the table, as lines](../docs/drawings/growth.svg)
+
+`;
+
 /** Returns the section that compares with an earlier release; "" if the run had none. */
 function previousSection(groups: readonly ComparedWorkload[]) {
   const rows = groups.flatMap(({ title: workload, rows }) =>
@@ -166,7 +172,7 @@ ${table(groups)}
 
 ![The ratios to Consul, and the shares of bare Node, from the table](../docs/drawings/benchmark.svg)
 
-${previousSection(groups)}## How to read the figures
+${results.growth ? GROWTH_SECTION : ""}${previousSection(groups)}## How to read the figures
 
 - Each figure is the median of the rounds. Each round has its own ratio; the lowest and the highest are in parentheses.
 - **Share of bare Node** is the same ratio to a [program](harness/bare-agent.mjs) that does only the minimum, on the same Node. It has a log and

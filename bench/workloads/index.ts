@@ -4,6 +4,7 @@ import { clusterWorkload } from "./cluster.ts";
 import { coldWorkload } from "./cold.ts";
 import { failoverWorkload } from "./failover.ts";
 import { fleetWorkload } from "./fleet.ts";
+import { growthWorkload } from "./growth.ts";
 import { idleWorkload } from "./idle.ts";
 import { mixWorkload } from "./mix.ts";
 import { overloadWorkload } from "./overload.ts";
@@ -17,6 +18,7 @@ export const COMPARISONS: readonly Comparison[] = [
   mixWorkload,
   fleetWorkload,
   smallWorkload,
+  growthWorkload,
   wanWorkload,
   serverWorkload,
   overloadWorkload,

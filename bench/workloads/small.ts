@@ -6,12 +6,21 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { atSameTime, type Schedule } from "../harness/at-same-time.ts";
 import { percentile, sum } from "../harness/statistics.ts";
+import { describeWarmRows, WARM_SUFFIX, warmRowsOf } from "../harness/warm-rows.ts";
 import type { Comparison, Row } from "../harness/workload.ts";
 import type { LoadRequest } from "../mix/http-connection.ts";
 import { inTurn, Load, retry } from "../mix/load.ts";
 import { SecureCluster } from "../mix/secure-cluster.ts";
 
-const DEFAULT_SETTINGS = { millicores: 100, mebibytes: 256, rate: 20, seconds: 60 };
+const DEFAULT_SETTINGS = {
+  millicores: 100,
+  mebibytes: 256,
+  rate: 20,
+  /** The length of each of the two measurements. */
+  seconds: 30,
+  /** The time from the start of the load to the second measurement. 0 omits that measurement. */
+  warmAfterSeconds: 360,
+};
 type SmallSettings = typeof DEFAULT_SETTINGS;
 const LIMIT_MS = 180_000;
 const INSTANCES = 3;
@@ -24,13 +33,20 @@ const REQUESTS: readonly ((count: number) => Omit<LoadRequest, "token">)[] = [
 ];
 
 const row = (title: string, unit: string): Row => ({ title, unit, better: "lower" });
-const rows = {
-  "small-start": row("Start of all servers until a write", "ms"),
+const loadRows = {
   "small-p50": row("Time of a request, median", "ms"),
   "small-p99": row("Time of a request, p99", "ms"),
   "small-cpu": row("CPU of all servers", "% of a core"),
+};
+const rows = {
+  "small-start": row("Start of all servers until a write", "ms"),
+  ...loadRows,
+  ...warmRowsOf(loadRows),
   "small-restart": row("Restart of all servers until a write", "ms"),
 };
+
+/** The samples of one round, by the ID of their row. */
+type Samples = Record<string, [value: number, details?: object]>;
 
 /** Returns the time from the last start of the servers until one of them acknowledges a write. */
 async function timeFirstWrite(cluster: SecureCluster) {
@@ -39,11 +55,16 @@ async function timeFirstWrite(cluster: SecureCluster) {
 }
 
 /**
- * Returns the times of the requests, the CPU time and the number of elections.
+ * Sends the load for `seconds`, and returns the samples of `loadRows`.
  *
+ * @param suffix follows the ID of each row
  * @throws if a request fails
  */
-async function measureRequests(cluster: SecureCluster, { rate, seconds }: SmallSettings) {
+async function measureRequests(
+  cluster: SecureCluster,
+  { rate, seconds }: SmallSettings,
+  suffix = "",
+): Promise<Samples> {
   const { servers, managementToken: token } = cluster;
 
   const readCpu = () => sum(servers.map(({ program }) => program.cpuSeconds()));
@@ -60,15 +81,20 @@ async function measureRequests(cluster: SecureCluster, { rate, seconds }: SmallS
   const cpu = (100 * (readCpu() - cpuBefore)) / seconds;
   await load.drain();
   if (errors.length > 0) throw new Error(`${errors.length} requests failed: ${errors[0]}`);
-  return { timesMs, cpu, elections: (await cluster.readTerm()) - term };
+
+  const elections = (await cluster.readTerm()) - term;
+  return {
+    [`small-p50${suffix}`]: [percentile(timesMs, 50)],
+    [`small-p99${suffix}`]: [percentile(timesMs, 99), { figures: { elections } }],
+    [`small-cpu${suffix}`]: [cpu],
+  };
 }
 
-/** Returns the samples of one round, by the ID of their row. */
 async function measure(
   cluster: SecureCluster,
   schedule: Schedule,
   settings: SmallSettings,
-): Promise<Record<string, [value: number, details?: object]>> {
+): Promise<Samples> {
   await cluster.createAuthority();
   await schedule.together();
   cluster.spawnServers();
@@ -79,15 +105,20 @@ async function measure(
     await cluster.manage("PUT", "/v1/catalog/register", node);
   }
   await schedule.together();
-  const { timesMs, cpu, elections } = await measureRequests(cluster, settings);
+  const samples = await measureRequests(cluster, settings);
+
+  if (settings.warmAfterSeconds > 0) {
+    const seconds = Math.max(0, settings.warmAfterSeconds - settings.seconds);
+    await measureRequests(cluster, { ...settings, seconds });
+    Object.assign(samples, await measureRequests(cluster, settings, WARM_SUFFIX));
+  }
+
   await schedule.together();
   await cluster.killServers();
   cluster.spawnServers();
   return {
     "small-start": [startMs],
-    "small-p50": [percentile(timesMs, 50)],
-    "small-p99": [percentile(timesMs, 99), { figures: { elections } }],
-    "small-cpu": [cpu],
+    ...samples,
     "small-restart": [await timeFirstWrite(cluster)],
   };
 }
@@ -96,13 +127,13 @@ export const smallWorkload: Comparison<SmallSettings> = {
   name: "small",
   compares: ["previous"],
   title: "Small machines",
-  describe: ({ millicores, mebibytes, rate, seconds } = DEFAULT_SETTINGS) =>
+  describe: ({ millicores, mebibytes, rate, seconds, warmAfterSeconds } = DEFAULT_SETTINGS) =>
     `Three servers have ACLs, mutual TLS and the default \`raft_multiplier\`. A control group limits each to ${millicores / 10} % of a core and ${mebibytes} MiB.
     They receive ${rate} requests a second for ${seconds} s, without a warm-up: a quarter are KV writes, and the others read a key, a service or the catalog.
-    A failed request fails the round.`,
+    A failed request fails the round. ${describeWarmRows(warmAfterSeconds)}`,
   isOptional: true,
   fullRounds: 3,
-  limitSeconds: 1800,
+  limitSeconds: 2400,
   settings: DEFAULT_SETTINGS,
   rows,
   async run({ products, rounds, directory, settings, record, fail }) {

@@ -150,11 +150,13 @@ export const growthWorkload: Comparison<GrowthSettings> = {
           const cluster = new Cluster(product, directory, { servers: 2, bootstrapServers: 1 });
           try {
             const figures = await measure(cluster, keyCount, settings);
-            for (const [name, value] of Object.entries(figures))
+            for (const [name, value] of Object.entries(figures)) {
               record(rowIdOf(name, keyCount), product.name, value);
+            }
           } catch (error) {
-            for (const name of Object.keys(FIGURES))
+            for (const name of Object.keys(FIGURES)) {
               fail(rowIdOf(name, keyCount), product.name, error);
+            }
           } finally {
             await cluster.stop();
           }

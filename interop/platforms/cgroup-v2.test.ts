@@ -13,7 +13,9 @@ import { createDirectory, findProgram } from "../harness/index.ts";
 
 const pathOf = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
 
-/** Adds a shell, the first process and the libraries to a directory, and packs it as an initramfs. */
+/**
+ * Adds a shell, the first process and the libraries to a directory, and packs it as an initramfs.
+ */
 const PACK = `
   set -e
   root=$1 busybox=$2 init=$3 archive=$4

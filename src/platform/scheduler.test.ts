@@ -276,7 +276,9 @@ test("after a long job, iterations without jobs follow while they have events", 
   expect(connectionCount).toBe(103);
 });
 
-/** Accepts one connection in each iteration, as Node does. Each takes 1 ms, and is "+" in `order`. */
+/**
+ * Accepts one connection in each iteration, as Node does. Each takes 1 ms, and is "+" in `order`.
+ */
 function acceptConnections({ clock, scheduler, order }: ReturnType<typeof setUp>, count: number) {
   let leftCount = count;
   const accept = (): void => {

@@ -63,7 +63,9 @@ interface Sampler {
 }
 
 export const SLICE_MS = 10;
-/** The longest time for which new connections delay other work. An equal time without it follows. */
+/**
+ * The longest time for which new connections delay other work. An equal time without it follows.
+ */
 const ACCEPT_MS = 30;
 /** Time of each kind or client in one round. */
 const ROUND_MS = 1;
@@ -302,7 +304,8 @@ export class Scheduler {
     if (this.#nowMs >= this.#acceptEndsAtMs) return;
 
     this.#acceptingIterations = 2;
-    // An idle process starts a slice first, because a pending timer would keep the old one in force.
+    // An idle process starts a slice first, because a pending timer would keep the old one in
+    // force.
     if (this.#hasTime() && !this.#hasTimer) this.#setTimer();
   }
 

@@ -103,7 +103,8 @@ function heapFlagsOf(state: HeapState): readonly string[] {
     ...flags,
     // Without this flag, every 64 MB of buffers cause a full garbage collection.
     "--external-memory-accounted-in-global-limit",
-    // V8 blocks for 50 to 260 ms when it compacts an idle heap of 300 MB and returns its free pages.
+    // V8 blocks for 50 to 260 ms when it compacts an idle heap of 300 MB and returns its free
+    // pages.
     `--${isLarge ? "no-" : ""}memory-reducer-favors-memory`,
     // During a restore nearly all young objects survive, and copying them blocks for up to 50 ms.
     // Earlier collections are shorter.

@@ -150,3 +150,15 @@ test("the feed of an idle server is less than a second old, without a call", asy
   }
   expect(dc.callCount()).toBe(1);
 });
+
+test("the first bytes after a cut do not prove that a feed is within max_stale", async () => {
+  await using dc = await startDatacenter('max_stale = "4s"');
+  {
+    using _cut = dc.cutClient();
+    await dc.clock.run(3000);
+  }
+  await dc.register("10.9.0.2");
+  expect([await dc.dig(), dc.callCount()]).toEqual(["10.9.0.2", 1]);
+  await dc.clock.run(500);
+  expect([await dc.dig(), dc.callCount()]).toEqual(["10.9.0.2", 1]);
+});

@@ -28,7 +28,7 @@ const OMITTED: Readonly<Record<string, string>> = {
 const PATH_PARAMETERS: Readonly<Record<string, readonly string[]>> = {
   node: ["node-1"],
   state: ["any", "passing"],
-  // An event with all keys would exceed the limit `reply_size`.
+  // An event with all keys exceeds the limit `reply_size`.
   prefix: ["app/", "app/1"],
   key: [
     "app/?recurse",

@@ -61,13 +61,13 @@ async function expectNoStalls(state: LargeState, reads: readonly Read[]): Promis
   });
   const restricted = await load(cluster, state);
   const leader = await cluster.waitForLeader();
-  const term = await fetchTerm(leader);
   const metered = cluster.servers.map(({ address, program }) => ({
     address,
     pid: program.child.pid ?? 0,
   }));
 
   for (const read of reads) {
+    const term = await fetchTerm(leader);
     const stalls: Stall[] = [];
     for (const agent of read === SUBSCRIPTION ? cluster.servers : cluster.agents) {
       const token = agent.role === "server" && agent !== leader ? restricted : ROOT;
@@ -83,8 +83,8 @@ async function expectNoStalls(state: LargeState, reads: readonly Read[]): Promis
       process.stdout.write(`${workMs} ms, and ${collectionMs} ms of collections: ${read.name}\n`);
     }
     expect.soft(workMs, read.name).toBeLessThanOrEqual(WORK_MAX_MS);
+    expect.soft(await fetchTerm(leader), `the term after ${read.name}`).toBe(term);
   }
-  expect(await fetchTerm(leader)).toBe(term);
 }
 
 test("reads 1,000,000 keys and 100,000 instances without a stall", { tags: "long" }, () =>

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { startCpuTimer } from "../platform/testkit.ts";
 import { compileFilter } from "./filter/index.ts";
 import { indexOfText } from "./index-of-text.ts";
-import { searchKeys } from "./kv.ts";
+import { keyMatcher } from "./kv.ts";
 import { struct, text } from "./schema/schema.ts";
 
 test("finds the same index as String.indexOf", () => {
@@ -27,7 +27,7 @@ test.each<[name: string, search: () => boolean]>([
   ["a text", () => indexOfText(LONG, almost(30_000)) !== -1],
   ["a filter", () => matches(`"${almost(30_000)}" in Notes`)],
   ["a regular expression", () => matches(`Notes matches "^x${almost(4500)}"`)],
-  ["keys", () => searchKeys([LONG], almost(30_000)).length > 0],
+  ["keys", () => keyMatcher(almost(30_000))(LONG)],
 ])("searches megabytes for a long text in linear time: %s", { tags: "slow" }, (_name, search) => {
   const cpuSeconds = startCpuTimer();
   expect(search()).toBe(false);

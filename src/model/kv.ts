@@ -96,15 +96,6 @@ export function keyCutter(prefix: string, separator: string): (key: string) => s
   };
 }
 
-/**
- * Returns the keys that contain the search text.
- *
- * @param search see `keyMatcher`
- */
-export function searchKeys(keys: readonly string[], search: string): readonly string[] {
-  return search === "" ? keys : keys.filter(keyMatcher(search));
-}
-
 export const ServiceCheck = struct("ServiceCheck", {
   ID: text({ description: "The ID of a check on the session's node." }),
   Namespace: text({ description: "Only stored, because Rollcall has no namespaces." }),

@@ -1,4 +1,5 @@
 /** `/v1/kv` (Consul HTTP API, "KV Store"). */
+import { filterInSteps, runInPortions } from "../../collections/index.ts";
 import { refused, RollcallError } from "../../errors/index.ts";
 import { compareKeys, MILLISECOND, parseDuration, parseUint } from "../../go/index.ts";
 import {
@@ -7,7 +8,7 @@ import {
   int,
   KeyVersion,
   list,
-  searchKeys,
+  keyMatcher,
   text,
   ZERO_KV_ENTRY,
   type KvsOp,
@@ -93,7 +94,7 @@ async function searchForKeys(
   const Search = query.get("search");
   const page = pageOf(request);
   const { value, meta } = await sendRead(request, "KVS.ListKeys", { ...args, Search, ...page });
-  const Keys = cutPage(searchKeys(value.Keys, Search), page, (key) => key);
+  const Keys = await cutPage(request, value.Keys, page, (key) => key, Search);
   return respond(keysBody({ Keys }), indexHeaders(meta));
 }
 
@@ -103,7 +104,7 @@ async function listPage(
 ): Promise<HttpResponse> {
   const page = pageOf(request);
   const { value, meta } = await sendRead(request, "KVS.List", { ...args, ...page });
-  const Entries = cutPage(value.Entries, page, ({ Key }) => Key);
+  const Entries = await cutPage(request, value.Entries, page, ({ Key }) => Key);
   return respond(entriesBody({ Entries }), indexHeaders(meta));
 }
 
@@ -120,12 +121,19 @@ function pageOf({ query }: HttpRequest): Page {
 }
 
 /** Returns the requested page of a list, because servers of Consul return the whole list. */
-function cutPage<T>(
+async function cutPage<T>(
+  { context }: HttpRequest,
   list: readonly T[],
   { After, Limit }: Page,
   keyOf: (item: T) => string,
-): readonly T[] {
-  const rest = After === "" ? list : list.filter((item) => compareKeys(keyOf(item), After) > 0);
+  search = "",
+): Promise<readonly T[]> {
+  const matches = keyMatcher(search);
+  const isWanted = (key: string) => (After === "" || compareKeys(key, After) > 0) && matches(key);
+  const steps = filterInSteps(list, (item) => isWanted(keyOf(item)));
+  const rest = await runInPortions(steps, () =>
+    context.platform.scheduler.wait("normal", "long reads"),
+  );
   return Limit === 0 ? rest : rest.slice(0, Limit);
 }
 

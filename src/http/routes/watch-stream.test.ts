@@ -5,10 +5,11 @@ import { testMemory, testMemoryWith } from "../../limits/testkit.ts";
 import type { StreamPiece, StreamSink } from "../response.ts";
 import type { Random } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
-import { SharedWatches, Subscriber, type WatchEvent, type WatchResult } from "./watch-stream.ts";
+import type { WatchEvent } from "./watch-event.ts";
+import { SharedWatches, Subscriber, type WatchResult } from "./watch-stream.ts";
 
 test("disconnects a client that has read nothing by the second heartbeat", () => {
-  const event = { encode: () => ({ chunk: Buffer.alloc(1_000_000) }) } as unknown as WatchEvent;
+  const event = { encode: () => [{ chunk: Buffer.alloc(1_000_000) }] } as unknown as WatchEvent;
   let isClosed = false;
   const sink = {
     backlogBytes: 1_000_000,
@@ -26,7 +27,7 @@ test("disconnects a client that has read nothing by the second heartbeat", () =>
 });
 
 test("sends nothing more to a client whose connection has closed", async () => {
-  const event = { encode: () => ({ chunk: Buffer.alloc(1) }) } as unknown as WatchEvent;
+  const event = { encode: () => [{ chunk: Buffer.alloc(1) }] } as unknown as WatchEvent;
   let sentCount = 0;
   const sink = {
     backlogBytes: 1_000_000,

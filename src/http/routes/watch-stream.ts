@@ -3,85 +3,21 @@
  * each change is computed and encoded once. The query goes through the delegate, so watches work on
  * client agents too.
  */
+import { filterInSteps, runInPortions, runSteps, type Steps } from "../../collections/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import type { Account, MemoryBudget } from "../../limits/index.ts";
 import { backoffMs, pause, type Clock, type Random, type Scheduler } from "../../platform/index.ts";
-import { BACKLOG_MAX_BYTES, streamPiece, type StreamPiece, type StreamSink } from "../response.ts";
+import { BACKLOG_MAX_BYTES, type StreamSink } from "../response.ts";
+import { WatchEvent, type Items, type WatchFormat } from "./watch-event.ts";
 
 export const HEARTBEAT_MS = 15_000;
 /** First delay after a failed query. It doubles with each failure, with a jitter of 50 %. */
 const RETRY_MS = 500;
-
-/** The JSON of each item by its key. V8 cannot hash keys of more than 16,383 characters. */
-export type Items = ReadonlyMap<string, string>;
-
 /**
- * The format of a watch's stream: server-sent events (WHATWG HTML, "Server-sent events"), or lines
- * of JSON. The JSON is the same in both.
+ * Up to this size, the event with all items is encoded when a subscriber needs it. A larger one
+ * would then block the event loop, so it is encoded in portions for each result.
  */
-export type WatchFormat = "events" | "lines";
-export const CONTENT_TYPES: Readonly<Record<WatchFormat, string>> = {
-  events: "text/event-stream",
-  lines: "application/x-ndjson",
-};
-
-/** An event for all subscribers, encoded in each format when the first subscriber needs it. */
-export class WatchEvent {
-  readonly #name: string;
-  readonly #index: number;
-  readonly #fields: string;
-  readonly #pieces: { [F in WatchFormat]?: StreamPiece } = {};
-
-  private constructor(name: string, index: number, fields: string) {
-    this.#name = name;
-    this.#index = index;
-    this.#fields = fields;
-  }
-
-  /** Creates the event that contains all items, and replaces the subscriber's earlier data. */
-  static state(index: number, items: Items): WatchEvent {
-    return new WatchEvent("state", index, `,"Set":[${[...items.values()].join()}]`);
-  }
-
-  /**
-   * Returns the event that turns one set of items into another.
-   *
-   * @returns undefined if both are the same
-   */
-  static change(
-    index: number,
-    before: Items,
-    after: Items,
-    keyJson = (key: string): string => key,
-  ): WatchEvent | undefined {
-    const set = [...after]
-      .filter(([key, item]) => before.get(key) !== item)
-      .map(([, item]) => item);
-    const removed = [...before.keys()].filter((key) => !after.has(key)).map(keyJson);
-    if (set.length === 0 && removed.length === 0) return undefined;
-    return new WatchEvent("change", index, `,"Set":[${set.join()}],"Removed":[${removed.join()}]`);
-  }
-
-  /**
-   * Confirms that nothing has changed up to `index`.
-   *
-   * @param error why the servers cannot be queried at the moment
-   */
-  static heartbeat(index: number, error: string | undefined): WatchEvent {
-    const fields = error === undefined ? "" : `,"Error":${JSON.stringify(error)}`;
-    return new WatchEvent("heartbeat", index, fields);
-  }
-
-  encode(format: WatchFormat): StreamPiece {
-    return (this.#pieces[format] ??= streamPiece(this.#text(format)));
-  }
-
-  #text(format: WatchFormat): string {
-    const json = `{"Event":"${this.#name}","Index":${this.#index}${this.#fields}}`;
-    if (format === "lines") return `${json}\n`;
-    return `event: ${this.#name}\nid: ${this.#index}\ndata: ${json}\n\n`;
-  }
-}
+const LAZY_STATE_MAX_BYTES = 8 * 1024 * 1024;
 
 export interface SubscriberOptions {
   /** Sends the current state to a subscriber that has missed changes. */
@@ -126,9 +62,10 @@ export class Subscriber implements Disposable {
       });
       return;
     }
-    const piece = event.encode(this.#format);
-    this.#writtenBytes += piece.chunk.length;
-    sink.write(piece);
+    for (const piece of event.encode(this.#format)) {
+      this.#writtenBytes += piece.chunk.length;
+      sink.write(piece);
+    }
   }
 
   /** Sends the current state after missed changes. */
@@ -227,8 +164,18 @@ export class SharedWatch {
   }
 
   /** Reports whether the last result has an item that `items` lacks. */
-  hasItemsMissingFrom(items: Items): boolean {
-    return [...this.#last.items.keys()].some((key) => !items.has(key));
+  async hasItemsMissingFrom(items: Items): Promise<boolean> {
+    const last = this.#last;
+    const missing = await this.#inPortions(
+      filterInSteps(last.items.keys(), (key) => !items.has(key)),
+    );
+    // A result that has arrived meanwhile was not compared.
+    return missing.length > 0 || this.#last !== last;
+  }
+
+  #inPortions<T>(steps: Steps<T>): T | Promise<T> {
+    const { scheduler, client } = this.#options;
+    return runInPortions(steps, () => scheduler.wait("watch", client));
   }
 
   /**
@@ -265,7 +212,7 @@ export class SharedWatch {
   }
 
   #stateEvent(): WatchEvent {
-    return (this.#state ??= WatchEvent.state(this.#last.index, this.#last.items));
+    return (this.#state ??= runSteps(WatchEvent.state(this.#last.index, this.#last.items)));
   }
   #heartbeat(): WatchEvent {
     return WatchEvent.heartbeat(this.#last.index, this.#error);
@@ -275,8 +222,8 @@ export class SharedWatch {
     try {
       const first = await this.#options.read(0, this.#ending.signal);
       this.#ending.signal.throwIfAborted();
-      this.#hold(first);
-      this.#last = first;
+      const steps = this.#update(first, { isFirst: true });
+      await this.#inPortions(steps);
     } catch (error) {
       this.#end();
       throw error;
@@ -293,8 +240,7 @@ export class SharedWatch {
         await scheduler.wait("watch", client, signal);
         const next = await read(this.#last.index, signal);
         signal.throwIfAborted();
-        this.#hold(next);
-        this.#update(next);
+        await this.#inPortions(this.#update(next));
         this.#error = undefined;
         failureCount = 0;
       } catch (error) {
@@ -319,9 +265,9 @@ export class SharedWatch {
    *
    * @throws {LimitError}
    */
-  #hold({ items }: WatchResult): void {
+  #hold(items: Items, sizeBytes: number): void {
     this.#account.release(this.#last.items);
-    if (!this.#account.hold(items, sizeOf(items))) throw this.#account.exceeded();
+    if (!this.#account.hold(items, sizeBytes)) throw this.#account.exceeded();
   }
 
   #disconnectAll(): void {
@@ -329,19 +275,27 @@ export class SharedWatch {
     this.#end();
   }
 
-  #update(next: WatchResult): void {
+  /** Encodes the events of a result. Subscribers see the previous one until the last step. */
+  *#update(next: WatchResult, { isFirst = false } = {}): Steps {
     const before = this.#last;
-    this.#last = next;
-    // Discard the cached state event even if the index is the same, because the items can differ
-    // after a change of permissions.
-    this.#state = undefined;
+    const { index, items, keyJson } = next;
+    const sizeBytes = sizeOf(items);
+    this.#hold(items, sizeBytes);
+
     // A lower index means that an older snapshot was restored: changes from the known state could
     // be wrong.
+    const isRestored = index < before.index;
+    const needsState = isRestored || sizeBytes > LAZY_STATE_MAX_BYTES;
+    const state = needsState ? yield* WatchEvent.state(index, items) : undefined;
     const event =
-      next.index < before.index
-        ? this.#stateEvent()
-        : WatchEvent.change(next.index, before.items, next.items, next.keyJson);
-    if (event === undefined) return;
+      isFirst || isRestored ? state : yield* WatchEvent.change(index, before.items, items, keyJson);
+
+    this.#ending.signal.throwIfAborted();
+    this.#last = next;
+    // Replace the cached state event even if the index is the same, because the items can differ
+    // after a change of permissions.
+    this.#state = state;
+    if (isFirst || event === undefined) return;
     for (const subscriber of this.#subscribers) {
       this.#send(subscriber, () => subscriber.send(event));
     }
@@ -415,7 +369,7 @@ export class SharedWatches {
     const running = this.#watches.get(key);
     if (running === undefined) return;
     const { items } = await read();
-    if (this.#watches.get(key) === running && running.hasItemsMissingFrom(items)) {
+    if ((await running.hasItemsMissingFrom(items)) && this.#watches.get(key) === running) {
       this.#watches.delete(key);
     }
   }

@@ -34,7 +34,8 @@ import {
 import type { HttpResponse, Pause } from "../response.ts";
 import { defineRoute, type Operation, type Parameters } from "../route.ts";
 import { wantsPassing } from "./health.ts";
-import { CONTENT_TYPES, type Items, type WatchFormat, type WatchResult } from "./watch-stream.ts";
+import { CONTENT_TYPES, type Items, type WatchFormat } from "./watch-event.ts";
+import type { WatchResult } from "./watch-stream.ts";
 
 const WatchedService = struct("WatchedService", { Name: text(), Tags: list(text()) });
 const serviceJson = jsonEncoder(WatchedService, "compact");

@@ -8,6 +8,7 @@
  * that lacks one of them starts again.
  */
 import { hash } from "node:crypto";
+import { forEachInSteps, mapInSteps, runSteps, type Steps } from "../../collections/index.ts";
 import { LIMITS, memoryUpTo, replyTooLarge } from "../../limits/index.ts";
 import {
   bool,
@@ -132,14 +133,28 @@ export class FeedEncoder {
     return encodeEvent({ Index: index, Count: instances.length, HasAge: true, AgeMs });
   }
 
-  #update({ instances, index }: ServiceState): void {
+  #update(state: ServiceState): void {
+    if (state.index !== this.#index) runSteps(this.advanceTo(state));
+  }
+
+  /**
+   * Encodes a new state, which the other methods would otherwise do without a pause. Until the last
+   * step, they can still be called for the previous state.
+   */
+  *advanceTo({ instances, index }: ServiceState): Steps {
     const [previous, fromIndex] = [this.#encoded, this.#index];
-    if (index === fromIndex) return;
-    const byService = new Map(previous.map((one) => [one.instance.Service, one]));
-    const byStamp = new Map(previous.map((one) => [one.stamp, one]));
+    const byService = new Map<CheckServiceNode["Service"], EncodedInstance>();
+    const byStamp = new Map<string, EncodedInstance>();
+    const removed = new Set<string>();
+    yield* forEachInSteps(previous, (one) => {
+      byService.set(one.instance.Service, one);
+      byStamp.set(one.stamp, one);
+      removed.add(one.stamp);
+    });
+
     let sizeBytes = 0;
     let reservedBytes = 0;
-    this.#encoded = instances.map((instance) => {
+    const encoded = yield* mapInSteps(instances, (instance) => {
       let one = byService.get(instance.Service);
       if (one === undefined || !hasSameRecords(one.instance, instance)) {
         const [encoding, stamp] = encodeInstance(instance);
@@ -151,14 +166,15 @@ export class FeedEncoder {
       // Each instance repeats the checks of its node, so the encodings can be much larger than the
       // records.
       if (sizeBytes > 2 * reservedBytes) this.#reserve((reservedBytes = sizeBytes));
+      removed.delete(one.stamp);
       return one;
     });
+
     this.#reserve(sizeBytes);
+    this.#encoded = encoded;
     this.#index = index;
     this.#change = undefined;
     if (fromIndex === 0) return;
-    const removed = new Set(byStamp.keys());
-    for (const { stamp } of this.#encoded) removed.delete(stamp);
     const event = { Stamps: [...removed] };
     this.#change = { fromIndex, message: this.#messageOf(event, (one) => byStamp.has(one.stamp)) };
   }

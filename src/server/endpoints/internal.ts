@@ -1,6 +1,6 @@
 /** Internal and AgentTask: dumps of the catalog for the web UI, and its changes on other agents. */
 import { readerOfImports, type ResolvedToken } from "../../acl/index.ts";
-import { filterInSteps, getOrCreate, type Steps } from "../../collections/index.ts";
+import { forEachInSteps, getOrCreate, type Steps } from "../../collections/index.ts";
 import { refused } from "../../errors/index.ts";
 import { goQuote, parseIp } from "../../go/index.ts";
 import {
@@ -185,12 +185,13 @@ function* instancesOf(
   catalogs: readonly ReadView[],
   matches: (instance: CheckServiceNode) => boolean,
 ): Steps<CheckServiceNode[]> {
-  const found: CheckServiceNode[][] = [];
+  const found: CheckServiceNode[] = [];
   for (const view of catalogs) {
     view.dependOnCatalog();
-    found.push(yield* filterInSteps(yield* joinInstances(view, view.services()), matches));
+    const all = yield* joinInstances(view, view.services());
+    yield* forEachInSteps(all, (one) => matches(one) && found.push(one));
   }
-  return found.flat();
+  return found;
 }
 
 /** Ours, not Consul's: maintenance mode and deregistration on other nodes. */

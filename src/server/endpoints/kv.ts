@@ -264,7 +264,9 @@ function* entriesUnder(
         );
   if (prefix === "" && readable === undefined) return { entries, highestIndex: 0 };
   let highestIndex = yield* indexOfDeletedKeys(view, prefix, readable);
-  for (const { ModifyIndex } of entries) if (ModifyIndex > highestIndex) highestIndex = ModifyIndex;
+  yield* forEachInSteps(entries, ({ ModifyIndex }) => {
+    if (ModifyIndex > highestIndex) highestIndex = ModifyIndex;
+  });
   return { entries, highestIndex };
 }
 

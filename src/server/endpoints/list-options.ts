@@ -181,8 +181,11 @@ export function* sortByDistance<T>(
   });
 
   // Plain numbers are sorted in a small part of the time that measuring them takes.
-  const sorted = Float64Array.from(byDistance.keys()).toSorted();
-  return [...sorted].flatMap((distance) => byDistance.get(distance) ?? []);
+  const sorted: T[] = [];
+  for (const distance of Float64Array.from(byDistance.keys()).toSorted()) {
+    for (const item of byDistance.get(distance) ?? []) sorted.push(item);
+  }
+  return sorted;
 }
 
 /**

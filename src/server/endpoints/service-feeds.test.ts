@@ -570,3 +570,21 @@ test.each(["requests", "replies"] as const)(
     expect(subscriptions.map(({ isAccepted }) => isAccepted)).toEqual([false, true]);
   },
 );
+
+test("a large feed delivers the changes between its portions", { tags: "slow" }, async () => {
+  const { acl, newAgent, register, requests, run } = await start();
+  for (let at = 0; at < 6000; at += 1) register(at);
+  const { scheduler } = acl.platform;
+  const wait = scheduler.wait.bind(scheduler);
+  let changeCount = 0;
+  vi.spyOn(scheduler, "wait").mockImplementation((...args) => {
+    if (changeCount < 12) register(changeCount++, "critical");
+    return wait(...args);
+  });
+
+  const watcher = newAgent().watch();
+  await run(5000);
+  const Nodes = watcher.answers.at(-1)?.value.Nodes ?? [];
+  const failing = Nodes.filter(({ Checks }) => Checks?.[0]?.Status === "critical");
+  expect([Nodes.length, failing.length, requests]).toEqual([6000, 12, ["Health.Feed"]]);
+});

@@ -6,6 +6,7 @@
  * A feed never filters. It serves only tokens that may read all its instances, and checks that
  * again before each event. A caller without this permission creates no feed.
  */
+import { runInPortions } from "../../collections/index.ts";
 import type { MemoryBudget } from "../../limits/index.ts";
 import { foldCase } from "../../model/index.ts";
 import { clientOfToken, every, pause, type Job } from "../../platform/index.ts";
@@ -38,6 +39,8 @@ const PAUSE_MS_PER_SUBSCRIBER = 1.25;
  * a feed for any name.
  */
 const FEED_BYTES = 4096;
+/** More instances are encoded in portions, before any subscriber needs them. */
+const ENCODED_AT_ONCE_MAX = 4096;
 /**
  * The interval at which the permissions of subscribers are checked again, because a token can
  * expire, and a reload can change the default policy, without any command.
@@ -359,6 +362,11 @@ export class ServiceFeeds implements StoreObserver, Disposable {
       if (index < previous) return feed.end("reset");
       if (index === previous) continue;
       const instances = answer.value.Nodes;
+      if (instances.length > ENCODED_AT_ONCE_MAX) {
+        feed.isPaused = true;
+        const steps = feed.encoder.advanceTo({ instances, index });
+        await runInPortions(steps, () => scheduler.wait("watch", "large feeds", signal));
+      }
       feed.state = { instances, index };
       feed.names = [...new Set(instances.map(({ Service }) => Service.Service))];
       feed.isPaused = true;

@@ -3,6 +3,7 @@
  * callers that may read the same instances, so the identity of a list lets all its subscribers
  * share one comparison and one encoding.
  */
+import { mapInSteps, type Steps } from "../../collections/index.ts";
 import { encode, toFrames, type Encodable, type Frames } from "../../grpc/index.ts";
 import { sameRecord, type CheckServiceNode } from "../../model/index.ts";
 import type { ServiceState } from "../../rpc/index.ts";
@@ -14,8 +15,8 @@ type Instances = readonly CheckServiceNode[];
 const REGISTER = 0;
 const DEREGISTER = 1;
 
-const framesOf = (events: readonly Encodable<Event>[]): Frames =>
-  toFrames(events.map((event) => encode(SUBSCRIBE.response, event)));
+const encodeEvent = (event: Encodable<Event>): Uint8Array => encode(SUBSCRIBE.response, event);
+const framesOf = (events: readonly Encodable<Event>[]): Frames => toFrames(events.map(encodeEvent));
 
 const eventOf = (Index: number, Op: number, instance: CheckServiceNode): Encodable<Event> => ({
   Index,
@@ -32,12 +33,14 @@ export const newSnapshotToFollow = (): Frames => framesOf([{ NewSnapshotToFollow
 const snapshots = new WeakMap<Instances, { index: number; frames: WeakRef<Frames> }>();
 
 /** Returns one event for each instance, and the end of the snapshot. */
-export function snapshotOf({ instances, index }: ServiceState): Frames {
+export function* snapshotOf({ instances, index }: ServiceState): Steps<Frames> {
   const known = snapshots.get(instances);
   const shared = known?.index === index ? known.frames.deref() : undefined;
   if (shared !== undefined) return shared;
-  const events = instances.map((instance) => eventOf(index, REGISTER, instance));
-  const frames = framesOf([...events, { Index: index, EndOfSnapshot: true }]);
+  const messages = yield* mapInSteps(instances, (one) =>
+    encodeEvent(eventOf(index, REGISTER, one)),
+  );
+  const frames = toFrames([...messages, encodeEvent({ Index: index, EndOfSnapshot: true })]);
   snapshots.set(instances, { index, frames: new WeakRef(frames) });
   return frames;
 }
@@ -74,7 +77,20 @@ export function differenceOf(from: ServiceState, to: ServiceState): Frames | und
 const keyOf = ({ Node, Service }: CheckServiceNode): string =>
   `${Node.Node.length} ${Node.Node}${Service.ID}`;
 
-function encodeDifference(from: Instances, { instances, index }: ServiceState): Frames | undefined {
+/** Removes the equal instances at the start and the end of two lists, usually nearly all. */
+function trimEqual(a: Instances, b: Instances): readonly [Instances, Instances] {
+  const length = Math.min(a.length, b.length);
+  let [head, tail] = [0, 0];
+  while (head < length && sameRecord(a[head], b[head])) head += 1;
+  while (head + tail < length && sameRecord(a.at(-1 - tail), b.at(-1 - tail))) tail += 1;
+  return [a.slice(head, a.length - tail), b.slice(head, b.length - tail)];
+}
+
+function encodeDifference(
+  before: Instances,
+  { instances: after, index }: ServiceState,
+): Frames | undefined {
+  const [from, instances] = trimEqual(before, after);
   const removed = new Map(from.map((instance) => [keyOf(instance), instance]));
   const changed = instances.filter((instance) => {
     const key = keyOf(instance);

@@ -3,6 +3,7 @@
  * service cannot serve them. Each subscriber gets the difference between the state that it has and
  * the latest one, so changes that follow each other quickly become one event.
  */
+import { runSteps } from "../../collections/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { GrpcError, type Call } from "../../grpc/index.ts";
 import { pause, type Clock, type Job, type Scheduler } from "../../platform/index.ts";
@@ -136,7 +137,7 @@ export function sendChanges(
   to: ServiceState,
 ): ServiceState {
   if (sent === undefined) {
-    call.send(snapshotOf(to));
+    call.send(runSteps(snapshotOf(to)));
     return to;
   }
   const event = differenceOf(sent, to);

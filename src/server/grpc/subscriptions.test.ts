@@ -257,3 +257,25 @@ test("sends a change while jobs of many other kinds wait", async () => {
   expect(scheduler.countWaiting("normal")).toBeGreaterThan(50);
   await run();
 });
+
+test.each(SOURCES)(
+  "sends a change during the encoding of a large snapshot, from %s",
+  async (source) => {
+    const server = endpointsUnderTest();
+    const { subscribe, register, run, feeds } = subscriptionsOf(server);
+    feeds.setCurrent(source === "the feed");
+    for (let at = 0; at < 6000; at += 1) register(`n${at}`);
+    const { scheduler } = server.platform;
+    const wait = scheduler.wait.bind(scheduler);
+    vi.spyOn(scheduler, "wait").mockImplementation((priority, client, signal) => {
+      if (client === "large feeds") register("during");
+      return wait(priority, client, signal);
+    });
+
+    const subscriber = subscribe();
+    await run(300);
+    register("n3000", { Port: 1 });
+    await run(300);
+    expect(subscriber.summary().split(" ").slice(6000)).toEqual([".", "+during", "+n3000"]);
+  },
+);

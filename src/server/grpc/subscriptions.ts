@@ -4,9 +4,10 @@
  * datacenters. Those are called by RPC, so they can run any version. A subscriber shares the feed
  * of the service with Rollcall's agents, as long as this server has one for its token.
  */
+import { runInPortions } from "../../collections/index.ts";
 import { GrpcError } from "../../grpc/index.ts";
 import { ANONYMOUS_SECRET, foldCase, requireLocalScope } from "../../model/index.ts";
-import { clientOfToken, type Clock, type Scheduler } from "../../platform/index.ts";
+import { clientOfToken, SerialQueue, type Clock, type Scheduler } from "../../platform/index.ts";
 import {
   DEFAULT_QUERY,
   hasFeed,
@@ -17,7 +18,7 @@ import {
 } from "../../rpc/index.ts";
 import type { ServiceFeeds } from "../endpoints/index.ts";
 import type { RecordChange, Store, StoreObserver, Tables } from "../state/index.ts";
-import { newSnapshotToFollow } from "./health-events.ts";
+import { newSnapshotToFollow, snapshotOf } from "./health-events.ts";
 import { HealthFeed, RESET, sendChanges, type Sender } from "./health-feed.ts";
 import type { Subscription } from "./subscribe-proto.ts";
 
@@ -29,6 +30,9 @@ const METHODS = new Map([
   [1, "Health.ServiceNodes"],
   [2, "Health.ConnectNodes"],
 ] as const);
+
+/** The snapshot of more instances is encoded in portions. This number takes about 80 ms. */
+const ENCODED_AT_ONCE_MAX = 4096;
 
 export interface SubscriptionsOptions {
   readonly clock: Clock;
@@ -43,6 +47,7 @@ export class Subscriptions implements StoreObserver {
   readonly #options: SubscriptionsOptions;
   /** The running feeds, by the secret of their token and then by their query. */
   readonly #feeds = new Map<string, Map<string, HealthFeed>>();
+  readonly #largeSnapshots = new SerialQueue();
 
   constructor(options: SubscriptionsOptions) {
     this.#options = options;
@@ -67,6 +72,13 @@ export class Subscriptions implements StoreObserver {
     if (request.Index !== 0) call.send(newSnapshotToFollow());
 
     let sent: ServiceState | undefined;
+    if (state.instances.length > ENCODED_AT_ONCE_MAX) {
+      sent = await this.#sendLargeSnapshot(call, state, signal);
+      // The instances and the permissions can have changed meanwhile.
+      state = await query(0, signal);
+      signal.throwIfAborted();
+    }
+
     const isHere = args.Datacenter === "" || args.Datacenter === config.datacenter;
     if (isHere && hasFeed(method, args)) {
       const subject = { ...args, Connect: method === "Health.ConnectNodes" };
@@ -95,6 +107,20 @@ export class Subscriptions implements StoreObserver {
       feeds.get(key) ?? new HealthFeed({ clock, scheduler, client, query, onEnd }, state);
     this.#feeds.set(secret, feeds.set(key, feed));
     return feed.serve(call, state, signal, sent);
+  }
+
+  /** Encodes one snapshot at a time, in portions. Returns the state that it has sent. */
+  #sendLargeSnapshot(
+    call: Sender,
+    state: ServiceState,
+    signal: AbortSignal,
+  ): Promise<ServiceState> {
+    const pause = () => this.#options.scheduler.wait("watch", "large feeds", signal);
+    return this.#largeSnapshots.run(async () => {
+      await pause();
+      call.send(await runInPortions(snapshotOf(state), pause));
+      return state;
+    });
   }
 
   /** Resets the subscriptions whose permissions a command has changed. */

@@ -417,13 +417,13 @@ export class ReadView extends IndexView {
       if (entry.Key !== after || after === "") yield entry;
     }
   }
-  /** Returns the same as `keysUnder`. A step has many keys, because it only collects them. */
+  /** Returns the same as `keysUnder`. */
   *keysInSteps(prefix: string): Steps<DirEntry[]> {
     this.#dependencies.add(dependency.keyPrefix(prefix));
     const entries: DirEntry[] = [];
     for (const [key, entry] of this.#tables.kv.rows.entriesFrom(prefix)) {
       if (!startsWith(key, prefix)) break;
-      if (entries.push(entry) % (8 * ITEMS_PER_STEP) === 0) yield;
+      if (entries.push(entry) % ITEMS_PER_STEP === 0) yield;
     }
     return entries;
   }

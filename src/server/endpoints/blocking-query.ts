@@ -110,16 +110,18 @@ function run<T extends object>(
   query: Query<T>,
   options: QueryOptions,
   signal: AbortSignal | undefined,
+  longResult?: LongResult<T>,
 ): Answer<T> | Promise<Answer<T>> {
-  const first = longReadsOf(context).read(query, options.Token, signal);
-  const respond = (result: Result<T>): Answer<T> | Promise<Answer<T>> => {
-    const firstIndex = indexOf(context, query, result);
-    if (options.MinQueryIndex === 0 || firstIndex > options.MinQueryIndex) {
-      return { value: result.value, meta: metaOf(context, firstIndex) };
-    }
-    return block(context, { options, query, firstIndex, signal }, result);
-  };
-  return first instanceof Promise ? first.then(respond) : respond(first);
+  const first = longResult ?? longReadsOf(context).read(query, options.Token, signal);
+  if (first instanceof Promise) {
+    return first.then((long) => run(context, query, options, signal, long));
+  }
+
+  const firstIndex = indexOf(context, query, first);
+  if (options.MinQueryIndex === 0 || firstIndex > options.MinQueryIndex) {
+    return { value: first.value, meta: metaOf(context, firstIndex) };
+  }
+  return block(context, { options, query, firstIndex, signal }, first);
 }
 
 const block = <T extends object>(

@@ -36,15 +36,16 @@ import { canReadInstance, canReadNode, unknownServiceOf } from "../access/index.
 import { connectInstances, gatewayIndex, servicesOfGateway } from "./gateway-services.ts";
 import { valueOf, withAuthor, type EndpointContext, type Handlers } from "./handler.ts";
 import {
-  selectComparableNodes,
   FilterCache,
   metaCacheKey,
   nearNodeOf,
   partialReader,
   readableFilter,
+  selectComparableNodes,
   selectReadableNodes,
   sortByDistance,
   withNonNullTags,
+  type ListSelection,
   type NodeSet,
 } from "./list-options.ts";
 import {
@@ -375,21 +376,7 @@ function instancesQuery(
       nearNodeOf(args),
       centralConfigKeyOf(args, caller),
     ),
-    *evaluate(view) {
-      const records = yield* withCentralConfig(view, args, caller, instances(view));
-      const found: ServiceNode[] = [];
-      yield* forEachInSteps(records, (record) => {
-        const { Node, Service } = record;
-        if (!nodes.has(Node) || missingTag(Service.Tags, ServiceTags) !== undefined) return;
-        const node = view.nodeOf(record);
-        if (node === undefined || missingMeta(node.Meta, NodeMetaFilters)) return;
-        const instance = serviceNode(node, Service);
-        if (matches(instance)) found.push(instance);
-      });
-      return {
-        ServiceNodes: yield* sortByDistance(view, nearNodeOf(args), found, ({ Node }) => Node),
-      };
-    },
+    evaluate: (view) => listInstances(view, instances(view), args, { caller, nodes, matches }),
   };
 }
 
@@ -477,4 +464,26 @@ export function requireFewRepeatedTags(
     }
     if (totalBytes > COMMAND_BYTES_MAX) throw commandTooLarge(totalBytes);
   }
+}
+
+function* listInstances(
+  view: ReadView,
+  stored: readonly ServiceRecord[],
+  args: ServiceQuery,
+  { caller, nodes, matches }: ListSelection<ServiceNode>,
+): Steps<{ readonly ServiceNodes: readonly ServiceNode[] }> {
+  const { ServiceTags, NodeMetaFilters } = args;
+  const records = yield* withCentralConfig(view, args, caller, stored);
+  const found: ServiceNode[] = [];
+  yield* forEachInSteps(records, (record) => {
+    const { Node, Service } = record;
+    if (!nodes.has(Node) || missingTag(Service.Tags, ServiceTags) !== undefined) return;
+    const node = view.nodeOf(record);
+    if (node === undefined || missingMeta(node.Meta, NodeMetaFilters)) return;
+    const instance = serviceNode(node, Service);
+    if (matches(instance)) found.push(instance);
+  });
+  return {
+    ServiceNodes: yield* sortByDistance(view, nearNodeOf(args), found, ({ Node }) => Node),
+  };
 }

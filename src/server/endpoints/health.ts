@@ -1,6 +1,6 @@
 /** Health: lists checks, and instances by their checks. */
 import type { ResolvedToken } from "../../acl/index.ts";
-import { filterInSteps, forEachInSteps } from "../../collections/index.ts";
+import { filterInSteps, forEachInSteps, type Steps } from "../../collections/index.ts";
 import {
   CheckServiceNode as CheckServiceNodeSchema,
   HealthCheck as HealthCheckSchema,
@@ -21,13 +21,14 @@ import { connectInstances, gatewayIndex, gatewaysOf } from "./gateway-services.t
 import type { Handlers } from "./handler.ts";
 import { joinInstances } from "./instance-join.ts";
 import {
-  selectComparableNodes,
   FilterCache,
   metaCacheKey,
   nearNodeOf,
   readableFilter,
+  selectComparableNodes,
   sortByDistance,
   withNonNullServiceTags,
+  type ListSelection,
 } from "./list-options.ts";
 import { cacheKeyOf, catalogQueryHandler, type Query } from "./blocking-query.ts";
 
@@ -129,17 +130,8 @@ function instancesQuery(
       nearNodeOf(args),
       centralConfigKeyOf(args, caller),
     ),
-    *evaluate(view) {
-      // The records are not copied: feeds compare them by identity.
-      const records = yield* withCentralConfig(view, args, caller, instances(view));
-      const comparable = yield* filterInSteps(records, ({ Node }) => nodes.has(Node));
-      const joined = yield* join(view, comparable);
-      const { Nodes, Excluded } = yield* selectInstancesInSteps(joined, args, matches);
-      return {
-        Nodes: yield* sortByDistance(view, nearNodeOf(args), Nodes, ({ Node }) => Node.Node),
-        Excluded,
-      };
-    },
+    evaluate: (view) =>
+      listInstances(view, instances(view), args, { caller, nodes, matches, join }),
   };
 }
 
@@ -189,5 +181,27 @@ function checksQuery(
     },
     index: (indexes: IndexView) =>
       indexes.index(indexRow.checks, ...(hasMetaFilter ? [indexRow.nodes] : [])),
+  };
+}
+
+function* listInstances(
+  view: ReadView,
+  stored: readonly ServiceRecord[],
+  args: HealthServiceQuery,
+  {
+    caller,
+    nodes,
+    matches,
+    join,
+  }: ListSelection<CheckServiceNode> & { readonly join: typeof joinInstances },
+): Steps<Instances> {
+  // The records are not copied: feeds compare them by identity.
+  const records = yield* withCentralConfig(view, args, caller, stored);
+  const comparable = yield* filterInSteps(records, ({ Node }) => nodes.has(Node));
+  const joined = yield* join(view, comparable);
+  const { Nodes, Excluded } = yield* selectInstancesInSteps(joined, args, matches);
+  return {
+    Nodes: yield* sortByDistance(view, nearNodeOf(args), Nodes, ({ Node }) => Node.Node),
+    Excluded,
   };
 }

@@ -15,7 +15,7 @@ import {
   type TxnOp,
   type TxnResponse,
 } from "../../model/index.ts";
-import type { LockReply } from "../../rpc/index.ts";
+import type { LockReply, Methods } from "../../rpc/index.ts";
 import { canReadKey, requireKeyWrite } from "../access/index.ts";
 import {
   indexOfDeletedKeys,
@@ -113,22 +113,13 @@ export const kvHandlers: Handlers<"KVS"> = {
       Entries[0]?.ModifyIndex ?? indexes.index(indexRow.kv, indexRow.tombstones),
   })),
   "KVS.Versions": listVersions,
-  "KVS.List": queryHandler(({ Key, Since = 0, After = "", Limit = 0 }, caller) => {
+  "KVS.List": queryHandler((args, caller) => {
+    const { Key, Since = 0, After = "", Limit = 0 } = args;
     const reader = readerOf(caller, Key);
     const parts = [Key, String(Since), After, String(Limit), reader.cacheKey];
     return {
       cacheKey: cacheKeyOf("KVS.List", ...parts),
-      *evaluate(view) {
-        if (After !== "" || Limit > 0) {
-          const options = { prefix: Key, after: After, limit: Limit, readable: reader.readable };
-          const { entries, highestIndex } = yield* readKeyPage(view, options);
-          return { Entries: entries, highestIndex };
-        }
-        const { entries, highestIndex } = yield* entriesUnder(view, Key, reader);
-        if (Since === 0) return { Entries: entries, highestIndex };
-        const changed = yield* filterInSteps(entries, ({ ModifyIndex }) => ModifyIndex > Since);
-        return { Entries: changed, Count: entries.length, highestIndex };
-      },
+      evaluate: (view) => listEntries(view, args, reader),
       index: prefixIndex,
     };
   }),
@@ -138,19 +129,7 @@ export const kvHandlers: Handlers<"KVS"> = {
     const parts = [Seperator, Prefix, Search, After, String(Limit), reader.cacheKey];
     return {
       cacheKey: cacheKeyOf("KVS.ListKeys", ...parts),
-      *evaluate(view) {
-        if (After !== "" || Limit > 0) {
-          const page = { prefix: Prefix, after: After, limit: Limit, readable: reader.readable };
-          const options = { ...page, separator: Seperator, search: Search };
-          const { names, highestIndex } = yield* readKeyPage(view, options);
-          return { Keys: names, highestIndex };
-        }
-        const { entries, highestIndex } = yield* entriesUnder(view, Prefix, reader);
-        return {
-          Keys: yield* namesOf(entries, keyCutter(Prefix, Seperator), Search),
-          highestIndex,
-        };
-      },
+      evaluate: (view) => listKeys(view, args, reader),
       index: prefixIndex,
     };
   }),
@@ -313,4 +292,38 @@ export function replicatedKeyFault(
   if (found === undefined) return undefined;
   const { prefix, from } = found;
   return `Permission denied: keys under '${prefix}' are copied from datacenter '${from}', and are written there`;
+}
+
+function* listEntries(
+  view: ReadView,
+  { Key, Since = 0, After = "", Limit = 0 }: Methods["KVS.List"]["args"],
+  reader: KeyReader,
+): Steps<Methods["KVS.List"]["reply"]["value"] & { readonly highestIndex: number }> {
+  if (After !== "" || Limit > 0) {
+    const options = { prefix: Key, after: After, limit: Limit, readable: reader.readable };
+    const { entries, highestIndex } = yield* readKeyPage(view, options);
+    return { Entries: entries, highestIndex };
+  }
+  const { entries, highestIndex } = yield* entriesUnder(view, Key, reader);
+  if (Since === 0) return { Entries: entries, highestIndex };
+  const changed = yield* filterInSteps(entries, ({ ModifyIndex }) => ModifyIndex > Since);
+  return { Entries: changed, Count: entries.length, highestIndex };
+}
+
+function* listKeys(
+  view: ReadView,
+  { Prefix, Seperator, Search = "", After = "", Limit = 0 }: Methods["KVS.ListKeys"]["args"],
+  reader: KeyReader,
+): Steps<{ readonly Keys: readonly string[]; readonly highestIndex: number }> {
+  if (After !== "" || Limit > 0) {
+    const page = { prefix: Prefix, after: After, limit: Limit, readable: reader.readable };
+    const options = { ...page, separator: Seperator, search: Search };
+    const { names, highestIndex } = yield* readKeyPage(view, options);
+    return { Keys: names, highestIndex };
+  }
+  const { entries, highestIndex } = yield* entriesUnder(view, Prefix, reader);
+  return {
+    Keys: yield* namesOf(entries, keyCutter(Prefix, Seperator), Search),
+    highestIndex,
+  };
 }

@@ -109,6 +109,13 @@ export interface NodeSet {
 }
 const ALL_NODES: NodeSet = { has: () => true, cacheKey: "" };
 
+/** The compiled options with which a caller selects the records of a list. */
+export interface ListSelection<R> {
+  readonly caller: ResolvedToken | undefined;
+  readonly nodes: NodeSet;
+  readonly matches: (record: R) => boolean;
+}
+
 interface Selection {
   readonly NodeMetaFilters: Metadata;
   readonly ServiceTags?: readonly string[];

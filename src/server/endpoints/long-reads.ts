@@ -16,7 +16,10 @@ import type { EndpointContext } from "./handler.ts";
 /** The number of steps after which a read counts as long. They visit about 16,000 records. */
 const STEPS_AT_ONCE = 512;
 
-/** Computes a result from a view. It can be abandoned after any step, and called again. */
+/**
+ * Computes a result from a view. It can be abandoned after any step, and called again. A frequent
+ * read calls a generator function of its module, because creating one takes V8 microseconds.
+ */
 export type Evaluate<T> = (view: ReadView) => Steps<T> | T;
 
 const isSteps = <T>(result: Steps<T> | T): result is Steps<T> =>

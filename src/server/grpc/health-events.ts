@@ -80,9 +80,10 @@ const keyOf = ({ Node, Service }: CheckServiceNode): string =>
 /** Removes the equal instances at the start and the end of two lists, usually nearly all. */
 function trimEqual(a: Instances, b: Instances): readonly [Instances, Instances] {
   const length = Math.min(a.length, b.length);
+  const isEqualAt = (at: number): boolean => sameRecord(a.at(at) as object, b.at(at) as object);
   let [head, tail] = [0, 0];
-  while (head < length && sameRecord(a[head], b[head])) head += 1;
-  while (head + tail < length && sameRecord(a.at(-1 - tail), b.at(-1 - tail))) tail += 1;
+  while (head < length && isEqualAt(head)) head += 1;
+  while (head + tail < length && isEqualAt(-1 - tail)) tail += 1;
   return [a.slice(head, a.length - tail), b.slice(head, b.length - tail)];
 }
 

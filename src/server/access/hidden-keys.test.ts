@@ -88,7 +88,7 @@ test.each([
   const rules = 'key_prefix "mine/" { policy = "write" }';
   const { apply, delegate, Token } = await setUp(rules, ["hr/salary", "hr/sick", "mine/shift"]);
   apply(kvs("delete", "hr/sick"));
-  const spies = (["entriesFrom", "forPrefix", "prefixesOf"] as const).map((name) =>
+  const spies = (["entries", "entriesFrom", "forPrefix", "prefixesOf"] as const).map((name) =>
     vi.spyOn(OrderedMap.prototype, name),
   );
   const searched = () => spies.flatMap(({ mock }) => mock.calls.map(([key]) => key));

@@ -4,6 +4,7 @@
  */
 import { describe, expect, test } from "vitest";
 import type { ResolvedToken } from "../../acl/index.ts";
+import { runSteps } from "../../collections/index.ts";
 import {
   DEFAULT_SERVICE,
   Node,
@@ -240,7 +241,7 @@ describe("a transaction", () => {
       "check of the node": { ...NONE, Check: nodeCheck },
       "check of the service": { ...NONE, Check: serviceCheck },
     };
-    expect(readableResults(caller, Object.values(results))).toEqual(
+    expect(runSteps(readableResults(caller, Object.values(results)))).toEqual(
       names.map((name) => results[name]),
     );
   });

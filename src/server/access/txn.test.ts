@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { runSteps } from "../../collections/index.ts";
 import {
   DEFAULT_SERVICE,
   ZERO_CHECK,
@@ -179,6 +180,6 @@ test.each([
     "check of node": { ...NOTHING, Check: { ...ZERO_CHECK, Node: "n1" } },
     "check of service": { ...NOTHING, Check: { ...ZERO_CHECK, Node: "n1", ServiceName: "web" } },
   };
-  const readable = readableResults(callerWith(permissions), Object.values(results));
+  const readable = runSteps(readableResults(callerWith(permissions), Object.values(results)));
   expect(readable).toEqual(expected.map((name) => results[name]));
 });

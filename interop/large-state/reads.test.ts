@@ -90,3 +90,12 @@ async function expectNoStalls(state: LargeState, reads: readonly Read[]): Promis
 test("reads 1,000,000 keys and 100,000 instances without a stall", { tags: "long" }, () =>
   expectNoStalls({ keyCount: 1_000_000 }, [...READS, SUBSCRIPTION]),
 );
+
+// Known issue: "A service with tens of thousands of instances can stall a server".
+test.fails("reads one service with 100,000 instances without a stall", { tags: "long" }, () => {
+  const reads = READS.filter(({ name }) => /^DNS|service-0($|\?index)|execute$/.test(name));
+  return expectNoStalls({ keyCount: 0, instanceCount: 100_000, serviceCount: 1 }, [
+    ...reads,
+    SUBSCRIPTION,
+  ]);
+});

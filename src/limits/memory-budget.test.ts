@@ -112,3 +112,12 @@ test.each<Pool>(["requests", "replies", "mesh", "local", "raft"])(
     expect(statuses).toEqual(pool === "local" ? [507, 507] : [503, 503]);
   },
 );
+
+test("counts the large items of a long list, wherever they are", () => {
+  const large = new Uint8Array(10_000);
+  for (const position of [0, 1]) {
+    const account = testMemory(2 ** 32).open("replies", "a");
+    account.hold(Array.from({ length: 10_000 }, (_, at) => (at % 2 === position ? large : "")));
+    expect(account.sizeBytes).toBeGreaterThan(30e6);
+  }
+});

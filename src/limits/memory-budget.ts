@@ -7,7 +7,7 @@
  * Model: CockroachDB's `pkg/util/mon/bytes_usage.go`.
  */
 import { largestOf, type Gauge } from "../platform/index.ts";
-import { memoryUpTo } from "./memory-size.ts";
+import { sampledMemoryUpTo } from "./memory-size.ts";
 import type { LimitError, LimitLog } from "./limit-log.ts";
 
 /** The share of the memory limit that is the default of `limits.memory_max_bytes`. */
@@ -51,8 +51,6 @@ const RAFT_MIN_BYTES = 160 * 1024 * 1024;
  * together with its encoding, but never three.
  */
 const VALUE_SHARE = 0.35;
-/** Measuring all items of a longer list would block the event loop. */
-const MEASURED_ITEMS_MAX = 8192;
 /**
  * Accounts that cannot be evicted may use this share of a pool, so that they cannot keep new
  * connections out.
@@ -228,8 +226,7 @@ class MemoryPool extends Ledger {
   }
 
   measure(value: object): number {
-    const sizeBytes =
-      this.#measured.get(value) ?? memoryUpTo(value, this.valueBytes, MEASURED_ITEMS_MAX);
+    const sizeBytes = this.#measured.get(value) ?? sampledMemoryUpTo(value, this.valueBytes);
     this.#measured.set(value, sizeBytes);
     return sizeBytes;
   }

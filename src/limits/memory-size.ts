@@ -14,6 +14,19 @@ const CHAR_BYTES = 2;
 const TABLE_BYTES = 192;
 const TABLE_ENTRY_BYTES = 48;
 const DIGIT_NINE = 0x39;
+/** Measuring all of a larger value would block the event loop. */
+const MEASURED_BYTES_MAX = 32 * 1024 * 1024;
+const SAMPLED_ITEMS_MAX = 8192;
+
+/**
+ * Does the same as `memoryUpTo`, but estimates a very large value from samples of its lists.
+ * Samples can miss all large items, so the result is never less than the part that was measured.
+ */
+export function sampledMemoryUpTo(value: unknown, maxBytes: number): number {
+  const measuredBytes = memoryUpTo(value, Math.min(maxBytes, MEASURED_BYTES_MAX));
+  if (measuredBytes <= MEASURED_BYTES_MAX) return measuredBytes;
+  return Math.max(measuredBytes, memoryUpTo(value, maxBytes, SAMPLED_ITEMS_MAX));
+}
 
 /**
  * Returns the approximate memory of a deep copy of a value, in bytes. Stops as soon as it exceeds

@@ -189,8 +189,8 @@ class WorkBudget {
    * @throws {LimitError}
    */
   take(count: number): void {
-    // The first subtraction schedules the refill. All records are filtered synchronously, so the
-    // microtask runs only after the last of them.
+    // The first subtraction schedules the refill. The microtask runs only after the last record, or
+    // when a long read pauses.
     if (this.#left === LIMITS.filter_work.value) {
       queueMicrotask(() => (this.#left = LIMITS.filter_work.value));
     }

@@ -40,9 +40,9 @@ function longQuery(latePrefix = "a/") {
   apply(kvs("set", "a/1"));
   const start = async (args = {}, signal?: AbortSignal) =>
     handle(context, query({ MaxQueryTimeMs: 1000, ...args }), signal);
-  const { clock } = platform;
+  const { clock, scheduler } = platform;
   const read = (args = {}) => clock.until(start(args));
-  return { store, clock, apply, during, evaluated, start, read };
+  return { store, clock, scheduler, apply, during, evaluated, start, read };
 }
 
 test.each([
@@ -119,4 +119,17 @@ test("reports the error of an evaluation, and continues with the next read", asy
   during.push(() => expect.fail("broken"));
   await expect(read()).rejects.toThrow("broken");
   expect((await read()).value).toEqual([1, 1, 0]);
+});
+
+test("lets other work run between the answers to the callers of one evaluation", async () => {
+  const { clock, scheduler, start } = longQuery();
+  const order: string[] = [];
+  const call = async (): Promise<void> => {
+    await start();
+    order.push("answer");
+    await scheduler.wait("normal", "long reads");
+    order.push("other");
+  };
+  await clock.until(Promise.all([call(), call(), call(), call()]));
+  expect(order.indexOf("other")).toBeLessThan(order.lastIndexOf("answer"));
 });

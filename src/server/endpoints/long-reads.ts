@@ -98,7 +98,7 @@ class LongReads {
   readUncached<T extends object>(
     evaluate: Evaluate<T>,
     token: string,
-    signal?: AbortSignal,
+    signal: AbortSignal | undefined,
   ): T | Promise<T> {
     const view = this.#store.view();
     return (
@@ -143,7 +143,11 @@ class LongReads {
         await this.#pause(read);
         if (!this.#stopWaiting(read)) continue;
         const result = await this.#evaluate(read);
-        for (const { resolve } of read.callers) resolve(result);
+        // Each caller filters and encodes the large result, so each gets a job of its own.
+        for (const { resolve } of read.callers) {
+          resolve(result);
+          await this.#pause(read);
+        }
       } catch (error) {
         for (const { reject } of read.callers) reject(error);
       }

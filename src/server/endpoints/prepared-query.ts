@@ -90,20 +90,21 @@ export const preparedQueryHandlers: Handlers<"PreparedQuery"> = {
     value: { Query: resolve(context, QueryIDOrName) },
     meta: metaOf(context, 1),
   }),
-  "PreparedQuery.Execute": async (context, args) => {
+  "PreparedQuery.Execute": async (context, args, signal) => {
     const query = resolve(context, args.QueryIDOrName);
     const view = context.store.view();
     // The nodes of a peer have no coordinates, and can have the names of local ones.
     const near = query.Service.Peer === "" ? nearNode(view, query.Service, args) : "";
     // Other datacenters use this token, too.
     const Token = query.Token === "" ? args.Token : query.Token;
-    const local = await execute(context, query, { ...args, Token }, near);
+    const local = await execute(context, query, { ...args, Token }, signal, near);
     return local.value.Nodes.length > 0
       ? local
-      : failOver(context, query, { ...args, Token }, local);
+      : failOver(context, query, { ...args, Token }, local, signal);
   },
   /** The nodes of the datacenter that sent the query have no distance to those of this one. */
-  "PreparedQuery.ExecuteRemote": (context, args) => execute(context, args.Query, args),
+  "PreparedQuery.ExecuteRemote": (context, args, signal) =>
+    execute(context, args.Query, args, signal),
 };
 
 /**
@@ -224,6 +225,7 @@ async function failOver(
   query: PreparedQuery,
   args: PreparedQueryExecution,
   local: Answer<PreparedQueryResult>,
+  signal: AbortSignal | undefined,
 ): Promise<Answer<PreparedQueryResult>> {
   const { datacenters, memory } = context;
   let answer = local;
@@ -237,8 +239,9 @@ async function failOver(
     try {
       answer = await (Peer === ""
         ? datacenters.execute({ ...args, Datacenter, Query })
-        : execute(context, Query, args));
+        : execute(context, Query, args, signal));
     } catch {
+      signal?.throwIfAborted();
       // `execute` has logged the error.
       continue;
     }
@@ -266,6 +269,7 @@ async function execute(
   context: EndpointContext,
   { Service, DNS }: PreparedQuery,
   { Connect, Limit, Token }: Pick<PreparedQueryRemoteExecution, "Connect" | "Limit" | "Token">,
+  signal: AbortSignal | undefined,
   near = "",
 ): Promise<Answer<PreparedQueryResult>> {
   const { Peer } = Service;
@@ -278,7 +282,7 @@ async function execute(
       near,
       random: context.platform.random,
     });
-  const { sorted, isPartial } = await longReadsOf(context).readUncached(evaluate, Token);
+  const { sorted, isPartial } = await longReadsOf(context).readUncached(evaluate, Token, signal);
   const value = {
     Service: Service.Service,
     Nodes: Limit > 0 ? sorted.slice(0, Limit) : sorted,

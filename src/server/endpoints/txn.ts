@@ -3,7 +3,7 @@
  * is invalid, none is applied.
  */
 import type { ResolvedToken } from "../../acl/index.ts";
-import { runInPortions, type Steps } from "../../collections/index.ts";
+import { runInPortions, runPortion, runSteps, type Steps } from "../../collections/index.ts";
 import { refused } from "../../errors/index.ts";
 import { compareKeys, goQuote, startsWith } from "../../go/index.ts";
 import { LimitError, LIMITS } from "../../limits/index.ts";
@@ -40,7 +40,7 @@ const OPS_MAX = 1000;
 const ATTEMPTS_MAX = 5;
 
 export const txnHandlers: Handlers<"Txn"> = {
-  "Txn.Apply": async (context, { Ops: given, Token = "" }) => {
+  "Txn.Apply": async (context, { Ops: given, Token = "" }, signal) => {
     requireFewOps(given);
     const Ops = given.map(withDefaults);
     const caller = await context.acl?.tokens.resolve(Token);
@@ -60,7 +60,8 @@ export const txnHandlers: Handlers<"Txn"> = {
       valueOf(
         await context.apply({ type: "Txn", body: { Datacenter: context.datacenter, Ops: [] } }),
       );
-      return longReadsOf(context).readUncached((view) => read(context, view, Ops, caller), Token);
+      const evaluate = (view: ReadView) => read(context, view, Ops, caller);
+      return longReadsOf(context).readUncached(evaluate, Token, signal);
     }
 
     const applied = withoutIgnored(caller, Ops);
@@ -89,7 +90,7 @@ export const txnHandlers: Handlers<"Txn"> = {
       if (all.length === 0 || Errors.length > 0 || attempt === ATTEMPTS_MAX) {
         const shown = Errors.length > 0 ? Errors : value.Errors;
         const steps = readable(caller, { ...value, Errors: shown }, Ops, applied);
-        return runInPortions(steps, () => context.platform.scheduler.wait("normal", "long reads"));
+        return runPortion(steps)?.value ?? filterLargeResponse(context, value, steps);
       }
 
       for (const { OpIndex } of all) exists[OpIndex] = exists[OpIndex] !== true;
@@ -120,6 +121,20 @@ export const txnHandlers: Handlers<"Txn"> = {
     return { value: value instanceof Promise ? await value : value, meta: metaOf(context, index) };
   },
 };
+
+/**
+ * Runs the remaining steps of `readable` for a committed transaction. Commands can produce large
+ * responses faster than they are filtered, so it pauses only if the memory budget has room.
+ */
+async function filterLargeResponse(
+  { memory, platform }: EndpointContext,
+  unfiltered: TxnResponse,
+  steps: Steps<TxnResponse>,
+): Promise<TxnResponse> {
+  using account = memory.open("replies", "transactions");
+  if (!account.hold(unfiltered)) return runSteps(steps);
+  return await runInPortions(steps, () => platform.scheduler.wait("normal", "long reads"));
+}
 
 /** Validates in its first step, in which the view still has the current state. */
 function* read(

@@ -21,6 +21,7 @@ import type { CommandStamp } from "./command-stamp.ts";
 import { applyCommand, type ApplyValue } from "./log-command.ts";
 import { IndexView, ReadView } from "./read-view.ts";
 import { CachedResult, ResultCache, estimateResultBytes } from "./result-cache.ts";
+import { earlyReapedIndexOf, recordEarlyReaping } from "./kv/early-reaping.ts";
 import { updateSessionChecks } from "./kv/session-checks.ts";
 import { cloneTables, emptyTables, listTables, sizeOfTables, type Tables } from "./tables.ts";
 import { applyTxn } from "./txn-write.ts";
@@ -293,7 +294,9 @@ export class Store {
 
   /** Returns a view of the current state that later commands do not change, in constant time. */
   frozenView(): ReadView {
-    return new ReadView(this.snapshot());
+    const tables = this.snapshot();
+    recordEarlyReaping(tables, earlyReapedIndexOf(this.#tables));
+    return new ReadView(tables);
   }
 
   /** Records what commands change from now on. See `WatchRegistry.recordChanges`. */

@@ -1,6 +1,7 @@
 /**
  * The state of all services and nodes in a compact form, for the web UI: about 100 bytes for each.
  */
+import { forEachInSteps, runSteps, type Steps } from "../../collections/index.ts";
 import { CHECK_MEANINGS } from "../catalog/check-meanings.ts";
 import { NODE_MEANINGS, SERVICE_MEANINGS } from "../catalog/catalog-meanings.ts";
 import {
@@ -169,6 +170,11 @@ export class CatalogSummarizer {
   readonly #failing: HealthCheck[] = [];
 
   add(node: NodeInfo): void {
+    runSteps(this.addInSteps(node));
+  }
+
+  /** Does the same as `add`, for a node that can have very many instances. */
+  *addInSteps(node: NodeInfo): Steps {
     const checks = node.Checks ?? [];
     const failing = checks.filter(({ Status }) => Status !== "passing");
     for (const check of failing) this.#failing.push(check);
@@ -176,13 +182,13 @@ export class CatalogSummarizer {
     const repeated = repeatedFailures(node, failing);
     // The worst status of the checks of each service; those of the node itself have the key "".
     const statuses = new Map<string, InstanceStatus>();
-    for (const check of checks) {
+    yield* forEachInSteps(checks, (check) => {
       const status = repeated.has(check) ? "Passing" : statusOf(check);
       statuses.set(check.ServiceID, worseOf(statuses.get(check.ServiceID) ?? "Unchecked", status));
-    }
+    });
     const nodeStatus = statuses.get("") ?? "Unchecked";
     const ofSidecars = sidecarStatuses(node, statuses);
-    for (const instance of node.Services ?? []) {
+    yield* forEachInSteps(node.Services ?? [], (instance) => {
       const service = this.#stateOf(instance);
       const sidecars = ofSidecars.get(instance.Service);
       const own = [
@@ -193,7 +199,7 @@ export class CatalogSummarizer {
       const status = worseOf(nodeStatus, own);
       service[status] += 1;
       if (isFailing(status) && !isFailing(own)) service.ByNode += 1;
-    }
+    });
     this.#nodes.push(nodeState(node, isUnreachable ? "unreachable" : NODE_STATUSES[nodeStatus]));
   }
 

@@ -49,7 +49,7 @@ const GAPS_MAX = 1000;
  * prefix.
  */
 const KEYS_MAX = 64;
-const CHANGES_PER_STEP = 1000;
+export const CHANGES_PER_STEP = 1000;
 /**
  * How far a read continues before the requested start time. The times of changes come from the
  * clocks of several leaders, so a later change can have an earlier time.

@@ -12,7 +12,7 @@ import { SUMMARIZED, type History } from "../history/index.ts";
 import { indexRow, type RecordedChange } from "../state/index.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
 import type { Handler, HandlerContext } from "./handler.ts";
-import { readPage, type Pause } from "./history-page.ts";
+import { CHANGES_PER_STEP, readPage, type Pause } from "./history-page.ts";
 
 const waitForChange = oncePer((history: History) =>
   queryHandler(() => ({
@@ -79,10 +79,12 @@ async function readVersions(
   let value: RecordedChange["previous"] = current;
   const journal = history.journals.find(({ kinds }) => kinds.includes("key"));
   const range = { afterIndex: 0, throughIndex: history.isExcluded(name) ? 0 : throughIndex, name };
+  let changeCount = 0;
   for await (const { entries } of journal?.read(range) ?? []) {
     for (const { index, wallMs, gap, changes } of entries) {
       if (gap === SUMMARIZED) continue;
       for (const { Kind, Action, Name, previous } of changes) {
+        if (++changeCount % CHANGES_PER_STEP === 0) await pause();
         if (Kind !== "key" || Name !== name || versions.size >= maxVersions) continue;
         // A lock raises the index of a value. So does a write in a gap, whose time is unknown.
         const isOwn =

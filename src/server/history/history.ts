@@ -225,7 +225,9 @@ export class History implements PreparingObserver, AsyncDisposable {
     // the cache is cleared.
     if (kinds.has("node") || kinds.has("acl")) this.#authors.clear();
     const author = stamp && this.#authorOf(stamp, tables, changes);
-    const creator = this.#trackSessions(tables, changes, stamp);
+    const creator = kinds.has("session")
+      ? yield* this.#trackSessions(tables, changes, stamp)
+      : undefined;
     const keyAuthor = author ?? (creator && this.#authorOf(creator, tables, changes));
 
     const additions: (() => void)[] = [];
@@ -430,14 +432,15 @@ export class History implements PreparingObserver, AsyncDisposable {
    * @returns the token and address of the creator, if all such sessions that the command ends have
    *   the same creator
    */
-  #trackSessions(
+  *#trackSessions(
     tables: Tables,
     changes: readonly RecordChange[],
     stamp: CommandStamp | undefined,
-  ): CommandStamp | undefined {
+  ): Steps<CommandStamp | undefined> {
     const creators = new Map<string | undefined, CommandStamp | undefined>();
-    for (const { table, key, previous, next } of changes) {
-      if (table !== tables.sessions || ((next ?? previous) as Session).Behavior !== "delete") {
+    const ofSessions = yield* filterInSteps(changes, ({ table }) => table === tables.sessions);
+    for (const { key, previous, next } of ofSessions) {
+      if (((next ?? previous) as Session).Behavior !== "delete") {
         continue;
       }
       const creator = this.#sessionStamps.get(key);

@@ -9,7 +9,7 @@
  * full, `shrink` rewrites its oldest segments, and drops details from the changes of the writers
  * that use the most bytes, such as the previous values of their keys.
  */
-import { mapInSteps, runSteps, type Steps } from "../../collections/index.ts";
+import { runInPortions, mapInSteps, runSteps, type Steps } from "../../collections/index.ts";
 import type { ChangeKind } from "../../model/index.ts";
 import type { Clock, Logger, Meter } from "../../platform/index.ts";
 import { chooseReduction, type Reduction } from "./choose-reduction.ts";
@@ -49,8 +49,6 @@ export const SEGMENT_AGE_SHARE = 1 / 16;
  * oldest segments.
  */
 const OVERRUN_FACTOR = 2;
-/** The number of steps after which the rewriting of a segment yields to other work. */
-const STEPS_PER_PAUSE = 256;
 const WARNING_INTERVAL_MS = 3_600_000;
 
 const LOST = "a file of the history is damaged, or could not be written or read";
@@ -207,7 +205,8 @@ export class Journal {
     return () => {
       if (!this.#lacks(index)) return;
       if (admitted.gap !== "") this.#startGap(index - 1);
-      this.#enqueue({ ...admitted, afterIndex: this.lastIndex ?? 0 });
+      const afterIndex = this.lastIndex ?? 0;
+      this.#enqueue(afterIndex === admitted.afterIndex ? admitted : { ...admitted, afterIndex });
     };
   }
 
@@ -420,7 +419,7 @@ export class Journal {
   async #measure(segment: Segment, pause: Pause): Promise<void> {
     const file = await this.#contentOf(segment);
     segment.sizeBytes = file.length;
-    segment.usage = (await runWithPauses(rewrite([file]), pause)).usage;
+    segment.usage = (await runInPortions(rewrite([file]), pause)).usage;
   }
 
   /**
@@ -452,7 +451,7 @@ export class Journal {
       !this.#isOld(previous, next.startMs);
     const group = isJoined ? [previous, target] : [target];
     const files = await Promise.all(group.map((one) => this.#contentOf(one)));
-    const { bytes, usage } = await runWithPauses(rewrite(files, reduction.apply), pause);
+    const { bytes, usage } = await runInPortions(rewrite(files, reduction.apply), pause);
     // An operator may have purged (deleted) the history while these files were read. Storing a
     // rewritten copy would bring the purged data back, so the rewrite is abandoned.
     if (!group.every((one) => this.segments.includes(one))) return;
@@ -512,14 +511,6 @@ function* rewrite(
   for (const entry of entries) yield* encodeInAdvance(entry);
   const usage: Usage = new Map();
   return { bytes: encodeBlock(entries, Infinity, usage).block, usage };
-}
-
-async function runWithPauses<T>(steps: Steps<T>, pause: Pause): Promise<T> {
-  for (let count = 1; ; count += 1) {
-    const step = steps.next();
-    if (step.done === true) return step.value;
-    if (count % STEPS_PER_PAUSE === 0) await pause();
-  }
 }
 
 const lostEntry = (afterIndex: number, index: number): JournalEntry => ({

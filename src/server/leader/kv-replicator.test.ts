@@ -52,6 +52,7 @@ function setup(source = endpointsUnderTest(1), token = "") {
     new KvReplicator({
       clock,
       random,
+      scheduler: source.platform.scheduler,
       logger: noLogger,
       rule: { prefix: "config/", from: "dc1", writable: false },
       store: target.store,

@@ -9,6 +9,13 @@
  *
  * A Consul server cannot send changes only: it returns all keys whenever one has changed.
  */
+import {
+  runInPortions,
+  filterInSteps,
+  forEachInSteps,
+  mapInSteps,
+  type Steps,
+} from "../../collections/index.ts";
 import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 import { goQuote, MILLISECOND } from "../../go/index.ts";
 import {
@@ -20,7 +27,7 @@ import {
   type KvReplicationState,
   type TxnOp,
 } from "../../model/index.ts";
-import type { Clock, Instant, Logger, Random } from "../../platform/index.ts";
+import type { Clock, Instant, Logger, Random, Scheduler } from "../../platform/index.ts";
 import type { Delegate, Methods } from "../../rpc/index.ts";
 import type { Store } from "../state/index.ts";
 import {
@@ -53,6 +60,7 @@ const FULL_SYNC_INTERVAL_MS = 600_000;
 export interface KvReplicatorOptions extends SourceWatch {
   readonly clock: Clock;
   readonly random: Random;
+  readonly scheduler: Scheduler;
   readonly logger: Logger;
   readonly rule: KvReplication;
   readonly store: Store;
@@ -164,7 +172,8 @@ export class KvReplicator implements Disposable {
     if (!this.#isFollowing && Entries.length === 0 && Count === 0) this.#refuseEmptySource();
     if (since > 0) this.#sendsChangesOnly = Count > 0 || Entries.length === 0;
     try {
-      await this.#write(this.#changesOf(Entries), signal);
+      const changed = await this.#run(filterInSteps(Entries, (entry) => this.#differs(entry)));
+      await this.#write(writesOf(changed), signal);
     } catch (error) {
       // Only deletions at the source can make room in a full copy, so apply them before giving up.
       const isFull = error instanceof RollcallError && error.code === "storage/full";
@@ -174,7 +183,7 @@ export class KvReplicator implements Disposable {
 
     if (Count > 0) await this.#write(await this.#deletionsByCount(Count, signal), signal);
     else {
-      const sourceKeys = new Set(Entries.map(({ Key }) => Key));
+      const sourceKeys = await this.#run(mapInSteps(Entries, ({ Key }) => Key));
       await this.#write(await this.#deletionsExcept(sourceKeys, signal), signal);
       this.#fullSyncAt = calledAt;
     }
@@ -210,21 +219,27 @@ export class KvReplicator implements Disposable {
    */
   #refuseEmptySource(): void {
     const { store, rule } = this.#options;
-    if (store.view().keysUnder(rule.prefix).length === 0) return;
+    if (!store.tables.kv.rows.hasPrefix(rule.prefix)) return;
     const detail = `${rule.from} has no keys under "${rule.prefix}"; keeping the keys of this datacenter`;
     throw refused(detail);
   }
 
-  *#changesOf(entries: readonly DirEntry[]): Generator<TxnOp, void> {
-    const view = this.#options.store.view();
-    for (const { Key, Flags, Value } of entries) {
-      const known = view.key(Key);
-      const isSame =
-        known !== undefined &&
-        known.Flags === Flags &&
-        sameBytes(known.Value ?? NO_BYTES, Value ?? NO_BYTES);
-      if (!isSame) yield kvOp("set", { ...ZERO_KV_ENTRY, Key, Flags, Value });
-    }
+  #differs({ Key, Flags, Value }: DirEntry): boolean {
+    const known = this.#options.store.tables.kv.get(Key);
+    return known?.Flags !== Flags || !sameBytes(known.Value ?? NO_BYTES, Value ?? NO_BYTES);
+  }
+
+  /** Returns the keys that this datacenter has under the prefix at the time of the call. */
+  async #ownKeys(): Promise<readonly string[]> {
+    const { store, rule } = this.#options;
+    return this.#run(mapInSteps(store.snapshot().kv.rows.entries(rule.prefix), ([key]) => key));
+  }
+
+  async #run<T>(steps: Steps<T>): Promise<T> {
+    const { scheduler } = this.#options;
+    return runInPortions(steps, () =>
+      scheduler.yield("bulk", "replication", this.#stopping.signal),
+    );
   }
 
   /**
@@ -234,8 +249,7 @@ export class KvReplicator implements Disposable {
    * @param sourceCount the source's number of keys at the last response
    */
   async #deletionsByCount(sourceCount: number, signal: AbortSignal): Promise<Iterable<TxnOp>> {
-    const { store, rule } = this.#options;
-    if (store.view().keysUnder(rule.prefix).length === sourceCount) return [];
+    if ((await this.#ownKeys()).length === sourceCount) return [];
     return this.#deletionsByKeys(signal);
   }
 
@@ -246,7 +260,7 @@ export class KvReplicator implements Disposable {
       { ...CONSISTENT_QUERY, Datacenter: rule.from, Prefix: rule.prefix, Seperator: "" },
       signal,
     );
-    return this.#deletionsExcept(new Set(value.Keys), signal);
+    return this.#deletionsExcept(value.Keys, signal);
   }
 
   /**
@@ -256,16 +270,17 @@ export class KvReplicator implements Disposable {
    *   would hide it
    */
   async #deletionsExcept(
-    sourceKeys: ReadonlySet<string>,
+    sourceKeys: readonly string[],
     signal: AbortSignal,
-  ): Promise<readonly TxnOp[]> {
-    const { store, rule } = this.#options;
-    const entries = store.view().keysUnder(rule.prefix);
-    const missing = entries.map(({ Key }) => Key).filter((key) => !sourceKeys.has(key));
+  ): Promise<Iterable<TxnOp>> {
+    const kept = new Set<string>();
+    await this.#run(forEachInSteps(sourceKeys, (key) => kept.add(key)));
+    const missing = await this.#run(filterInSteps(await this.#ownKeys(), (key) => !kept.has(key)));
+
     for (let at = 0; at < missing.length; at += AUTHORIZED_KEYS_MAX) {
       await this.#requireReadable(missing.slice(at, at + AUTHORIZED_KEYS_MAX), signal);
     }
-    return missing.map((Key) => kvOp("delete", { ...ZERO_KV_ENTRY, Key }));
+    return deletionsOf(missing);
   }
 
   async #requireReadable(keys: readonly string[], signal: AbortSignal): Promise<void> {
@@ -298,6 +313,15 @@ const JITTER_FACTOR_MAX = 1 + 1 / 16;
 const hasNoAcls = (error: unknown): boolean =>
   error instanceof RollcallError && error.code === "feature/disabled";
 const NO_BYTES = new Uint8Array(0);
+
+function* writesOf(entries: readonly DirEntry[]): Generator<TxnOp, void> {
+  for (const { Key, Flags, Value } of entries)
+    yield kvOp("set", { ...ZERO_KV_ENTRY, Key, Flags, Value });
+}
+
+function* deletionsOf(keys: readonly string[]): Generator<TxnOp, void> {
+  for (const Key of keys) yield kvOp("delete", { ...ZERO_KV_ENTRY, Key });
+}
 
 function kvOp(Verb: "set" | "delete", DirEnt: DirEntry): TxnOp {
   return { KV: { Verb, DirEnt, HasEmptyResult: false }, Node: null, Service: null, Check: null };

@@ -5,6 +5,7 @@
  * configuration of a new cluster, create the entries of `config_entries.bootstrap`, answer
  * consistent reads, start the leader routines.
  */
+import { runInPortions, forEachInSteps } from "../../collections/index.ts";
 import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 import {
   DEFAULT_AUTOPILOT,
@@ -12,7 +13,13 @@ import {
   type AutopilotConfig,
   type Command,
 } from "../../model/index.ts";
-import { DisposableScope, type Clock, type Logger, type Meter } from "../../platform/index.ts";
+import {
+  DisposableScope,
+  type Clock,
+  type Logger,
+  type Meter,
+  type Scheduler,
+} from "../../platform/index.ts";
 import type { Consensus } from "../consensus/consensus.ts";
 import { timed } from "../monitoring/server-metrics.ts";
 import { indexRow, type ApplyEffects, type Store } from "../state/index.ts";
@@ -23,12 +30,13 @@ import { TombstoneGc } from "./tombstone-gc.ts";
 const RETRY_MS = 5000;
 /**
  * The number of tombstones that one command reaps. It is applied within a few milliseconds, whereas
- * a million at once would block all servers for seconds.
+ * a million at once would delay all writes for seconds.
  */
 const REAPED_TOGETHER = 1024;
 
 export interface LeaderLoopOptions {
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly logger: Logger;
   readonly meter: Meter;
   readonly store: Store;
@@ -209,7 +217,12 @@ export class LeaderLoop implements AsyncDisposable {
     await timed(this.#options, "leader.barrier", () => consensus.barrier());
     if (this.#leadership !== leadership) return;
     const view = store.view();
-    for (const { ID } of view.sessions()) leadership.sessionTimers.renew(ID);
+    const renewals = forEachInSteps(view.sessions(), ({ ID }) =>
+      leadership.sessionTimers.renew(ID),
+    );
+    await runInPortions(renewals, () => this.#options.scheduler.yield("liveness", "sessions"));
+    if (this.#leadership !== leadership) return;
+
     await this.#options.createInitialAcls();
     const autopilot = view.autopilot();
     if (autopilot === undefined) {

@@ -143,7 +143,8 @@ export class LeaderRoutines {
     if (ca !== undefined) {
       scope.use(maintainCa({ clock, logger: logger.named("connect"), ca, isUsed }));
     }
-    if (ca !== undefined) scope.use(maintainVirtualIps({ ...this.#options, clock }));
+    if (ca !== undefined)
+      scope.use(maintainVirtualIps({ ...this.#options, ...this.#options.platform }));
     if (config.gatewayFederation.isEnabled) {
       this.#federationStates = scope.use(
         maintainFederationStates({ ...this.#options, ...this.#watch(config.primaryDatacenter) }),
@@ -330,13 +331,13 @@ export class LeaderRoutines {
 
   #newReplicators(): readonly KvReplicator[] {
     const { platform, config, tokens, store, delegate, applyWithinQuota } = this.#options;
-    const { clock, random } = platform;
+    const { clock, random, scheduler } = platform;
     const logger = this.#options.logger.named("replication");
     const token = (): string => tokens().replication;
     return config.replicate.map((rule) => {
       const write = (Ops: readonly TxnOp[]): Promise<void> =>
         applyWithinQuota(toReplicationCommand(config.datacenter, Ops));
-      const options = { clock, random, logger, rule, store, delegate, token, write };
+      const options = { clock, random, scheduler, logger, rule, store, delegate, token, write };
       return new KvReplicator({ ...options, ...this.#watch(rule.from) });
     });
   }

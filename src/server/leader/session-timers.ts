@@ -38,7 +38,7 @@ export class SessionTimers implements Disposable {
   renew(sessionId: string): void {
     const ttl = this.#options.ttlOf(sessionId);
     const ttlNs = ttl === undefined ? undefined : parseDuration(ttl);
-    if (ttlNs === undefined || ttlNs <= 0) return;
+    if (this.#isClosed || ttlNs === undefined || ttlNs <= 0) return;
     const { clock } = this.#options;
     const delayMs = (ttlNs / MILLISECOND) * TTL_MULTIPLIER;
     const latestMs = clock.now() + delayMs + LATE_MS;

@@ -23,7 +23,7 @@ test("gives addresses to the registered instances once the last old server is go
   const gates = { isOpen: () => blocker === undefined, blockerOf: () => blocker };
   const apply = async (command: Command): Promise<void> => void applyNow(command);
   const { clock } = platform;
-  using _ = maintainVirtualIps({ clock, logger: noLogger, store, gates, apply });
+  using _ = maintainVirtualIps({ ...platform, logger: noLogger, store, gates, apply });
   await clock.run(60_000);
   expect(store.view().hasSystemMetadata()).toBe(false);
 

@@ -2,6 +2,7 @@
  * Enables virtual IPs once all servers know them, and gives them to the instances that were
  * registered before.
  */
+import { runInPortions, forEachInSteps, type Steps } from "../../collections/index.ts";
 import { messageOf } from "../../errors/index.ts";
 import {
   SYSTEM_METADATA,
@@ -9,7 +10,7 @@ import {
   type Command,
   type NodeService,
 } from "../../model/index.ts";
-import { every, type Clock, type Logger } from "../../platform/index.ts";
+import { every, type Logger, type Platform } from "../../platform/index.ts";
 import type { Gates } from "../feature-gates.ts";
 import { systemMetadataCommand, type ReadView, type Store } from "../state/index.ts";
 
@@ -54,16 +55,18 @@ export async function enableVirtualIps({
  * addresses.
  */
 export function maintainVirtualIps(
-  options: VirtualIpOptions & { readonly clock: Clock; readonly logger: Logger },
+  options: VirtualIpOptions & Pick<Platform, "clock" | "scheduler"> & { readonly logger: Logger },
 ): Disposable {
-  const { clock, logger, store, apply } = options;
+  const { clock, scheduler, logger, store, apply } = options;
   let isRunning = false;
   const run = async (): Promise<void> => {
     if (isRunning) return;
     isRunning = true;
     try {
       if (await enableVirtualIps(options)) {
-        for (const command of missingAddresses(store.view())) await apply(command);
+        const pause = () => scheduler.yield("bulk", "virtual IPs");
+        for (const command of await runInPortions(missingAddresses(store.view()), pause))
+          await apply(command);
         timer[Symbol.dispose]();
       }
     } catch (error) {
@@ -77,10 +80,10 @@ export function maintainVirtualIps(
 }
 
 /**
- * Yields commands that register an instance again, unless it has changed meanwhile. The state store
- * then assigns its addresses.
+ * Returns commands that register an instance again, unless it has changed meanwhile. The state
+ * store then assigns its addresses.
  */
-function* missingAddresses(view: ReadView): Generator<Command> {
+function* missingAddresses(view: ReadView): Steps<Command[]> {
   const gateways = view.configEntries.list("terminating-gateway");
   const servedBy = ({ Kind, Service, Proxy }: NodeService): readonly string[] => {
     if (Kind === "connect-proxy") return [Proxy.DestinationServiceName];
@@ -92,12 +95,14 @@ function* missingAddresses(view: ReadView): Generator<Command> {
     ...view.allMeshInstances(),
     ...gateways.flatMap(({ Name }) => view.instances(Name)),
   ];
-  for (const { Node, Service } of instances) {
+  const commands: Command[] = [];
+  yield* forEachInSteps(instances, ({ Node, Service }) => {
     const isOutdated = (name: string): boolean =>
       virtualIpFor(name, Service) !== (view.virtualIp(name)?.address ?? "");
-    if (!servedBy(Service).some(isOutdated)) continue;
+    if (!servedBy(Service).some(isOutdated)) return;
     const op = { Verb: "cas", Node, Service };
     const Ops = [{ KV: null, Node: null, Service: op, Check: null }];
-    yield { type: "Txn", body: { Datacenter: "", Ops } };
-  }
+    commands.push({ type: "Txn", body: { Datacenter: "", Ops } });
+  });
+  return commands;
 }

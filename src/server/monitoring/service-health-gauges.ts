@@ -6,8 +6,8 @@
  * milliseconds, and a busy catalog changes all the time, so only the changed nodes are counted
  * again. That happens in the background, because a report of the gauges cannot wait.
  */
-import { getOrCreate } from "../../collections/index.ts";
-import { summarizeCatalog, type CatalogSummary, type NodeInfo } from "../../model/index.ts";
+import { getOrCreate, runInPortions, type Steps } from "../../collections/index.ts";
+import { CatalogSummarizer, type CatalogSummary, type NodeInfo } from "../../model/index.ts";
 import type { Gauge, Labels, Platform } from "../../platform/index.ts";
 import type { Consensus } from "../consensus/consensus.ts";
 import { foldCase, nodeInfo, type Store, type StoreObserver } from "../state/index.ts";
@@ -121,9 +121,10 @@ class InstanceCounter implements StoreObserver, Disposable {
   async #countChanged(): Promise<void> {
     const nodes = this.#changedNodes;
     this.#changedNodes = new Set();
+    const pause = () => this.#options.platform.scheduler.yield("bulk", "summaries");
     for (const node of nodes) {
-      this.#count(node);
-      await this.#options.platform.scheduler.yield("bulk", "summaries");
+      await runInPortions(this.#count(node), pause);
+      await pause();
       if (this.#isDisposed) return;
     }
 
@@ -132,9 +133,9 @@ class InstanceCounter implements StoreObserver, Disposable {
     if (this.#changedNodes.size > 0) this.#countAfter(DELAY_MS);
   }
 
-  #count(node: string): void {
+  *#count(node: string): Steps {
     const info = nodeInfo(this.#options.store.view(), node);
-    const current = info === undefined ? [] : countInstances(info);
+    const current = info === undefined ? [] : yield* countInstances(info);
 
     for (const counts of current) this.#add(counts, 1);
     for (const counts of this.#byNode.get(node) ?? []) this.#add(counts, -1);
@@ -160,8 +161,10 @@ class InstanceCounter implements StoreObserver, Disposable {
 }
 
 /** Returns the counts of each service on a node. */
-function countInstances(node: NodeInfo): readonly CountsOfService[] {
-  const states = summarizeCatalog([node]).Services ?? [];
+function* countInstances(node: NodeInfo): Steps<readonly CountsOfService[]> {
+  const summary = new CatalogSummarizer();
+  yield* summary.addInSteps(node);
+  const states = summary.result(() => null).Services ?? [];
   const inMaintenance = new Set(
     states.filter((state) => state.Maintenance === totalOf(state)).map(({ Name }) => Name),
   );

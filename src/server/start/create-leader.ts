@@ -69,6 +69,7 @@ export function createLeader(setup: ServerSetup, options: LeaderOptions): Leader
 
   const loop = new LeaderLoop({
     clock,
+    scheduler: setup.platform.scheduler,
     logger,
     meter,
     store,

@@ -26,11 +26,13 @@ export interface LargeState {
   readonly instanceCount?: number;
   /** Default: one service for each 100 instances. With 1, all instances belong to `service-0`. */
   readonly serviceCount?: number;
+  /** Replaces the records. Archives are stored by the source text of this function. */
+  readonly edit?: (records: Iterable<TypedRecord>) => Iterable<TypedRecord>;
 }
 
 const DIRECTORY = join(import.meta.dirname, "../../.cache/large-states");
 /** The type bytes of the records in a snapshot. */
-const TYPE = { registration: 0, key: 2, coordinates: 6 } as const;
+export const TYPE = { registration: 0, key: 2, session: 3, coordinates: 6 } as const;
 /** The codec writes a bigint as an integer, and a number as a float. */
 const INDEX = 100n;
 const INDEXES = { CreateIndex: INDEX, ModifyIndex: INDEX };
@@ -45,14 +47,19 @@ export async function generateLargeState(state: LargeState): Promise<string> {
   const { keyCount, instanceCount = keyCount / 10 } = state;
   const { serviceCount = Math.ceil(instanceCount / 100) } = state;
   const source = await readFile(import.meta.filename);
-  const version = createHash("sha256").update(source).digest("hex").slice(0, 8);
+  const version = createHash("sha256")
+    .update(source)
+    .update(String(state.edit))
+    .digest("hex")
+    .slice(0, 8);
   const path = join(DIRECTORY, `${keyCount}-${instanceCount}-${serviceCount}-${version}.snap`);
   if (existsSync(path)) return path;
 
   const into = new MsgpackWriter();
   const codec = codecOf(any);
   codec.write(into, { LastIndex: INDEX });
-  for (const [type, record] of recordsOf({ keyCount, instanceCount, serviceCount })) {
+  const records = recordsOf({ keyCount, instanceCount, serviceCount });
+  for (const [type, record] of state.edit?.(records) ?? records) {
     into.byte(type);
     codec.write(into, record);
   }
@@ -91,13 +98,13 @@ export async function restoreLargeState(
   if (response.status !== 200) throw new Error(`the restore failed: ${response.body}`);
 }
 
-type TypedRecord = readonly [type: number, record: AnyValue];
+export type TypedRecord = readonly [type: number, record: AnyValue];
 
 function* recordsOf({
   keyCount,
   instanceCount,
   serviceCount,
-}: Required<LargeState>): Generator<TypedRecord> {
+}: Required<Omit<LargeState, "edit">>): Generator<TypedRecord> {
   for (let at = 0; at < instanceCount / 10; at += 1) yield* recordsOfNode(at, serviceCount);
   for (let at = 0; at < keyCount; at += 1) {
     yield [TYPE.key, { Key: keyAt(at), Value: pad(at, 32), ...INDEXES }];

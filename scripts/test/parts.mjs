@@ -74,6 +74,7 @@ const ROWS = [
   { name: "docs", files: ["interop/docs/"] },
   { name: "hosts", files: ["interop/hosts/"] },
   { name: "large-reads", files: ["interop/large-state/reads"] },
+  { name: "large-writes", files: ["interop/large-state/write"] },
   { name: "packaging", files: ["interop/packaging/"] },
   ...PLATFORMS.map((name) => ({ name: `platforms-${name}`, files: [platformFiles(name)] })),
   { name: "platforms-other", files: [platformFiles("")], except: PLATFORMS.map(platformFiles) },

@@ -315,8 +315,9 @@ const hasNoAcls = (error: unknown): boolean =>
 const NO_BYTES = new Uint8Array(0);
 
 function* writesOf(entries: readonly DirEntry[]): Generator<TxnOp, void> {
-  for (const { Key, Flags, Value } of entries)
+  for (const { Key, Flags, Value } of entries) {
     yield kvOp("set", { ...ZERO_KV_ENTRY, Key, Flags, Value });
+  }
 }
 
 function* deletionsOf(keys: readonly string[]): Generator<TxnOp, void> {

@@ -143,8 +143,9 @@ export class LeaderRoutines {
     if (ca !== undefined) {
       scope.use(maintainCa({ clock, logger: logger.named("connect"), ca, isUsed }));
     }
-    if (ca !== undefined)
+    if (ca !== undefined) {
       scope.use(maintainVirtualIps({ ...this.#options, ...this.#options.platform }));
+    }
     if (config.gatewayFederation.isEnabled) {
       this.#federationStates = scope.use(
         maintainFederationStates({ ...this.#options, ...this.#watch(config.primaryDatacenter) }),

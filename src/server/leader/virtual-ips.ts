@@ -65,8 +65,9 @@ export function maintainVirtualIps(
     try {
       if (await enableVirtualIps(options)) {
         const pause = () => scheduler.yield("bulk", "virtual IPs");
-        for (const command of await runInPortions(missingAddresses(store.view()), pause))
+        for (const command of await runInPortions(missingAddresses(store.view()), pause)) {
           await apply(command);
+        }
         timer[Symbol.dispose]();
       }
     } catch (error) {

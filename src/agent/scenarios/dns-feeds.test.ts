@@ -120,6 +120,18 @@ test("a service without instances is reported as lost only after a further looku
   expect([await dc.dig(), await isLost()]).toEqual(["NXDOMAIN", true]);
 });
 
+test("a service that fails open does not get NXDOMAIN while no server responds", async () => {
+  await using dc = await startDatacenter();
+  const Meta = { "fail-open": "true" };
+  await dc.write("PUT", "config", { Kind: "service-defaults", Name: "db", Meta });
+  const Check = { Name: "c", Status: "critical" };
+  await dc.write("PUT", "catalog/register", { Node: "x", Address: ADDRESS, Check });
+  expect(await dc.dig()).toBe(ADDRESS);
+
+  using _cut = dc.cutClient();
+  expect(await dc.dig()).toBe("SERVFAIL");
+});
+
 test.each([
   ["cutClient", 1],
   ["cutServers", 3],

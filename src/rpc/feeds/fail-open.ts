@@ -60,6 +60,11 @@ const withAnyStatus = oncePer((args: HealthServiceQuery): HealthServiceQuery => 
   MinQueryIndex: 0,
 }));
 
+/** Reports whether a result is empty, and would have an instance but for its failing checks. */
+export const mayFailOpen = ({ Nodes, Excluded }: Instances): boolean =>
+  Nodes.length === 0 &&
+  Excluded.some(({ Reasons }) => Reasons.every(({ Kind }) => Kind === "check"));
+
 /**
  * Applies the rule to `strict`, the reply to `args`. Reads nothing if it has an instance, or if the
  * service belongs to a peer. The index of the result also covers the config entry.
@@ -70,9 +75,7 @@ export async function failOpen(
   strict: Answer<Instances>,
 ): Promise<Answer<Instances>> {
   const { Status, PeerName, Datacenter, Token, Consistency, MaxStaleMs } = args;
-  const { Nodes, Excluded } = strict.value;
-  if (Nodes.length > 0 || Status === "any" || PeerName) return strict;
-  if (!Excluded.some(({ Reasons }) => Reasons.every(({ Kind }) => Kind === "check"))) return strict;
+  if (Status === "any" || PeerName || !mayFailOpen(strict.value)) return strict;
   const { value: all } = await read("Health.ServiceNodes", withAnyStatus(args));
   // Use the service name as the catalog spells it. The name in the query can differ in upper and
   // lower case, and the token may not be allowed to read that spelling.

@@ -14,6 +14,7 @@ import { every } from "../../platform/index.ts";
 import { hasFeed, type HealthServiceQuery, type Instances } from "../methods/health.ts";
 import { CURRENT_AGE_MAX_MS, type Answer } from "../methods/query.ts";
 import type { Delegate } from "../methods/table.ts";
+import { mayFailOpen } from "./fail-open.ts";
 import { FEED_PAUSE_MAX_MS } from "./feed-events.ts";
 import { FeedSubscriptions, topicOf, type FeedOptions, type Topic } from "./feed-subscriptions.ts";
 import { selectionKeyOf, type Subscription } from "./subscription.ts";
@@ -133,7 +134,10 @@ export class FeedLookups implements Disposable {
     if (subscription.isOutdated) return undefined;
 
     const isRecent = SERVER_DELAY_MS + subscription.delayMaxMs <= (query.MaxStaleMs ?? Infinity);
-    return isRecent ? subscription.answer(query, selectionKey) : undefined;
+    const answer = isRecent ? subscription.answer(query, selectionKey) : undefined;
+    // Only a server knows whether a service fails open. If no server responds, the empty result of
+    // the feed would become NXDOMAIN, and resolvers would drop their addresses.
+    return answer === undefined || mayFailOpen(answer.value) ? undefined : answer;
   }
 
   #follow({ key }: Topic, demand: Demand, subscription: Subscription): void {

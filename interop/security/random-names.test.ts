@@ -1,4 +1,8 @@
-/** Floods a client agent and the leader with DNS lookups for names that an attacker chooses. */
+/**
+ * Floods a client agent and the leader with DNS lookups for names that an attacker chooses.
+ *
+ * @module-tag linux
+ */
 import { randomUUID } from "node:crypto";
 import { Resolver } from "node:dns/promises";
 import { readFileSync } from "node:fs";

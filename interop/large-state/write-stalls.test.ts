@@ -31,8 +31,7 @@ const OPTIONS = { timeout: TIMEOUT_MS };
 const AFTERMATH_MS = 2500;
 const SESSION = "10000000-0000-4000-8000-000000000000";
 const SERVER = { command: meteredCommand() };
-const settings = (): string =>
-  `-hcl=telemetry { service_health = true } backup { interval = "24h", path = "${createDirectory()}" }`;
+const SETTINGS = "-hcl=telemetry { service_health = true }";
 
 type Fields = Readonly<Record<string, AnyValue>>;
 
@@ -96,7 +95,7 @@ async function startWith(
   const state = { keyCount: KEY_COUNT, ...changes };
   await generateLargeState(state);
   const servers = Array.from({ length: serverCount }, () => SERVER);
-  const cluster = await startCluster({ servers, serverFlags: [settings()], ...options });
+  const cluster = await startCluster({ servers, serverFlags: [SETTINGS], ...options });
   await measure(cluster, "restore and install a snapshot", ({ address }) =>
     restoreLargeState(address, state),
   );
@@ -128,7 +127,6 @@ test("deletes large trees of keys", OPTIONS, async () => {
 test("runs the tasks of servers", OPTIONS, async () => {
   await using cluster = await startWith(2);
   await measure(cluster, "verify", (at) => send(at, "PUT /v1/operator/verify"));
-  await measure(cluster, "make a backup", (at) => send(at, "POST /v1/operator/backup"));
   await measure(
     cluster,
     "become the leader",
@@ -143,6 +141,14 @@ test("runs the tasks of servers", OPTIONS, async () => {
   await measure(cluster, "read their history", (at) => send(at, "GET /v1/history"));
   await measure(cluster, "read their versions", (at) =>
     send(at, `GET /v1/kv/${keyAt(7)}?versions`),
+  );
+});
+
+test("makes a backup", OPTIONS, async () => {
+  const flags = [`-hcl=backup { interval = "1m", path = "${createDirectory()}" }`];
+  await using cluster = await startWith(1, {}, { flags });
+  await measure(cluster, "make a backup", (at) =>
+    waitFor("a large backup", async () => /verified a backup.*bytes=\d{6}/.test(at.output)),
   );
 });
 

@@ -95,17 +95,10 @@ function loadSoon(id) {
   setTimeout(tryLoad, DEFERRED_FILES_MS).unref();
 }
 
-/**
- * Returns the start and the end of a file in `packed`; undefined if it is not there.
- *
- * @param {string} path
- */
-const placeOf = (path) => packed?.places[path.slice(DIR.length + 1)];
-
 /** @param {string} path */
 function bytesOf(path) {
   if (packed === undefined) return readFileSync(path);
-  const [start, end] = placeOf(path);
+  const [start, end] = packed.places[path.slice(DIR.length + 1)];
   return packed.bytes.subarray(start, end);
 }
 
@@ -131,19 +124,10 @@ function withCurrentFlags(cache) {
   return copy;
 }
 
-/**
- * Marks the executable's second cache of a chunk, which also has the code of secure servers. Other
- * commands would only start more slowly with it.
- */
-const PRODUCTION_SUFFIX = ".production";
-const isProductionAgent = process.argv[2] === "agent" && !process.argv.includes("-dev");
-
 /** @param {string} name */
 function cacheOf(name) {
-  const path = join(CACHE_DIR, name);
-  const hasSecond = isProductionAgent && placeOf(path + PRODUCTION_SUFFIX) !== undefined;
   try {
-    return withCurrentFlags(bytesOf(hasSecond ? path + PRODUCTION_SUFFIX : path));
+    return withCurrentFlags(bytesOf(join(CACHE_DIR, name)));
   } catch {
     return undefined;
   }
@@ -198,7 +182,7 @@ function hideNodeVariables() {
   process.execve?.(process.execPath, [process.argv0, ...process.argv.slice(2)], process.env);
 }
 
-module.exports = { CACHE_DIR, DIR, PRODUCTION_SUFFIX, load, loaded };
+module.exports = { CACHE_DIR, DIR, load, loaded };
 if (require.main === module) {
   if (isSea()) hideNodeVariables();
   load("rollcall.cjs");

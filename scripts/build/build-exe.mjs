@@ -89,13 +89,9 @@ function blobIn(directory) {
   mkdirSync(join(directory, codeCache));
   // A code cache is valid only for one processor architecture and version of V8.
   if (!isForeign) {
-    execFileSync(
-      builder,
-      [path("scripts/build/code-cache.mjs"), "--production", join(directory, codeCache)],
-      {
-        stdio: "ignore",
-      },
-    );
+    execFileSync(builder, [path("scripts/build/code-cache.mjs"), join(directory, codeCache)], {
+      stdio: "ignore",
+    });
   }
   const config = {
     // The executable contains this path.

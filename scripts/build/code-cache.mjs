@@ -2,13 +2,8 @@
  * Records the V8 code cache of the bundled command, for bin/launch.cjs: starts a server and a
  * client agent, sends them typical requests, and saves the functions that V8 has compiled.
  *
- *     node scripts/build/code-cache.mjs [--production] [FOLDER]
- *
- * FOLDER defaults to the one in which bin/launch.cjs looks. With `--production`, it then also runs
- * three secure servers, and saves a second, larger cache for agents without `-dev`. That takes some
- * seconds more, so only the build of the executable asks for it.
+ *     node scripts/build/code-cache.mjs [FOLDER]     default: where bin/launch.cjs looks for it
  */
-import { execFileSync } from "node:child_process";
 import { createSocket } from "node:dgram";
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { Agent, request } from "node:http";
@@ -16,7 +11,6 @@ import { createRequire } from "node:module";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { parseArgs } from "node:util";
 import { required } from "../required.mjs";
 
 const require = createRequire(import.meta.url);
@@ -24,22 +18,15 @@ const require = createRequire(import.meta.url);
  * @type {{
  *   CACHE_DIR: string;
  *   DIR: string;
- *   PRODUCTION_SUFFIX: string;
  *   load: (name: string) => unknown;
  *   loaded: Map<string, { script: import("node:vm").Script }>;
  * }}
  */
-const { CACHE_DIR, DIR, PRODUCTION_SUFFIX, load, loaded } = require("../../bin/launch.cjs");
+const { CACHE_DIR, DIR, load, loaded } = require("../../bin/launch.cjs");
 // V8 accepts a code cache only under the flags with which it was recorded, and a busy agent changes
 // them.
 require("node:v8").setFlagsFromString = () => {};
-// Each of the agents in this process listens for signals.
-process.setMaxListeners(0);
-
-const {
-  values: options,
-  positionals: [output = CACHE_DIR],
-} = parseArgs({ allowPositionals: true, options: { production: { type: "boolean" } } });
+const [, , output = CACHE_DIR] = process.argv;
 
 const HOST = "127.0.0.1";
 const DEADLINE_MS = 120_000;
@@ -60,7 +47,7 @@ async function freePorts(count) {
 }
 
 const PORTS = ["http", "dns", "server", "serf-lan", "serf-wan", "grpc"];
-const free = await freePorts(5 * PORTS.length);
+const free = await freePorts(2 * PORTS.length);
 /** @param {number} i */
 const portsOf = (i) =>
   Object.fromEntries(
@@ -68,7 +55,6 @@ const portsOf = (i) =>
   );
 const server = portsOf(0);
 const client = portsOf(1);
-const secureServers = [2, 3, 4].map(portsOf);
 const connections = new Agent({ keepAlive: true });
 
 /** The agent that receives the requests. */
@@ -176,83 +162,9 @@ async function sendRequests(round) {
 function startAgent(ports, flags) {
   const portFlags = PORTS.map((name) => `-${name}-port=${ports[name]}`);
   process.argv.splice(1, Infinity, "rollcall", "agent", "-log-level=err", ...portFlags, ...flags);
-  // Loading the entry point starts the agent. All agents share the other modules.
+  // Loading the entry point starts the agent. Both agents share the other modules.
   loaded.delete("rollcall.cjs");
   load("rollcall.cjs");
-}
-
-/**
- * Runs the code that a development agent lacks: Raft on a disk, ACLs, TLS, encrypted gossip, and
- * calls between servers.
- *
- * @param {string} directory
- */
-async function runSecureServers(directory) {
-  const launcher = require.resolve("../../bin/launch.cjs");
-  for (const command of ["tls ca create", "tls cert create -server"]) {
-    execFileSync(process.execPath, [launcher, ...command.split(" ")], { cwd: directory });
-  }
-
-  const token = crypto.randomUUID();
-  const config = {
-    server: true,
-    bootstrap_expect: secureServers.length,
-    bind_addr: HOST,
-    ports: { grpc_tls: -1 },
-    retry_join: secureServers.map((ports) => `${HOST}:${ports["serf-lan"]}`),
-    retry_interval: "1s",
-    performance: { raft_multiplier: 1 },
-    encrypt: Buffer.from(crypto.getRandomValues(new Uint8Array(32))).toString("base64"),
-    acl: {
-      enabled: true,
-      default_policy: "deny",
-      tokens: { initial_management: token, default: token },
-    },
-    tls: {
-      defaults: {
-        ca_file: join(directory, "consul-agent-ca.pem"),
-        cert_file: join(directory, "dc1-server-consul-0.pem"),
-        key_file: join(directory, "dc1-server-consul-0-key.pem"),
-        verify_incoming: true,
-        verify_outgoing: true,
-      },
-      internal_rpc: { verify_server_hostname: true },
-    },
-  };
-  const file = join(directory, "secure.json");
-  writeFileSync(file, JSON.stringify(config));
-  for (const [i, ports] of secureServers.entries()) {
-    const name = `server-${i}`;
-    startAgent(ports, [
-      `-config-file=${file}`,
-      `-node=${name}`,
-      `-data-dir=${join(directory, name)}`,
-    ]);
-  }
-
-  for (target of secureServers) {
-    await waitUntilReady();
-    await send("PUT", "acl/token", { NodeIdentities: [{ NodeName: "n", Datacenter: "dc1" }] });
-    await sendRequests(1);
-  }
-}
-
-/** The size of the last saved cache of each chunk. */
-const savedBytes = new Map();
-
-/**
- * Saves the cache of each chunk that has more compiled functions than at the last call.
- *
- * @param {string} suffix follows the name of the chunk in the name of the file
- */
-function saveCaches(suffix) {
-  mkdirSync(output, { recursive: true });
-  for (const [name, { script }] of loaded) {
-    const cache = script.createCachedData();
-    if (cache.byteLength <= (savedBytes.get(name) ?? 0)) continue;
-    savedBytes.set(name, cache.byteLength);
-    writeFileSync(join(output, name + suffix), cache);
-  }
 }
 
 const dataDir = mkdtempSync(join(tmpdir(), "rollcall-code-cache-"));
@@ -273,10 +185,8 @@ await waitUntilReady();
 await sendRequests(ROUNDS + 1);
 // For the other commands, cache the code that runs when they are loaded.
 for (const name of readdirSync(DIR)) if (name.endsWith(".cjs")) load(name);
-saveCaches("");
-
-if (options.production) {
-  await runSecureServers(dataDir);
-  saveCaches(PRODUCTION_SUFFIX);
+mkdirSync(output, { recursive: true });
+for (const [name, { script }] of loaded) {
+  writeFileSync(join(output, name), script.createCachedData());
 }
 process.exit(0);

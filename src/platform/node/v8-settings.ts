@@ -29,14 +29,19 @@ export const COMMAND_LINE_FLAGS = [
 ];
 
 /**
- * Less work for the optimizing compilers, which took 36 % of the CPU time of a new process under
- * load. The C library also keeps the memory of their jobs.
+ * Shorter jobs of Maglev, the faster of the two optimizing compilers. The C library keeps the
+ * memory of such jobs. A new server that loads 20,000 keys needs 4 MB less, and its p99 is 22 ms
+ * instead of 30.
+ *
+ * The other compiler, Turbofan, keeps its defaults. Delaying it until 20,000 calls saved 3 MB more,
+ * but cost a new cluster a fifth of its highest rate of writes.
  */
-const CHEAP_COMPILER_FLAGS = ["--no-maglev-inlining", "--invocation-count-for-turbofan=20000"];
+const CHEAP_MAGLEV_FLAGS = ["--no-maglev-inlining"];
 
 /**
- * Earlier optimization by Maglev, the faster of the two compilers. Under a light load, a function
- * that runs once a second would otherwise stay unoptimized for many minutes.
+ * Earlier optimization by Maglev. Under a light load, a function that runs once a second would
+ * otherwise stay unoptimized for many minutes. The benchmark's production mix needs about 5 % more
+ * CPU time in its first minute, and 5 % less in its second.
  */
 const EARLY_MAGLEV_FLAGS = [
   "--invocation-count-for-maglev=100",
@@ -144,7 +149,7 @@ function setFlags(flags: readonly string[]): void {
 
 function tuneCompilers({ hasSmallQuota }: Quota): void {
   for (const name of NEEDED_MODULES) process.getBuiltinModule(name);
-  setFlags(CHEAP_COMPILER_FLAGS);
+  setFlags(CHEAP_MAGLEV_FLAGS);
   if (hasSmallQuota) setFlags(SMALL_QUOTA_FLAGS);
 
   const startMs = hasSmallQuota ? SMALL_QUOTA_START_MS : START_MS;

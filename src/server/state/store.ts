@@ -13,7 +13,6 @@
  *    was restored.
  * 4. A command makes exactly those cached results stale whose dependencies it changed.
  */
-import { strict as assert } from "node:assert";
 import { runSteps, type Steps } from "../../collections/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import type { Command, TxnOp, TxnResponse } from "../../model/index.ts";
@@ -193,7 +192,7 @@ export class Store {
     for (const _ of tx.pause()) {
       yield;
       const isUnchanged = lastIndex === this.#lastIndex && restoreCount === this.#restoreCount;
-      assert(isUnchanged, "the state does not change while a command pauses");
+      if (!isUnchanged) throw new Error("the state must not change while a command pauses");
     }
   }
 

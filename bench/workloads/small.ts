@@ -41,6 +41,8 @@ const loadRows = {
 const rows = {
   "small-start": row("Start of all servers until a write", "ms"),
   ...loadRows,
+  // The short measurements nearly always miss the rare full garbage collections.
+  "small-p99.9": row("Time of a request until warm, p99.9", "ms"),
   ...warmRowsOf(loadRows),
   "small-restart": row("Restart of all servers until a write", "ms"),
 };
@@ -55,7 +57,7 @@ async function timeFirstWrite(cluster: SecureCluster) {
 }
 
 /**
- * Sends the load for `seconds`, and returns the samples of `loadRows`.
+ * Sends the load for `seconds`, and returns the samples of `loadRows` and the time of each request.
  *
  * @param suffix follows the ID of each row
  * @throws if a request fails
@@ -64,7 +66,7 @@ async function measureRequests(
   cluster: SecureCluster,
   { rate, seconds }: SmallSettings,
   suffix = "",
-): Promise<Samples> {
+) {
   const { servers, managementToken: token } = cluster;
 
   const readCpu = () => sum(servers.map(({ program }) => program.cpuSeconds()));
@@ -83,11 +85,12 @@ async function measureRequests(
   if (errors.length > 0) throw new Error(`${errors.length} requests failed: ${errors[0]}`);
 
   const elections = (await cluster.readTerm()) - term;
-  return {
+  const samples: Samples = {
     [`small-p50${suffix}`]: [percentile(timesMs, 50)],
     [`small-p99${suffix}`]: [percentile(timesMs, 99), { figures: { elections } }],
     [`small-cpu${suffix}`]: [cpu],
   };
+  return { samples, timesMs };
 }
 
 async function measure(
@@ -105,12 +108,13 @@ async function measure(
     await cluster.manage("PUT", "/v1/catalog/register", node);
   }
   await schedule.together();
-  const samples = await measureRequests(cluster, settings);
+  const { samples } = await measureRequests(cluster, settings);
 
   if (settings.warmAfterSeconds > 0) {
     const seconds = Math.max(0, settings.warmAfterSeconds - settings.seconds);
-    await measureRequests(cluster, { ...settings, seconds });
-    Object.assign(samples, await measureRequests(cluster, settings, WARM_SUFFIX));
+    const { timesMs } = await measureRequests(cluster, { ...settings, seconds });
+    samples["small-p99.9"] = [percentile(timesMs, 99.9)];
+    Object.assign(samples, (await measureRequests(cluster, settings, WARM_SUFFIX)).samples);
   }
 
   await schedule.together();

@@ -9,6 +9,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { Agent, get } from "node:http";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { readNodeFlags } from "../../scripts/build/node-programs.mjs";
 
 const ROOT = join(import.meta.dirname, "../..");
 /** The pause between two requests, and between two readings of the CPU time. */
@@ -41,14 +42,10 @@ type Interval = readonly [startMs: number, endMs: number];
 /**
  * Returns a command that runs Rollcall as `bin/rollcall` does, and reports its garbage collections
  * to the meter.
- *
- * @param checkout the folder of a built checkout; default: this one
  */
-export function meteredCommand(checkout = ROOT): string[] {
-  const [, flags] = /^flags="(.+)"$/m.exec(readFileSync(`${checkout}/bin/rollcall`, "utf8")) ?? [];
-  if (flags === undefined) throw new Error("bin/rollcall has no line with the flags of Node");
+export function meteredCommand(): string[] {
   const probe = `--require=${import.meta.dirname}/collection-probe.cjs`;
-  return [`${ROOT}/.cache/node/node`, ...flags.split(" "), probe, `${checkout}/bin/launch.cjs`];
+  return [`${ROOT}/.cache/node/node`, ...readNodeFlags(), probe, `${ROOT}/bin/launch.cjs`];
 }
 
 /**

@@ -37,3 +37,22 @@ test("refuses a truncated message", () => {
   const steps = decodeLargeMessage(new MsgpackReader(bytes), (from) => codec.read(from));
   expect(() => runSteps(steps)).toThrow("truncated");
 });
+
+test("a writer that trusts estimates refuses a long list before it encodes the list", () => {
+  const valueOf = () => ({ A: itemsOf(9000), B: "", C: [], D: "" });
+  const sizeBytes = codec.encode(valueOf()).length;
+
+  const small = new MsgpackWriter({ ...limitOf(0.9 * sizeBytes), trustsEstimates: true });
+  expect(() => codec.write(small, valueOf())).toThrow("too large");
+  expect(small.lengthBytes).toBeLessThan(10);
+
+  const large = new MsgpackWriter({ ...limitOf(1.1 * sizeBytes), trustsEstimates: true });
+  codec.write(large, valueOf());
+  expect(large.lengthBytes).toBe(sizeBytes);
+});
+
+test("other writers accept a list whose estimate is too high", () => {
+  const A = [{ Name: "x".repeat(100_000), Note: "" }, ...itemsOf(9000)];
+  const into = new MsgpackWriter(limitOf(1_000_000));
+  expect(() => codec.write(into, { A, B: "", C: [], D: "" })).not.toThrow();
+});

@@ -25,6 +25,11 @@ interface WriterOptions {
   /** Writes throw the error of `tooLarge` when the message grows beyond this size. */
   readonly maxBytes?: number;
   readonly tooLarge?: () => Error;
+  /**
+   * Whether `expect` throws that error too. Estimates can be wrong, so the caller needs another way
+   * to encode the message.
+   */
+  readonly trustsEstimates?: boolean;
 }
 
 export class MsgpackWriter {
@@ -40,13 +45,20 @@ export class MsgpackWriter {
   readonly #extended: boolean;
   readonly #maxBytes: number;
   readonly #tooLarge: () => Error;
+  readonly #trustsEstimates: boolean;
   #buffer = Buffer.allocUnsafe(INITIAL_BYTES);
   #view = dataViewOf(this.#buffer);
   #length = 0;
 
-  constructor({ extended = false, maxBytes = Infinity, tooLarge }: WriterOptions = {}) {
+  constructor({
+    extended = false,
+    maxBytes = Infinity,
+    tooLarge,
+    trustsEstimates = false,
+  }: WriterOptions = {}) {
     this.#extended = extended;
     this.#maxBytes = maxBytes;
+    this.#trustsEstimates = trustsEstimates;
     this.#tooLarge = tooLarge ?? (() => refused(`the message exceeds ${maxBytes} bytes`));
   }
 
@@ -76,6 +88,12 @@ export class MsgpackWriter {
   /** Returns a copy of the bytes that were written after this length. */
   copyFrom(start: number): Uint8Array {
     return Uint8Array.prototype.slice.call(this.#buffer, start, this.#length);
+  }
+
+  /** Announces a large value, so that a message that cannot fit is given up before the work. */
+  expect(estimateBytes: () => number): void {
+    if (this.#trustsEstimates && this.#length + estimateBytes() > this.#maxBytes)
+      throw this.#tooLarge();
   }
 
   nil(): void {

@@ -4,6 +4,7 @@
  * same bytes once. Callers that cache by the identity of the decoded list then also work once.
  */
 import { viewOf } from "./byte-arena.ts";
+import { MsgpackWriter } from "./msgpack-writer.ts";
 import type { ValueCodec } from "./struct-codec.ts";
 
 type List = readonly unknown[];
@@ -15,6 +16,10 @@ const ITEMS_MIN = 8;
  * this copy.
  */
 const BYTES_MAX = 4 * 1024 * 1024;
+/** The length from which the size of a list is estimated before the list is encoded. */
+const LONG_LIST_ITEMS = 4096;
+/** The number of evenly spaced items in such an estimate. */
+const SAMPLE_ITEMS = 61;
 
 interface EncodedList {
   readonly list: List;
@@ -59,12 +64,27 @@ export function repeatedListCodec(
       const { lengthBytes: start, omitsZeros } = into;
       const last = written.get(list)?.deref();
       if (last?.omitsZeros === omitsZeros) return into.bytes(last.bytes);
+      if (list.length >= LONG_LIST_ITEMS) into.expect(() => estimateBytes(list, item, into));
       write(into, list);
       if (isWorthKeeping(list, into.lengthBytes - start)) {
         written.set(list, new WeakRef({ omitsZeros, bytes: into.copyFrom(start) }));
       }
     },
   };
+}
+
+/** Estimates the size that a list would have in a writer. */
+function estimateBytes(
+  list: List,
+  item: ValueCodec<unknown>,
+  { omitsZeros }: MsgpackWriter,
+): number {
+  const sample = new MsgpackWriter();
+  sample.omitsZeros = omitsZeros;
+  for (let at = 0; at < SAMPLE_ITEMS; at += 1) {
+    item.write(sample, list[Math.floor((at * list.length) / SAMPLE_ITEMS)]);
+  }
+  return (sample.lengthBytes * list.length) / SAMPLE_ITEMS;
 }
 
 const isWorthKeeping = ({ length }: List, sizeBytes: number): boolean =>

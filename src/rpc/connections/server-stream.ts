@@ -90,7 +90,11 @@ const NO_TEXT = "unknown error";
 
 const NEEDS_PORTIONS = new Error("the reply is too large to be encoded at once");
 /** The writer for all but large replies. They share one, because its buffer has already grown. */
-const writer = new MsgpackWriter({ maxBytes: AT_ONCE_MAX_BYTES, tooLarge: () => NEEDS_PORTIONS });
+const writer = new MsgpackWriter({
+  maxBytes: AT_ONCE_MAX_BYTES,
+  tooLarge: () => NEEDS_PORTIONS,
+  trustsEstimates: true,
+});
 /** An error can repeat a text of its request, which limits its size. */
 const errorWriter = new MsgpackWriter();
 /**

@@ -87,6 +87,13 @@ async function expectNoStalls(state: LargeState, reads: readonly Read[]): Promis
   }
 }
 
+test("reads 30,000 keys without a stall", { tags: ["gate", "linux", "executable-node"] }, () =>
+  expectNoStalls(
+    { keyCount: 30_000 },
+    READS.filter(({ name }) => name.startsWith("/v1/kv/")),
+  ),
+);
+
 test("reads 1,000,000 keys and 100,000 instances without a stall", { tags: "long" }, () =>
   expectNoStalls({ keyCount: 1_000_000 }, [...READS, SUBSCRIPTION]),
 );

@@ -1,5 +1,6 @@
 /** Registration in the catalog, one test per rule (Consul: agent/consul/state/catalog.go). */
 import { expect, test, vi } from "vitest";
+import { runSteps } from "../../../collections/index.ts";
 import { kvs, registration, session } from "../../endpoints/testkit.ts";
 import { ZERO_CHECK_DEFINITION, type Command, type RegisterRequest } from "../../../model/index.ts";
 import { nodeInfos } from "./node-info.ts";
@@ -296,7 +297,7 @@ test("a result with all nodes has few dependencies, and becomes stale with each 
     { checks: [{ CheckID: "c" }] },
   ];
   for (const [at, change] of changes.entries()) {
-    const result = store.read("all", nodeInfos);
+    const result = store.read("all", (view) => runSteps(nodeInfos(view)));
     expect(result.dependencies).toHaveLength(3);
     register(store, registration(`n${at}`, change));
     expect(result.isStale).toBe(true);

@@ -9,14 +9,12 @@
  * all but `fleet` and `growth`, which take long, `small`, which needs the permission to create
  * control groups, and `wan`, which needs root, perl and /dev/net/tun. The options:
  *
- * - `--rounds N`: default 5, and 3 for `mix`, `fleet`, `small`, `growth`, `wan` and `idle`. The pages
- *   call fewer rounds a trial.
+ * - `--rounds N`: default 5, and 3 for long workloads. The pages call fewer rounds a trial.
  * - `--program PATH`: the executable of Rollcall. The default is dist/rollcall.
  * - `--previous PATH`: the executable of an earlier release, as one more product, so that small
  *   losses cannot add up unnoticed.
  * - `--rows ID,ID`: measures only these rows of `server`, `cluster` and `wan`, for a trial.
- * - `--set NAME=VALUE`: changes a size, a rate or a duration of `mix`, `fleet`, `small`, `growth` or
- *   `wan`.
+ * - `--set NAME=VALUE`: changes a size, a rate or a duration in the `settings` of a workload.
  * - `--without NAME`: omits consul, etcd or bare.
  * - `--output DIRECTORY`: reads and writes the results there, instead of in the checkout.
  * - `--pages`: only generates the pages.

@@ -51,8 +51,12 @@ test("a writer that trusts estimates refuses a long list before it encodes the l
   expect(large.lengthBytes).toBe(sizeBytes);
 });
 
-test("other writers accept a list whose estimate is too high", () => {
-  const A = [{ Name: "x".repeat(100_000), Note: "" }, ...itemsOf(9000)];
-  const into = new MsgpackWriter(limitOf(1_000_000));
+test.each([
+  ["one large item does not raise the estimate", 1, 100_000, true],
+  ["other writers ignore an estimate that is too high", 5000, 120, false],
+])("%s", (_, length, itemBytes, trustsEstimates) => {
+  const large = Array.from({ length }, () => ({ Name: "x".repeat(itemBytes), Note: "" }));
+  const A = [...large, ...itemsOf(4100)];
+  const into = new MsgpackWriter({ ...limitOf(1_000_000), trustsEstimates });
   expect(() => codec.write(into, { A, B: "", C: [], D: "" })).not.toThrow();
 });

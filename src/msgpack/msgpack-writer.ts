@@ -92,8 +92,9 @@ export class MsgpackWriter {
 
   /** Announces a large value, so that a message that cannot fit is given up before the work. */
   expect(estimateBytes: () => number): void {
-    if (this.#trustsEstimates && this.#length + estimateBytes() > this.#maxBytes)
+    if (this.#trustsEstimates && this.#length + estimateBytes() > this.#maxBytes) {
       throw this.#tooLarge();
+    }
   }
 
   nil(): void {

@@ -73,18 +73,22 @@ export function repeatedListCodec(
   };
 }
 
-/** Estimates the size that a list would have in a writer. */
+/**
+ * Estimates the size that a list would have in a writer. It uses the median of a sample, because a
+ * few large items would make a small list seem large.
+ */
 function estimateBytes(
   list: List,
   item: ValueCodec<unknown>,
   { omitsZeros }: MsgpackWriter,
 ): number {
   const sample = new MsgpackWriter();
-  sample.omitsZeros = omitsZeros;
-  for (let at = 0; at < SAMPLE_ITEMS; at += 1) {
+  const sizes = Uint32Array.from({ length: SAMPLE_ITEMS }, (_, at) => {
+    sample.reset().omitsZeros = omitsZeros;
     item.write(sample, list[Math.floor((at * list.length) / SAMPLE_ITEMS)]);
-  }
-  return (sample.lengthBytes * list.length) / SAMPLE_ITEMS;
+    return sample.lengthBytes;
+  });
+  return list.length * (sizes.sort()[SAMPLE_ITEMS >> 1] ?? 0);
 }
 
 const isWorthKeeping = ({ length }: List, sizeBytes: number): boolean =>

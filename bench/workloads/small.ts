@@ -110,8 +110,8 @@ async function measure(
   await schedule.together();
   const { samples } = await measureRequests(cluster, settings);
 
-  if (settings.warmAfterSeconds > 0) {
-    const seconds = Math.max(0, settings.warmAfterSeconds - settings.seconds);
+  if (settings.warmAfterSeconds > settings.seconds) {
+    const seconds = settings.warmAfterSeconds - settings.seconds;
     const { timesMs } = await measureRequests(cluster, { ...settings, seconds });
     samples["small-p99.9"] = [percentile(timesMs, 99.9)];
     Object.assign(samples, (await measureRequests(cluster, settings, WARM_SUFFIX)).samples);

@@ -21,7 +21,6 @@ export interface Read {
 const OMITTED: Readonly<Record<string, string>> = {
   "/v1/agent/monitor": "it streams the log",
   "/v1/agent/metrics/stream": "it repeats /v1/agent/metrics",
-  "/v1/snapshot": "it is measured together with the writes",
 };
 
 /** The path parameters that select the most records. All others are `service-0`. */

@@ -1,6 +1,9 @@
 /**
  * No read blocks a server for long, whatever the size of its result. Each read goes to the leader,
  * to a follower with a token that may not read everything, and through a client agent.
+ *
+ * @module-tag linux
+ * @module-tag executable-node
  */
 import { expect, test } from "vitest";
 import { eventually, startCluster, type AgentProcess, type Cluster } from "../harness/index.ts";
@@ -21,7 +24,7 @@ const RULES = `
   key_prefix "app/002" { policy = "deny" }`;
 /** The reads of the generated records. The others may fail, for example for an unknown policy. */
 const MUST_SUCCEED =
-  /^\/v1\/(catalog|health|kv|txn|query|internal\/ui\/(nodes|services|summary|catalog))/;
+  /^\/v1\/(catalog|health|kv|txn|query|snapshot|watch\/(service|kv\/app\/1)|internal\/ui\/(nodes|services|summary|catalog))/;
 
 async function create(agent: AgentProcess, path: string, record: object, method = "PUT") {
   const send = () => agent.request(path, { method, body: JSON.stringify(record) });
@@ -50,7 +53,8 @@ async function fetchTerm(server: AgentProcess): Promise<string> {
   return (self as { Stats: { raft: { term: string } } }).Stats.raft.term;
 }
 
-async function expectNoStalls(state: LargeState, reads: readonly Read[]): Promise<void> {
+/** Sends the reads, and returns a line for each stall above the bound and for each election. */
+async function findStalls(state: LargeState, reads: readonly Read[]): Promise<string[]> {
   const server = { command: meteredCommand() };
   const flags = [`-hcl=${CONFIG}`];
   await using cluster = await startCluster({
@@ -66,6 +70,7 @@ async function expectNoStalls(state: LargeState, reads: readonly Read[]): Promis
     pid: program.child.pid ?? 0,
   }));
 
+  const found: string[] = [];
   for (const read of reads) {
     const term = await fetchTerm(leader);
     const stalls: Stall[] = [];
@@ -82,27 +87,29 @@ async function expectNoStalls(state: LargeState, reads: readonly Read[]): Promis
     if (cpuMs >= PRINTED_MIN_MS) {
       process.stdout.write(`${workMs} ms, and ${collectionMs} ms of collections: ${read.name}\n`);
     }
-    expect.soft(workMs, read.name).toBeLessThanOrEqual(WORK_MAX_MS);
-    expect.soft(await fetchTerm(leader), `the term after ${read.name}`).toBe(term);
+    if (workMs > WORK_MAX_MS) found.push(`${read.name}: ${workMs} ms`);
+    if ((await fetchTerm(leader)) !== term) found.push(`${read.name}: an election`);
   }
+  return found;
 }
 
-test("reads 30,000 keys without a stall", { tags: ["gate", "linux", "executable-node"] }, () =>
-  expectNoStalls(
-    { keyCount: 30_000 },
-    READS.filter(({ name }) => name.startsWith("/v1/kv/")),
-  ),
-);
-
-test("reads 1,000,000 keys and 100,000 instances without a stall", { tags: "long" }, () =>
-  expectNoStalls({ keyCount: 1_000_000 }, [...READS, SUBSCRIPTION]),
-);
-
-// Known issue: "A service with tens of thousands of instances can stall a server".
-test.fails("reads one service with 100,000 instances without a stall", { tags: "long" }, () => {
-  const reads = READS.filter(({ name }) => /^DNS|service-0($|\?index)|execute$/.test(name));
-  return expectNoStalls({ keyCount: 0, instanceCount: 100_000, serviceCount: 1 }, [
-    ...reads,
-    SUBSCRIPTION,
-  ]);
+// This state is too small for a stall. The test checks the statuses, and keeps the harness working.
+test("answers reads of 30,000 keys, which need portions", { tags: "gate" }, async () => {
+  const reads = READS.filter(({ name }) => name.startsWith("/v1/kv/"));
+  expect(await findStalls({ keyCount: 30_000 }, reads)).toEqual([]);
 });
+
+test("reads 1,000,000 keys and 100,000 instances without a stall", { tags: "long" }, async () => {
+  expect(await findStalls({ keyCount: 1_000_000 }, [...READS, SUBSCRIPTION])).toEqual([]);
+});
+
+// An expected failure. `test.fails` would also accept a crash.
+test(
+  "known issue: one service with 100,000 instances stalls a server",
+  { tags: "long" },
+  async () => {
+    const state = { keyCount: 0, instanceCount: 100_000, serviceCount: 1 };
+    const reads = READS.filter(({ name }) => /^DNS|service-0($|\?index)|execute$/.test(name));
+    expect(await findStalls(state, [...reads, SUBSCRIPTION])).not.toEqual([]);
+  },
+);

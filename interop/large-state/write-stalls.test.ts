@@ -1,5 +1,10 @@
-// No log command and no task blocks a server with a large state, and the leader keeps its lead with
-// `raft_multiplier = 1`. `FULL_SIZE=1` selects 1,000,000 keys and 100,000 instances.
+/**
+ * No log command and no task blocks a server with a large state, and the leader keeps its lead with
+ * `raft_multiplier = 1`. `FULL_SIZE=1` selects 1,000,000 keys and 100,000 instances.
+ *
+ * @module-tag linux
+ * @module-tag executable-node
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import type { AnyValue } from "../../src/msgpack/index.ts";

@@ -46,7 +46,6 @@ test("bin/rollcall passes the documented flags", () => {
 
 test("an idle agent with half a core changes only the flags of the compilers", async () => {
   expect(await listFlags(0.5, "agent")).toEqual({
-    "--no-maglev-inlining": 0,
     "--invocation-count-for-maglev": 3,
     "--minimum-invocations-after-ic-update": 3,
   });

@@ -29,19 +29,14 @@ export const COMMAND_LINE_FLAGS = [
 ];
 
 /**
- * Shorter jobs of Maglev, the faster of the two optimizing compilers. The C library keeps the
- * memory of such jobs. A new server that loads 20,000 keys needs 4 MB less, and its p99 is 22 ms
- * instead of 30.
+ * Earlier optimization by Maglev, the faster of the two optimizing compilers. Under a light load, a
+ * function that runs once a second would otherwise stay unoptimized for many minutes. The
+ * benchmark's production mix needs about 5 % more CPU time in its first minute, and 5 % less in its
+ * second. That was measured together with the two settings that follow.
  *
- * The other compiler, Turbofan, keeps its defaults. Delaying it until 20,000 calls saved 3 MB more,
- * but cost a new cluster a fifth of its highest rate of writes.
- */
-const CHEAP_MAGLEV_FLAGS = ["--no-maglev-inlining"];
-
-/**
- * Earlier optimization by Maglev. Under a light load, a function that runs once a second would
- * otherwise stay unoptimized for many minutes. The benchmark's production mix needs about 5 % more
- * CPU time in its first minute, and 5 % less in its second.
+ * We do not delay the other compiler, Turbofan, and Maglev inlines functions unless the quota is
+ * small. Each of those settings saved a new server 3 to 4 MB, but cost it up to a quarter of its
+ * highest rate of writes.
  */
 const EARLY_MAGLEV_FLAGS = [
   "--invocation-count-for-maglev=100",
@@ -56,6 +51,8 @@ const EARLY_MAGLEV_FLAGS = [
 const SMALL_QUOTA_FLAGS = [
   // Maglev still optimizes, in jobs that are about ten times as short.
   "--no-turbofan",
+  // Without inlining, those jobs are shorter still.
+  "--no-maglev-inlining",
   // These full collections only return free pages to the system. A heap that grows is still
   // collected.
   "--memory-reducer-gc-count=0",
@@ -148,9 +145,10 @@ function setFlags(flags: readonly string[]): void {
 }
 
 function tuneCompilers({ hasSmallQuota }: Quota): void {
-  for (const name of NEEDED_MODULES) process.getBuiltinModule(name);
-  setFlags(CHEAP_MAGLEV_FLAGS);
-  if (hasSmallQuota) setFlags(SMALL_QUOTA_FLAGS);
+  if (hasSmallQuota) {
+    for (const name of NEEDED_MODULES) process.getBuiltinModule(name);
+    setFlags(SMALL_QUOTA_FLAGS);
+  }
 
   const startMs = hasSmallQuota ? SMALL_QUOTA_START_MS : START_MS;
   setTimeout(setFlags, startMs, EARLY_MAGLEV_FLAGS).unref();

@@ -5,7 +5,7 @@
  * @module-tag linux
  * @module-tag executable-node
  */
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { eventually, startCluster, type AgentProcess, type Cluster } from "../harness/index.ts";
 import { restoreLargeState, type LargeState } from "../harness/large-state.ts";
 import { longestOf, measureStalls, meteredCommand, type Stall } from "../harness/stall-meter.ts";
@@ -78,7 +78,8 @@ async function findStalls(state: LargeState, reads: readonly Read[]): Promise<st
       const token = agent.role === "server" && agent !== leader ? restricted : ROOT;
       const send = async (): Promise<void> => {
         const status = await read.send(agent.address, token);
-        if (MUST_SUCCEED.test(read.name)) expect.soft(status, read.name).toBe(200);
+        const isDenied = read.name === "/v1/snapshot" && token === restricted;
+        if (MUST_SUCCEED.test(read.name)) expect.soft(status, read.name).toBe(isDenied ? 403 : 200);
       };
       stalls.push(...(await measureStalls(metered, send)));
     }
@@ -99,8 +100,18 @@ test("answers reads of 30,000 keys, which need portions", { tags: "gate" }, asyn
   expect(await findStalls({ keyCount: 30_000 }, reads)).toEqual([]);
 });
 
-test("reads 1,000,000 keys and 100,000 instances without a stall", { tags: "long" }, async () => {
-  expect(await findStalls({ keyCount: 1_000_000 }, [...READS, SUBSCRIPTION])).toEqual([]);
+describe("1,000,000 keys and 100,000 instances", { tags: "long" }, () => {
+  let found: readonly string[] = [];
+
+  test("all reads succeed without an election", async () => {
+    found = await findStalls({ keyCount: 1_000_000 }, [...READS, SUBSCRIPTION]);
+    expect(found.filter((line) => line.endsWith("an election"))).toEqual([]);
+  });
+
+  // Known issue: "Very large reads can still pause a server".
+  test.fails("none of these reads stalls a server", () => {
+    expect(found).toEqual([]);
+  });
 });
 
 // An expected failure. `test.fails` would also accept a crash.

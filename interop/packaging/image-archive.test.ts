@@ -28,7 +28,7 @@ const IN_ROOT = [
 ];
 
 test(
-  "the image has its full name and its labels, and starts an agent as consul with the added groups",
+  "the image has its full name, its labels and the manual, and starts an agent as consul with the added groups",
   { tags: ["gate", "root-namespaces", "apt-get", "dpkg-deb"] },
   async () => {
     const [layout, root] = [createDirectory(), createDirectory()];
@@ -47,6 +47,9 @@ test(
     expect(config.Labels).toMatchObject({ "org.opencontainers.image.version": VERSION });
 
     for (const layer of Layers) await unpack(join(layout, layer), root);
+    const page = join(root, "usr/share/doc/rollcall/docs/runbooks/tokens.md");
+    expect(readFileSync(page, "utf8")).toMatch(/^# /);
+
     await run(["chmod", "755", root]);
     const command = [...config.Env, ...config.Entrypoint, ...config.Cmd];
     await using agent = new Program([...IN_ROOT, root, ...command]);

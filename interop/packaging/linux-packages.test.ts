@@ -108,6 +108,9 @@ for (const name of ["deb", "rpm"] as const) {
         "640 root:rollcall /etc/rollcall.d/rollcall.hcl",
         "750 rollcall:rollcall /var/lib/rollcall",
       ]);
+      const page = "/usr/share/doc/rollcall/docs/runbooks/tokens.md";
+      expect(await inRoot(`stat -c '%a %U' ${page}`)).toBe("644 root");
+
       // Other tests add private addresses to this machine, among which an agent cannot choose.
       writeFileSync(join(root, "tmp/bind.hcl"), 'bind_addr = "127.0.0.1"');
       const validate = "rollcall validate /etc/rollcall.d /tmp/bind.hcl";

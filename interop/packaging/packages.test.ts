@@ -93,6 +93,11 @@ test.each([rollcall, client])("source maps of $name contain the sources", ({ nam
   }
 });
 
+test("the package has the manual, whose pages its errors name", () => {
+  const listPages = (folder: string) => readdirSync(join(folder, "docs"), { recursive: true });
+  expect(listPages(join(project, "node_modules/rollcall"))).toEqual(listPages(root));
+});
+
 test("the example of the README runs", async () => {
   const blocks = parsePage(readFileSync(join(root, "README.md"), "utf8"));
   const at = blocks.findIndex((block) => block.kind === "file" && block.name === "embedded.mjs");

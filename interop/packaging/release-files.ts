@@ -63,6 +63,7 @@ const imageInputs = (): string[] => [
   ...executableInputs(),
   "Dockerfile",
   "scripts/release/oci-image.ts",
+  "packaging/copy-manual.sh",
   ...filesIn("packaging/image"),
 ];
 

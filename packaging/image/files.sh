@@ -7,6 +7,7 @@ set -euo pipefail
 umask 022
 here=$(cd "$(dirname "$0")" && pwd)
 install -D -m 0755 "$1" "$2/program/usr/bin/consul"
+"$here/../copy-manual.sh" "$2/program/usr/share/doc/rollcall"
 cd "$2"
 ln -s consul program/usr/bin/rollcall
 mkdir -p user/consul/{config,data} debs system/usr/{bin,sbin,lib,lib64} system/var/lib/dpkg/status.d

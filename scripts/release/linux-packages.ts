@@ -1,6 +1,6 @@
 /**
  * Packages for Debian and RPM distributions: the executable with its user, systemd unit,
- * configuration and completion.
+ * configuration, completion and manual.
  */
 import { execFileSync, spawnSync } from "node:child_process";
 import {
@@ -69,9 +69,11 @@ function stage(folder: string, executable: string) {
     "usr/share/bash-completion/completions/rollcall",
     "complete -C /usr/bin/rollcall rollcall\n",
   );
-  const manual = execFileSync(source("../bin/rollcall"), ["man"], { encoding: "utf8" });
-  write("usr/share/man/man1/rollcall.1", manual);
+
+  const manPage = execFileSync(source("../bin/rollcall"), ["man"], { encoding: "utf8" });
+  write("usr/share/man/man1/rollcall.1", manPage);
   write("usr/share/doc/rollcall/copyright", readFileSync(source("../LICENSE"), "utf8"));
+  execFileSync(source("copy-manual.sh"), [join(folder, "usr/share/doc/rollcall")]);
 }
 
 function buildDeb({ folder, architecture, version, release, run }: PackageOptions) {

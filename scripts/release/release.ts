@@ -1,14 +1,15 @@
 /**
  * `npm run release`: builds the files of a release into release/: npm packages, executables,
- * packages for Debian and RPM distributions, a container image, a list of all dependencies (SBOM)
- * and checksums. The same sources give the same bytes, except for the recorded bytecode in the
- * executable for this machine.
+ * packages for Debian and RPM distributions, a container image, the manual, a list of all
+ * dependencies (SBOM) and checksums. The same sources give the same bytes, except for the recorded
+ * bytecode in the executable for this machine.
  *
  *     npm run release                  all targets
  *     npm run release -- linux-x64     only this target
  *
  * node-programs.mjs lists the targets. The packages need dpkg-deb and rpmbuild, and the image needs
- * apt-get. Without one of these programs, its files are skipped with a message.
+ * apt-get. Without one of these programs, its files are skipped with a message. So is the archive
+ * of the manual without GNU tar.
  */
 import { execFileSync, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -26,8 +27,10 @@ const { version }: { version: string } = JSON.parse(
   readFileSync(join(root, "package.json"), "utf8"),
 );
 
-// Tools write this time, not the current one, into archives.
-const env: NodeJS.ProcessEnv = { ...process.env, SOURCE_DATE_EPOCH: "1700000000" };
+/** The time that tools write into archives instead of the current one, in seconds since 1970. */
+const ARCHIVE_TIME = "1700000000";
+
+const env: NodeJS.ProcessEnv = { ...process.env, SOURCE_DATE_EPOCH: ARCHIVE_TIME };
 // A release contains the Node programs that its SBOM lists.
 delete env.NODE_BINARY;
 delete env.NODE_VERSION_TO_EMBED;
@@ -43,6 +46,20 @@ function buildExecutable(target: string) {
   );
   run(process.execPath, ["scripts/build/build-exe.mjs", target, output]);
   return output;
+}
+
+/** Packs the manual for those who install a single executable. */
+function buildManualArchive() {
+  if (!run("tar", ["--version"]).includes("GNU")) {
+    report("no archive of the manual: GNU tar is not installed");
+    return;
+  }
+
+  const name = `rollcall-${version}-manual`;
+  run("packaging/copy-manual.sh", [join(release, name)]);
+
+  const reproducible = ["--sort=name", `--mtime=@${ARCHIVE_TIME}`, "--owner=0", "--group=0"];
+  run("tar", [...reproducible, "--remove-files", "-czf", `${name}.tar.gz`, name], release);
 }
 
 function writeChecksums() {
@@ -63,6 +80,8 @@ report("building the npm packages");
 run("npm", ["pack", "--silent", `--pack-destination=${release}`, "."]);
 run("npm", ["pack", "--silent", "--ignore-scripts", `--pack-destination=${release}`, "./client"]);
 cpSync(join(root, "LICENSE"), join(release, "LICENSE"));
+buildManualArchive();
+
 const targets = requested.length > 0 ? requested : Object.keys(TARGETS);
 for (const target of targets) {
   const executable = buildExecutable(target);

@@ -29,6 +29,7 @@ Usage: rollcall man
         `.SH DESCRIPTION\nRollcall is compatible with the APIs and the command line of HashiCorp Consul ${CONSUL_VERSION}.`,
         `.SH COMMANDS\n${synopses.join("\n")}`,
         `.SH COMMAND OPTIONS\n${commands.map(section).join("\n")}`,
+        `.SH FILES\n${item("/usr/share/doc/rollcall/docs", "The manual, whose pages errors and notifications name.")}`,
         ".SH SEE ALSO\n.BR systemctl (1),\n.BR dig (1)\n",
       ].join("\n"),
     );

@@ -87,6 +87,11 @@ describe("a redirect", () => {
   test.each([
     ["http://0.0.0.0/to", "http://127.0.0.1:81"],
     ["http://rebound.test/to", "socks5://127.0.0.1:81"],
+    ["http://127.1/to", "http://127.0.0.1:81"],
+    ["http://2130706433/to", "http://127.0.0.1:81"],
+    ["http://0x7f.1/to", "http://127.0.0.1:81"],
+    ["http://0177.0.0.1/to", "http://127.0.0.1:81"],
+    ["http://0/to", "http://127.0.0.1:81"],
   ])("to %s is not followed through the proxy %s", async (location, proxy) => {
     const { report } = await reportOfService({ location, proxy });
     expect(report).toContain("to a loopback address is not followed");

@@ -31,6 +31,13 @@ export const withoutLoopback =
     return addresses;
   };
 
+/**
+ * Returns the usual form of an address such as `127.1` or `0x7f000001`. The agent takes these for
+ * names, but a proxy that uses the C library connects to them. Other hosts keep their meaning.
+ */
+export const expandIpv4 = (host: string): string =>
+  URL.canParse(`http://${host}`) ? new URL(`http://${host}`).hostname : host;
+
 function isLoopback(address: string): boolean {
   const ip = parseIp(address.replace(/%.*/s, ""));
   return ip !== undefined && LOOPBACK.some((network) => networkContains(network, ip));

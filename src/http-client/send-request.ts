@@ -12,7 +12,7 @@ import {
   type RoundTripOptions,
 } from "./http-round-trip.ts";
 import { basicAuthorization, endpointOf, type HttpUrl } from "./http-url.ts";
-import { withoutLoopback } from "./loopback.ts";
+import { expandIpv4, withoutLoopback } from "./loopback.ts";
 
 /** Values by lower-case header name. */
 export type HeaderLists = Readonly<Record<string, readonly string[]>>;
@@ -80,7 +80,7 @@ export async function sendRequest(
   if (proxy !== undefined && request.refusesLoopback) {
     // The proxy may run on this machine. It may also know names that this machine cannot resolve.
     const resolve = (name: string) => network.resolve(name).catch(() => [name] as const);
-    await withoutLoopback(resolve)(endpoint.host);
+    await withoutLoopback(resolve)(expandIpv4(endpoint.host));
   }
 
   const direct = request.refusesLoopback

@@ -1,5 +1,6 @@
 import { getEventListeners } from "node:events";
 import { expect, test } from "vitest";
+import { ZERO_KV_ENTRY } from "../../model/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import type { KeyQuery } from "../methods/kv.ts";
 import { DEFAULT_QUERY, type Answer } from "../methods/query.ts";
@@ -61,7 +62,15 @@ function startSharing() {
     for (const wake of blocked) wake();
     blocked.clear();
   };
-  return { clock, sent, outcomes, call, write, fail: (error: Error) => (failure = error) };
+  return {
+    clock,
+    delegate,
+    sent,
+    outcomes,
+    call,
+    write,
+    fail: (error: Error) => (failure = error),
+  };
 }
 
 test("sends one blocking query for a hundred callers", async () => {
@@ -275,4 +284,16 @@ test("a caller that joins during the last moment of a query blocks only after it
   expect(sent).toEqual(["k 1000", "now"]);
   await clock.run(1);
   expect(sent).toEqual(["k 1000", "now", "k 998", "now"]);
+});
+
+test("does not share a query that never blocks, although it has an index", () => {
+  const { delegate, sent } = startSharing();
+  const DirEnt = { ...ZERO_KV_ENTRY, Key: "k", Flags: 2n ** 63n };
+  const KV = { Verb: "get", DirEnt, HasEmptyResult: false } as const;
+  const Ops = [{ KV, Node: null, Service: null, Check: null }];
+  const args = { ...DEFAULT_QUERY, MinQueryIndex: 1, Ops };
+
+  void delegate.call("Txn.Read", args);
+  void delegate.call("Txn.Read", args);
+  expect(sent).toHaveLength(2);
 });

@@ -46,7 +46,7 @@ export function sharingDelegate(delegate: Delegate, sharing: SharingOptions): De
   return {
     call: (method, args, options = {}) => {
       const query = args as Partial<QueryOptions>;
-      if ((query.MinQueryIndex ?? 0) === 0 || METHODS[method].isQuery !== true) {
+      if ((query.MinQueryIndex ?? 0) === 0 || !METHODS[method].canBlock) {
         return delegate.call(method, args, options);
       }
       const { MinQueryIndex = 0, MaxQueryTimeMs: timeoutMs = 0, ...rest } = query;

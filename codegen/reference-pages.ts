@@ -7,7 +7,7 @@
  */
 import { METRIC_DESCRIPTIONS } from "../src/agent/telemetry/metric-descriptions.ts";
 import { ERRORS } from "../src/errors/index.ts";
-import { LIMITS, type Limit } from "../src/limits/index.ts";
+import { DNS_FEED_LIMITS, LIMITS, type Limit } from "../src/limits/index.ts";
 import { markdownTable } from "./markdown-table.ts";
 import { apiChanges, apiGroupList, commonParameters } from "./reference-api.ts";
 import { commandReference } from "./reference-commands.ts";
@@ -29,7 +29,7 @@ const metricsReference = (): string =>
 
 const UNITS = ["bytes", "KiB", "MiB", "GiB"];
 
-function amountOf({ value, unit }: Limit): string {
+function amountOf({ value, unit }: Pick<Limit, "value" | "unit">): string {
   if (typeof value === "string") return value;
   if (unit !== "bytes") return `${value.toLocaleString("en-US")} ${unit}`;
   const power = UNITS.findLastIndex((_, at) => value % 1024 ** at === 0);
@@ -47,6 +47,12 @@ const limitsReference = (): string =>
     ]),
   );
 
+const dnsFeedLimits = (): string =>
+  markdownTable(
+    ["Value", "Applies to"],
+    Object.values(DNS_FEED_LIMITS).map((limit) => [amountOf(limit), limit.reason]),
+  );
+
 const GENERATORS: Readonly<Record<string, () => string | Promise<string>>> = {
   "api-changes": apiChanges,
   "api-groups": apiGroupList,
@@ -55,6 +61,7 @@ const GENERATORS: Readonly<Record<string, () => string | Promise<string>>> = {
   compatibility: compatibilityReference,
   configuration: configurationReference,
   differences: differencesReference,
+  "dns-feed-limits": dnsFeedLimits,
   "envoy-differences": envoyDifferences,
   findings: findingsReference,
   "limit-detectors": limitDetectors,

@@ -282,3 +282,29 @@ export const LIMITS = {
 } as const satisfies Readonly<Record<string, Limit>>;
 
 export type LimitName = keyof typeof LIMITS;
+
+/**
+ * The limits of the subscriptions from which client agents answer repeated DNS lookups. Beyond
+ * them, each lookup goes to a server. No request fails, so they have no status, and do not count in
+ * `limits.exceeded`, which raises an alert.
+ */
+export const DNS_FEED_LIMITS = {
+  services: {
+    value: 256,
+    unit: "services",
+    reason:
+      "The number of services whose lookups one client agent answers itself. A service counts until two minutes after its last lookup.",
+  },
+  subscriptions: {
+    value: 8192,
+    unit: "subscriptions",
+    reason:
+      "The number of subscriptions for DNS on one server. Each client agent needs one for each service.",
+  },
+  poolPercent: {
+    value: 25,
+    unit: "%",
+    reason:
+      "The used share of `memory_requests` or `memory_replies` from which a server accepts no further subscriptions for DNS, so that they do not displace connections and watches.",
+  },
+} as const satisfies Readonly<Record<string, Omit<Limit, "code">>>;

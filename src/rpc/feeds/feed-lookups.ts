@@ -9,6 +9,7 @@
  *   not exist, or that the token may not read, leave nothing in memory.
  * - It ends when the lookups stop, when it has more events than lookups, or with the last instance.
  */
+import { DNS_FEED_LIMITS } from "../../limits/index.ts";
 import { oncePer } from "../../model/index.ts";
 import { every } from "../../platform/index.ts";
 import { hasFeed, type HealthServiceQuery, type Instances } from "../methods/health.ts";
@@ -20,7 +21,7 @@ import { FeedSubscriptions, topicOf, type FeedOptions, type Topic } from "./feed
 import { selectionKeyOf, type Subscription } from "./subscription.ts";
 
 /** The largest number of services with recent lookups, and so of subscriptions. */
-const SERVICES_MAX = 256;
+const SERVICES_MAX = DNS_FEED_LIMITS.services.value;
 /** The time after its last lookup from which a service counts as no longer asked for. */
 const IDLE_MS = 120_000;
 const IDLE_CHECK_MS = 10_000;

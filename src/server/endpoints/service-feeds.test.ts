@@ -4,6 +4,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { SECOND } from "../../go/index.ts";
+import { DNS_FEED_LIMITS } from "../../limits/index.ts";
 import { testMemory, testMemoryWith } from "../../limits/testkit.ts";
 import {
   ZERO_POLICY,
@@ -33,7 +34,6 @@ import { SimRandom } from "../../platform/sim/index.ts";
 import { ACL_CONFIG, aclUnderTest, MANAGEMENT_SECRET } from "../access/testkit.ts";
 import { ReadView } from "../state/index.ts";
 import { InstanceJoin } from "./instance-join.ts";
-import { DNS_SUBSCRIPTIONS_MAX } from "./service-feeds.ts";
 import { query, registration } from "./testkit.ts";
 
 afterEach(() => void vi.restoreAllMocks());
@@ -540,7 +540,7 @@ test(
   { tags: "slow" },
   async () => {
     const setup = await start();
-    const [first] = Array.from({ length: DNS_SUBSCRIPTIONS_MAX - 1 }, () =>
+    const [first] = Array.from({ length: DNS_FEED_LIMITS.subscriptions.value - 1 }, () =>
       subscribeDirectly(setup, true),
     );
     const later = [false, true, true, false].map((isDns) => subscribeDirectly(setup, isDns));

@@ -7,7 +7,7 @@
  * again before each event. A caller without this permission creates no feed.
  */
 import { runInPortions } from "../../collections/index.ts";
-import type { MemoryBudget } from "../../limits/index.ts";
+import { DNS_FEED_LIMITS, type MemoryBudget } from "../../limits/index.ts";
 import { foldCase } from "../../model/index.ts";
 import { clientOfToken, every, pause, type Job } from "../../platform/index.ts";
 import {
@@ -51,16 +51,6 @@ const ACCESS_CHECK_MS = 5000;
  * when a leader steps down.
  */
 const AGE_CHECK_MS = 500;
-/**
- * The largest number of subscriptions for DNS. They only save work, so an agent that is refused
- * sends a query for each lookup.
- */
-export const DNS_SUBSCRIPTIONS_MAX = 8192;
-/**
- * The used share of a memory pool from which subscriptions for DNS are refused, so that they do not
- * displace connections and the feeds of watchers.
- */
-const DNS_POOL_SHARE = 0.25;
 
 /**
  * The reasons for which a subscription ends:
@@ -187,9 +177,10 @@ export class ServiceFeeds implements StoreObserver, Disposable {
   }
 
   #hasRoomForDns(): boolean {
+    const { subscriptions, poolPercent } = DNS_FEED_LIMITS;
     const hasRoom = (pool: "requests" | "replies"): boolean =>
-      this.#memory.usedBytes(pool) < DNS_POOL_SHARE * this.#memory.poolBytes(pool);
-    return this.#dnsCount < DNS_SUBSCRIPTIONS_MAX && hasRoom("requests") && hasRoom("replies");
+      this.#memory.usedBytes(pool) < (poolPercent.value / 100) * this.#memory.poolBytes(pool);
+    return this.#dnsCount < subscriptions.value && hasRoom("requests") && hasRoom("replies");
   }
 
   /**

@@ -1,6 +1,7 @@
 /** `rollcall kv export -dir` against an agent in virtual time. */
 import { expect, test } from "vitest";
-import { startSyncLab } from "./testkit.ts";
+import { ANONYMOUS_ACCESSOR_ID } from "../../../model/index.ts";
+import { ACLS, startSyncLab } from "./testkit.ts";
 
 test("writes files whose sync changes nothing", async () => {
   const ignored = { "app/": "", "app/d/": "", "app/.git/config": "1", "apple/a": "1" };
@@ -53,4 +54,43 @@ test("says that the export is incomplete if the disk is full", async () => {
   await using lab = await startSyncLab({ keys: { "app/a": "1", "app/b": "2" } });
   lab.platform.disk.capacityBytes = 1;
   expect((await lab.run("kv export -dir=/new app")).output).toMatch(/is incomplete.*no space/);
+});
+
+const PARTLY_PUBLIC = { "app/public": "1", "app/secret": "2" };
+const READ_PUBLIC = 'key "app/public" { policy = "read" }';
+
+test("refuses the anonymous token, which does not learn of hidden keys", async () => {
+  await using lab = await startSyncLab({ keys: PARTLY_PUBLIC, hcl: ACLS });
+  await lab.call("PUT", "acl/policy", { Name: "public", Rules: READ_PUBLIC });
+  await lab.call("PUT", `acl/token/${ANONYMOUS_ACCESSOR_ID}`, { Policies: [{ Name: "public" }] });
+  for (const flags of ["-dir=/new", "-dir=/new -token=anonymous"]) {
+    const { exitCode, output } = await lab.run(`kv export ${flags} app`);
+    expect([exitCode, output]).toEqual([1, expect.stringContaining("Pass a token")]);
+  }
+
+  const token = await lab.createToken('key_prefix "app/" { policy = "read" }');
+  expect((await lab.run(`kv export -dir=/new -token=${token} app`)).output).toContain("2 keys");
+});
+
+test("needs a management token with the API of Consul 1.8, which reports no hidden keys", async () => {
+  const hcl = `${ACLS} api_compatibility = "1.8"`;
+  await using lab = await startSyncLab({ keys: PARTLY_PUBLIC, hcl });
+  const exportWith = async (token: string) =>
+    (await lab.run(`kv export -dir=/new -token=${token} app`)).output;
+  expect(await exportWith(await lab.createToken(READ_PUBLIC))).toContain("global-management");
+  expect(await exportWith("root")).toContain("Exported 2 keys");
+});
+
+test.each([
+  [["global-management"], 0],
+  [["global-management", "hide"], 1],
+])("if the anonymous token has the policies %j, exits with %i", async (names, exitCode) => {
+  await using lab = await startSyncLab({ keys: PARTLY_PUBLIC, hcl: ACLS });
+  await lab.call("PUT", "acl/policy", {
+    Name: "hide",
+    Rules: 'key "app/secret" { policy = "deny" }',
+  });
+  const Policies = names.map((Name) => ({ Name }));
+  await lab.call("PUT", `acl/token/${ANONYMOUS_ACCESSOR_ID}`, { Policies });
+  expect(await lab.run("kv export -dir=/new app")).toMatchObject({ exitCode });
 });

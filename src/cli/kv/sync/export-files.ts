@@ -1,8 +1,13 @@
 /** `rollcall kv export -dir`: writes the keys under a prefix as files, for `rollcall kv sync`. */
 import { dirname, join } from "node:path";
-import type { DirEntry } from "../../../model/index.ts";
+import {
+  ANONYMOUS_ACCESSOR_ID,
+  GLOBAL_MANAGEMENT_ID,
+  type DirEntry,
+} from "../../../model/index.ts";
 import type { Disk } from "../../../platform/index.ts";
-import type { ApiClient } from "../../api/api-client.ts";
+import { tokenKind } from "../../acl/token-kind.ts";
+import { unexpectedStatus, type ApiClient } from "../../api/api-client.ts";
 import { prefixErrors, type CommandContext } from "../../command.ts";
 import {
   formatCount,
@@ -25,7 +30,8 @@ type ExportedFile = DirEntry & { readonly name: string };
 /**
  * Writes a file for each key under the prefix in the arguments.
  *
- * @throws {Failure} before the first write, if the directory is not empty or a key has no safe path
+ * @throws {Failure} before the first write, if the directory is not empty, a key has no safe path,
+ *   or keys may be hidden
  */
 export async function exportFiles(context: CommandContext, api: ApiClient): Promise<void> {
   const { args, flags, platform, stdout } = context;
@@ -34,6 +40,9 @@ export async function exportFiles(context: CommandContext, api: ApiClient): Prom
   await requireEmptyDirectory(platform.disk, directory);
 
   const entries = await readFolder(api, prefix, { consistent: !flags.bool("stale") });
+  const doubt = await prefixErrors("Error reading the token", validateToken(api));
+  if (doubt !== undefined) throw refusal([doubt]);
+
   const named = entries
     .filter((entry) => !isEmptyFolder(entry))
     .map((entry) => ({ ...entry, name: entry.Key.slice(prefix.length) }));
@@ -53,6 +62,33 @@ export async function exportFiles(context: CommandContext, api: ApiClient): Prom
     const skipped = formatCount(named.length - files.length, "key");
     stdout(`Skipped ${skipped} with a name that begins with a dot.\n`);
   }
+}
+
+/**
+ * Returns a problem if the agent could hide keys from the token without reporting it. Their files
+ * would be missing, so a later `kv sync -prune` with a stronger token would delete these keys.
+ */
+async function validateToken(api: ApiClient): Promise<string | undefined> {
+  const request = { method: "GET", path: "/v1/acl/token/self" } as const;
+  const own = await api.send(request);
+  // This endpoint finds the anonymous token only by its secret.
+  const { status, body, headers } =
+    own.status === 403 ? await api.send({ ...request, token: "anonymous" }) : own;
+  if (status === 401 && body.includes("ACL support disabled")) return undefined;
+  if (status !== 200) throw unexpectedStatus(status, body);
+
+  // A second policy or a role could deny keys even to a management token.
+  const { AccessorID, Policies, Roles } = tokenKind.decode(body);
+  const links = [...(Policies ?? []), ...(Roles ?? [])];
+  if (links.length === 1 && links[0]?.ID === GLOBAL_MANAGEMENT_ID) return undefined;
+
+  if (AccessorID === ANONYMOUS_ACCESSOR_ID) {
+    return "without a token, the agent can hide keys without reporting it, so the export could be incomplete. Pass a token that may read all keys under the prefix";
+  }
+
+  // The API of Consul 1.8 has neither this header nor the one that reports hidden keys.
+  if (headers.has("x-consul-query-backend")) return undefined;
+  return "an agent with the API of Consul 1.8 does not report hidden keys, so the export could be incomplete. Pass a token with only the policy global-management";
 }
 
 /** Accepts a missing directory too, and one that has only entries such as `.git`. */

@@ -13,7 +13,7 @@ import {
   type AgentDirectory,
 } from "./agent-directories.ts";
 import { readOptionalFile } from "./cluster-directory.ts";
-import { quote } from "./cluster-files.ts";
+import { COMPLETE_RECORD_LINE, quote, TOKEN_RECORD_FILE } from "./cluster-files.ts";
 
 /** A token that the files of an agent need. */
 export interface AgentToken {
@@ -85,17 +85,16 @@ function nodeTokenOf({ setting, datacenter, files }: AgentDirectory): AgentToken
   return { holder, token, policy };
 }
 
-/** The file with the hashes of the secrets whose tokens have existed, one on each line. */
-const recordPath = (root: string): string => `${root}/operator/created-tokens`;
+const recordPath = (root: string): string => `${root}/${TOKEN_RECORD_FILE}`;
 
 const hashOf = ({ token }: AgentToken): string =>
   createHash("sha256").update(token.SecretID).digest("hex");
 
-/** Records that a token exists. Appending loses no line if several commands run at once. */
-async function recordToken(disk: Disk, root: string, wanted: AgentToken): Promise<void> {
-  if ((await readOptionalFile(disk, recordPath(root))).includes(hashOf(wanted))) return;
+/** Adds a line to the record. Appending loses no line if several commands run at once. */
+async function addToRecord(disk: Disk, root: string, line: string): Promise<void> {
+  if ((await readOptionalFile(disk, recordPath(root))).includes(line)) return;
   await disk.makeDirectory(`${root}/operator`);
-  await disk.append(recordPath(root), Buffer.from(`${hashOf(wanted)}\n`));
+  await disk.append(recordPath(root), Buffer.from(`${line}\n`));
 }
 
 interface TokenPlan {
@@ -118,28 +117,37 @@ export async function createMissingTokens(
 ): Promise<void> {
   const { disk } = context.platform;
   const record = await readOptionalFile(disk, recordPath(root));
+  // Without a complete record, the tokens of each finished directory may have existed. The token of
+  // a client is always created together with its directory.
+  const isComplete = record.includes(COMPLETE_RECORD_LINE);
+  const older = directories.filter(
+    ({ name, awaitsTokens }) => !awaitsTokens && (!isComplete || name.includes("/")),
+  );
+  const olderHashes = new Set(older.flatMap(tokensOf).map(hashOf));
+
   const finished = new Set<string>();
   const deleted: string[] = [];
   for (const directory of directories) {
-    // Version 1.2.0 kept no record, but created the token of a client together with its directory.
-    const isAddedClient = directory.name.includes("/") && !directory.awaitsTokens;
     for (const wanted of tokensOf(directory)) {
       const { holder, token } = wanted;
       if (finished.has(token.SecretID)) continue;
       finished.add(token.SecretID);
       const action = `creating the token of ${holder}`;
-      if (recreates || !(isAddedClient || record.includes(hashOf(wanted)))) {
+      const hash = hashOf(wanted);
+      if (recreates || !(olderHashes.has(hash) || record.includes(hash))) {
         await acl.retry(action, () => createIfMissing(context, acl, wanted));
-        await recordToken(disk, root, wanted);
       } else if ((await acl.retry(action, () => acl.findToken(token.SecretID))) === undefined) {
         deleted.push(`  ${holder} (${directory.path})\n`);
       }
+      await addToRecord(disk, root, hash);
     }
     await disk.remove(`${directory.path}/${AWAITS_TOKENS}`);
   }
+  await addToRecord(disk, root, COMPLETE_RECORD_LINE);
+
   if (deleted.length === 0) return;
   throw new Failure(
-    `These tokens have existed before, but the cluster does not know them:\n${deleted.join("")}If you have revoked a token, delete the directory of its agent, or change the secret in its files. If the cluster was restored or created again, run the command with -recreate.`,
+    `These tokens may have existed before, but the cluster does not know them:\n${deleted.join("")}If you have revoked a token, delete the directory of its agent, or change the secret in its files. If the cluster is new or was restored, run the command with -recreate.`,
   );
 }
 
@@ -186,7 +194,7 @@ export async function finishNewAgents(
       await acl.retry(`creating the token of ${wanted.holder}`, () =>
         isNew ? createIfMissing(context, acl, wanted) : requireToken(acl, wanted, directory),
       );
-      await recordToken(context.platform.disk, root, wanted);
+      await addToRecord(context.platform.disk, root, hashOf(wanted));
     }
     await context.platform.disk.remove(`${directory.path}/${AWAITS_TOKENS}`);
   }

@@ -52,6 +52,11 @@ export const USUAL_CONFIG_DIRS: ReadonlySet<string> = new Set([
   "/etc/consul.d",
 ]);
 
+/** The file with the hashes of the secrets whose tokens have existed, one on each line. */
+export const TOKEN_RECORD_FILE = "operator/created-tokens";
+/** The line that marks this record as complete. Version 1.2.0 created tokens without a record. */
+export const COMPLETE_RECORD_LINE = "# All tokens that were created are listed in this file.";
+
 export const AUTHORITY_DAYS = 10 * 365;
 export const CERTIFICATE_DAYS = 365;
 const GOSSIP_KEY_BYTES = 32;
@@ -91,6 +96,7 @@ export function createClusterFiles(
   // The first leader creates the token "master", which has all permissions.
   const master = createSecret(platform);
   files.set("operator/environment.sh", environmentScript(servers[0], options.outputDir, master));
+  files.set(TOKEN_RECORD_FILE, `${COMPLETE_RECORD_LINE}\n`);
   for (const [node, address] of directories) {
     const tokens = { ...createNodeTokens(platform), master };
     files.set(`${node}/agent.hcl`, serverConfig(options, secrets, { node, address, tokens }));

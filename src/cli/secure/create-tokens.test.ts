@@ -98,6 +98,48 @@ describe("secure create-tokens", { tags: "slow" }, () => {
     expect(await machines.accepts(SERVER, secret)).toBe(false);
   });
 
+  test.each(["agent", "default"])(
+    "leaves the revoked token %s revoked in a directory of 1.2.0, which has no record",
+    async (slot) => {
+      await using cluster = await startServer();
+      const { secure, read, write, machines } = cluster;
+      await cluster.platform.disk.remove("secure/operator/created-tokens");
+      // This command starts a record that lacks the older tokens.
+      await secure("add-client", "app-1");
+      const config = await read("secure/server-1/agent.hcl");
+      const [, secret = ""] = new RegExp(` ${slot} = "(.*)"`).exec(config) ?? [];
+      const { body } = await machines.send(SERVER, secret, "acl/token/self");
+      const { AccessorID } = JSON.parse(body) as { AccessorID: string };
+      const root = await cluster.readManagementToken();
+      await machines.command(SERVER, root, "acl", "token", "delete", `-accessor-id=${AccessorID}`);
+      await secure("add-datacenter", "-token=anonymous", "asia", "10.2.0.1");
+
+      expect(await secure("create-tokens")).toMatchObject({
+        exitCode: 1,
+        stdout: expect.stringContaining("Created the token of asia-server-1"),
+      });
+      expect((await secure("create-tokens")).exitCode).toBe(1);
+      expect(await machines.accepts(SERVER, secret)).toBe(false);
+
+      // After one complete run, an unknown secret is a new one.
+      expect((await secure("create-tokens", "-recreate")).exitCode).toBe(0);
+      const next = "11111111-1111-4111-8111-111111111111";
+      await write("secure/server-1/agent.hcl", config.replace(secret, next));
+      await secure("create-tokens");
+      expect(await machines.accepts(SERVER, next)).toBe(true);
+    },
+  );
+
+  test("records the tokens that it finds in a directory of 1.2.0", async () => {
+    await using cluster = await startServer();
+    const path = "secure/operator/created-tokens";
+    const readLines = async () => (await cluster.read(path)).split("\n").toSorted();
+    const recorded = await readLines();
+    await cluster.platform.disk.remove(path);
+    expect((await cluster.secure("create-tokens")).stdout).toBe(COMPLETE);
+    expect(await readLines()).toEqual(recorded);
+  });
+
   test("warns if the policy of DNS exists with other rules", async () => {
     const operator = await initCluster(SERVER);
     await using machines = new SecureMachines(operator);

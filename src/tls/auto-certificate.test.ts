@@ -148,6 +148,16 @@ test("an expired certificate can be replaced after the servers have changed thei
   expect(await outcomeOf(tls.connectAsNewClient(address, true, signal))).toBe("7");
 });
 
+test("stops trusting a received authority that a reload removes from ca_file", async () => {
+  const { tls, disk } = await configurator(tlsConfig(""));
+  tls.useAutoCertificate(ISSUED);
+  const [previous, next] = [await serve("server", false), await serve("other", false)];
+  const call = (address: string) => outcomeOf(tls.rpc.connect(address, "dc1", signal));
+
+  tls.replace(await loadTls(disk, tlsConfig("", { caFile: testFile("other-ca.pem") })));
+  expect([await call(previous), await call(next)]).toEqual([UNKNOWN, "3"]);
+});
+
 test("lists the issued certificate instead of the configured one", async () => {
   const { tls } = await configurator(tlsConfig("server"));
   tls.useAutoCertificate(ISSUED);

@@ -176,6 +176,13 @@ export class TlsConfigurator {
    * violate the new settings are replaced.
    */
   replace(loaded: LoadedTls): void {
+    // The servers have sent a copy of their authorities. An authority that the operator removes
+    // from `ca_file` would stay trusted through that copy, so the file replaces the copy.
+    const { ca } = loaded.rpc.context;
+    if (this.#issued !== undefined && ca !== undefined && losesAuthority(this.#files, loaded)) {
+      this.#issued = { ...this.#issued, authorities: ca };
+    }
+
     const previous = this.#loaded;
     this.#files = loaded;
     this.#loaded = this.#issued === undefined ? loaded : withAutoCertificate(loaded, this.#issued);
@@ -491,7 +498,12 @@ function isStricter(side: "dialer" | "acceptor", previous: LoadedTls, next: Load
   if (!after[verifies]) return false;
   const verifiesMore =
     !before[verifies] || (after.verifyServerHostname && !before.verifyServerHostname);
+  return verifiesMore || losesAuthority(previous, next);
+}
+
+/** Whether the next settings lack an authority that the previous ones trust on the RPC port. */
+function losesAuthority(previous: LoadedTls, next: LoadedTls): boolean {
   const trusted = new Set(certificateBlocks(next.rpc.context.ca ?? ""));
   const authorities = certificateBlocks(previous.rpc.context.ca ?? "");
-  return verifiesMore || authorities.some((authority) => !trusted.has(authority));
+  return authorities.some((authority) => !trusted.has(authority));
 }

@@ -163,6 +163,17 @@ test("requests its configuration again after each kind of damage to the stored o
   }
 });
 
+test("does not trust a stored authority that is no longer in its ca_file", async () => {
+  await startServer();
+  await stop(await world.clock.until(startClient(), 60_000));
+  await writeFile(clientMachine(), "/tls/ca.pem", pem("other-ca.pem"));
+
+  const client = await world.clock.until(startClient());
+  running.push(client);
+  await world.clock.run(40_000);
+  expect(client.lines.join("\n")).toContain("certificate signed by unknown authority");
+});
+
 test("renews its certificate while its disk hangs", async () => {
   const server = await startServer();
   const client = await world.clock.until(startClient(), 60_000);

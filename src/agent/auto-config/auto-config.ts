@@ -13,7 +13,7 @@ import {
   type AutoConfigResponse,
 } from "../../model/index.ts";
 import { DEFAULT_QUERY, type Delegate } from "../../rpc/index.ts";
-import { loadTls, type AutoCertificate } from "../../tls/index.ts";
+import { loadTls, type AutoCertificate, type LoadedTls } from "../../tls/index.ts";
 import { callAnyServer, type NewClientOptions } from "./call-any-server.ts";
 import { checkCertificate, createAgentRequest, warnOfInvalidNames } from "./certificate-request.ts";
 import { CertificateRenewal } from "./certificate-renewal.ts";
@@ -71,7 +71,7 @@ export async function startAutoConfig(given: AutoConfigOptions): Promise<AutoCon
         logger.error("failed to persist the configuration", { error: messageOf(error) });
       });
       if (isChange) onChange();
-      return certificateOf(next);
+      return certificateOf(next, tls.loaded);
     },
     // The request for a renewal authenticates with the current certificate. So a certificate that
     // the servers refuse can only be replaced after it has expired.
@@ -80,7 +80,7 @@ export async function startAutoConfig(given: AutoConfigOptions): Promise<AutoCon
     onWaiting,
     failureText: "No server successfully responded to the auto-config request",
   });
-  await certificates.start(stored && certificateOf(stored));
+  await certificates.start(stored && certificateOf(stored, tls.loaded));
 
   const readConfig = (): Promise<LoadedConfig> =>
     options.readConfig(response?.Config === undefined ? {} : receivedSettings(response.Config));
@@ -174,12 +174,17 @@ function withKey(
   return { ...response, Certificate: { ...certificate, PrivateKeyPEM } };
 }
 
-function certificateOf(response: AutoConfigResponse): AutoCertificate {
+/**
+ * Returns the certificate in a response, and the authorities to trust. No renewal updates the
+ * servers' authorities in the response, so they can include one that was replaced long ago. The
+ * agent's own `ca_file` therefore takes their place.
+ */
+function certificateOf(response: AutoConfigResponse, files: LoadedTls): AutoCertificate {
   const { Certificate, CARoots, ExtraCACertificates, Config } = response;
   // As with auto_encrypt, servers without ca_file use certificates of the service mesh.
   const authorities =
     ExtraCACertificates.length > 0
-      ? ExtraCACertificates
+      ? [files.rpc.context.ca ?? ExtraCACertificates.join("\n")]
       : (CARoots?.Roots ?? []).map(({ RootCert }) => RootCert);
   return {
     certificate: Certificate?.CertPEM ?? "",

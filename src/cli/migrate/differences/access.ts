@@ -279,10 +279,11 @@ export const TLS: Rows = {
     consul:
       "The agent accepts certificates from the authority in its `ca_file`, and from the CA of the service mesh",
     rollcall:
-      "The agent accepts only certificates from the authorities in its own `ca_file` and in the `ca_file` of the servers",
-    reason: "A program with a certificate of the service mesh must not be able to pose as a server",
+      "The agent accepts only certificates from the authorities in its own `ca_file` and in the `ca_file` of the servers. With `auto_config`, its own file replaces that of the servers",
+    reason:
+      "A program with a certificate of the service mesh, or of a replaced CA, must not be able to pose as a server",
     difference: [
-      "With this setting, the agent trusts only ca_file and the authority of the servers. It refuses a server with a certificate of the mesh.",
+      "With this setting, the agent trusts only ca_file and the authority of the servers. It refuses a server with a certificate of the mesh. With auto_config, ca_file must contain the authorities of all servers.",
       ofConfig(({ tls, autoConfig }) =>
         tls.autoCertificate.isEnabled
           ? [autoConfig.isEnabled ? "auto_config.enabled" : "auto_encrypt.tls"]

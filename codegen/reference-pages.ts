@@ -7,7 +7,7 @@
  */
 import { METRIC_DESCRIPTIONS } from "../src/agent/telemetry/metric-descriptions.ts";
 import { ERRORS } from "../src/errors/index.ts";
-import { DNS_FEED_LIMITS, LIMITS, type Limit } from "../src/limits/index.ts";
+import { DNS_FEED_LIMITS, LIMITS, TOOL_LIMITS, type Limit } from "../src/limits/index.ts";
 import { markdownTable } from "./markdown-table.ts";
 import { apiChanges, apiGroupList, commonParameters } from "./reference-api.ts";
 import { commandReference } from "./reference-commands.ts";
@@ -47,10 +47,10 @@ const limitsReference = (): string =>
     ]),
   );
 
-const dnsFeedLimits = (): string =>
+const uncountedLimits = (limits: Readonly<Record<string, Omit<Limit, "code">>>): string =>
   markdownTable(
     ["Value", "Applies to"],
-    Object.values(DNS_FEED_LIMITS).map((limit) => [amountOf(limit), limit.reason]),
+    Object.values(limits).map((limit) => [amountOf(limit), limit.reason]),
   );
 
 const GENERATORS: Readonly<Record<string, () => string | Promise<string>>> = {
@@ -61,13 +61,14 @@ const GENERATORS: Readonly<Record<string, () => string | Promise<string>>> = {
   compatibility: compatibilityReference,
   configuration: configurationReference,
   differences: differencesReference,
-  "dns-feed-limits": dnsFeedLimits,
+  "dns-feed-limits": () => uncountedLimits(DNS_FEED_LIMITS),
   "envoy-differences": envoyDifferences,
   findings: findingsReference,
   "limit-detectors": limitDetectors,
   limits: limitsReference,
   metrics: metricsReference,
   refusals: refusalsReference,
+  "tool-limits": () => uncountedLimits(TOOL_LIMITS),
 };
 
 const GENERATED_PART = /(<!-- generated: (\S+) -->\n).*?(<!-- end -->)/gs;

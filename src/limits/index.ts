@@ -16,7 +16,7 @@ export {
   requireReplyFits,
   withPrefix,
 } from "./limit-log.ts";
-export { DNS_FEED_LIMITS, LIMITS } from "./limits.ts";
+export { DNS_FEED_LIMITS, LIMITS, TOOL_LIMITS } from "./limits.ts";
 export type { Limit, LimitName } from "./limits.ts";
 export { heapFull, monitorHeap } from "./heap-monitor.ts";
 export { BUDGET_SHARE, MemoryBudget } from "./memory-budget.ts";

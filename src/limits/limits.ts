@@ -308,3 +308,74 @@ export const DNS_FEED_LIMITS = {
       "The used share of `memory_requests` or `memory_replies` from which a server accepts no further subscriptions for DNS, so that they do not displace connections and watches.",
   },
 } as const satisfies Readonly<Record<string, Omit<Limit, "code">>>;
+
+/**
+ * The limits of notifications and commands. No agent refuses a request for them, so they have no
+ * status, and `limits.exceeded` does not count them.
+ */
+export const TOOL_LIMITS = {
+  notify_problems: {
+    value: 20,
+    unit: "problems",
+    reason:
+      "The number of problems that one notification names, worst first. It only counts the others.",
+  },
+  notify_line_length: {
+    value: 300,
+    unit: "characters",
+    reason: "The length of the text of one problem in a notification. A longer text is cut.",
+  },
+  notify_word_length: {
+    value: 80,
+    unit: "characters",
+    reason:
+      "The length of one word in a notification, such as the name of a service. A longer word is cut.",
+  },
+  notify_text_size: {
+    value: 4000,
+    unit: "bytes",
+    reason:
+      "The size of a message for Slack, DingTalk or Feishu, because Slack splits longer ones. A message names fewer problems to fit.",
+  },
+  notify_wecom_text_size: {
+    value: 2048,
+    unit: "bytes",
+    reason: "The size of a message for WeCom, which accepts no longer ones.",
+  },
+  notify_gap: {
+    value: 10,
+    unit: "seconds",
+    reason:
+      "The least time between two messages to one receiver, because DingTalk and WeCom accept only 20 in a minute.",
+  },
+  notify_timeout: {
+    value: 10,
+    unit: "seconds",
+    reason:
+      "The time within which a receiver or `heartbeat_url` must respond. Otherwise, the delivery has failed.",
+  },
+  sync_changes: {
+    value: 128,
+    unit: "changes",
+    reason:
+      "The number of changes in one transaction of `rollcall kv sync`. A larger plan needs `-batches`.",
+  },
+  sync_size: {
+    value: 512 * 1024,
+    unit: "bytes",
+    reason:
+      "The size of one transaction of `rollcall kv sync`, with its values in Base64. A larger plan needs `-batches`, even if you have raised `limits.txn_max_req_len`.",
+  },
+  sync_timeout: {
+    value: 300,
+    unit: "seconds",
+    reason:
+      "The time for which `rollcall kv sync` waits for the reply to a transaction. It then reports that the result is unknown.",
+  },
+  export_name_size: {
+    value: 255,
+    unit: "bytes",
+    reason:
+      "The size of one name in the path of a file of `rollcall kv export -dir`, because common file systems refuse longer names.",
+  },
+} as const satisfies Readonly<Record<string, Omit<Limit, "code">>>;

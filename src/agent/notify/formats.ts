@@ -3,6 +3,7 @@
  * with status 200. The rows of the chat programs follow the published descriptions of their
  * webhooks. None has been tested against the real program.
  */
+import { TOOL_LIMITS } from "../../limits/index.ts";
 import { messageText, NAMED_MAX, shorten, withoutMarkup, type Origin } from "./message-text.ts";
 import type { Message } from "./next-message.ts";
 
@@ -16,9 +17,8 @@ export interface Format {
   readonly errorOf: (body: string) => string | undefined;
 }
 
-/** The size at which Slack splits a message. DingTalk and Feishu accept five times as much. */
-const TEXT_MAX_BYTES = 4000;
-const WECOM_TEXT_MAX_BYTES = 2048;
+const TEXT_MAX_BYTES = TOOL_LIMITS.notify_text_size.value;
+const WECOM_TEXT_MAX_BYTES = TOOL_LIMITS.notify_wecom_text_size.value;
 
 export const FORMATS: ReadonlyMap<string, Format> = new Map<string, Format>([
   ["json", { wrap: jsonBody, errorOf: () => undefined }],

@@ -3,6 +3,7 @@
  * name may add a line, hide the rest of its line, or mention the members of a chat.
  */
 import { groupBy } from "../../collections/index.ts";
+import { TOOL_LIMITS } from "../../limits/index.ts";
 import type { Line, Message } from "./next-message.ts";
 
 /** The server that sends a message. */
@@ -12,9 +13,9 @@ export interface Origin {
 }
 
 /** The number of problems that a message names. It only counts the others. */
-export const NAMED_MAX = 20;
-const WORD_MAX_CHARS = 80;
-const LINE_MAX_CHARS = 300;
+export const NAMED_MAX: number = TOOL_LIMITS.notify_problems.value;
+const WORD_MAX_CHARS = TOOL_LIMITS.notify_word_length.value;
+const LINE_MAX_CHARS = TOOL_LIMITS.notify_line_length.value;
 
 /** Matches line breaks, control characters, and those that change the direction of the text. */
 const INVISIBLE = /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu;

@@ -5,6 +5,7 @@
 import { strict as assert } from "node:assert";
 import type { ReceiverConfig } from "../../config/index.ts";
 import type { HttpUrl } from "../../http-client/index.ts";
+import { TOOL_LIMITS } from "../../limits/index.ts";
 import type { ReceiverState, TestDelivery } from "../../model/index.ts";
 import { backoffMs, pause, SerialQueue, type Logger } from "../../platform/index.ts";
 import { FORMATS, type Format } from "./formats.ts";
@@ -18,8 +19,7 @@ import {
   type WebhookResult,
 } from "./webhook.ts";
 
-/** The least time between two requests. DingTalk and WeCom accept 20 messages in a minute. */
-const GAP_MS = 10_000;
+const GAP_MS = TOOL_LIMITS.notify_gap.value * 1000;
 const RETRY = { firstMs: GAP_MS, maxMs: 60_000 };
 /** An older observation is not reported, because the process was paused after it. */
 const OBSERVATION_MAX_AGE_MS = 15_000;

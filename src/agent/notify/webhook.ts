@@ -11,11 +11,12 @@ import {
   type HeaderLists,
   type HttpUrl,
 } from "../../http-client/index.ts";
+import { TOOL_LIMITS } from "../../limits/index.ts";
 import { deadlineSignal, type Platform } from "../../platform/index.ts";
 import type { Format } from "./formats.ts";
 import { shorten } from "./message-text.ts";
 
-const TIMEOUT_MS = 10_000;
+const TIMEOUT_MS = TOOL_LIMITS.notify_timeout.value * 1000;
 const RESPONSE_MAX_BYTES = 4096;
 /** Shorter parts of a URL, such as `webhook`, are words that an error may contain by chance. */
 const SECRET_MIN_CHARS = 8;

@@ -3,6 +3,7 @@
  * read, so the sync never overwrites a value that the plan did not show.
  */
 import { messageOf, RollcallError } from "../../../errors/index.ts";
+import { TOOL_LIMITS } from "../../../limits/index.ts";
 import { deadlineSignal, type Clock } from "../../../platform/index.ts";
 import { unexpectedStatus, type ApiClient, type ApiRequest } from "../../api/api-client.ts";
 import { Failure } from "../../command.ts";
@@ -13,12 +14,12 @@ import { formatCount } from "./key-folder.ts";
 import type { Change } from "./sync-plan.ts";
 
 /** The limits of a transaction, if the agent has the default of `limits.txn_max_req_len`. */
-const OPERATIONS_MAX = 128;
-const TRANSACTION_MAX_BYTES = 512 * 1024;
+const OPERATIONS_MAX = TOOL_LIMITS.sync_changes.value;
+const TRANSACTION_MAX_BYTES = TOOL_LIMITS.sync_size.value;
 export const TRANSACTION_LIMITS = `${OPERATIONS_MAX} changes and ${TRANSACTION_MAX_BYTES / 1024} KiB`;
 
 /** Ends a build job whose connection is silent. A full transaction needs less at 16 kbit/s. */
-const REPLY_TIMEOUT_MS = 5 * 60_000;
+const REPLY_TIMEOUT_MS = TOOL_LIMITS.sync_timeout.value * 1000;
 
 /** Changes that one request applies, either all or none. */
 export type Batch = readonly Change[];

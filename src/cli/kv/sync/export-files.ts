@@ -1,5 +1,6 @@
 /** `rollcall kv export -dir`: writes the keys under a prefix as files, for `rollcall kv sync`. */
 import { dirname, join } from "node:path";
+import { TOOL_LIMITS } from "../../../limits/index.ts";
 import {
   ANONYMOUS_ACCESSOR_ID,
   GLOBAL_MANAGEMENT_ID,
@@ -19,8 +20,7 @@ import {
   refusal,
 } from "./key-folder.ts";
 
-/** The limit of common file systems for one name in a path. */
-const NAME_MAX_BYTES = 255;
+const NAME_MAX_BYTES = TOOL_LIMITS.export_name_size.value;
 const FILE_MODE = 0o644;
 const INCOMPLETE = "Error! The export is incomplete, so delete its files before you try again";
 

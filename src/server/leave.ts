@@ -6,7 +6,7 @@ import { messageOf, refused } from "../errors/index.ts";
 import { pause, type Clock, type Logger } from "../platform/index.ts";
 import type { RpcPool } from "../rpc/index.ts";
 import type { Consensus, RaftMember } from "./consensus/consensus.ts";
-import { runsConsul } from "./feature-gates.ts";
+import { removesVotersUnchecked } from "./feature-gates.ts";
 import {
   hasMajority,
   isImpairedCondition,
@@ -61,9 +61,10 @@ export async function requireSafeLeave(options: LeaveOptions): Promise<void> {
   );
   if (successors.length === 0 || !hasMajority(voters, ({ isLive }) => isLive)) return;
 
-  // A leader that runs Consul removes a server at once, without demoting failed voters first.
-  const mayConsulLead = successors.some(({ id }) => runsConsul(lookup.byId(id)));
-  const policy = { ...options.policy(), ...(mayConsulLead && { CleanupDeadServers: false }) };
+  // Any successor can be the leader that removes this server, so the plan may rely on the demotion
+  // of failed voters only if all of them perform it.
+  const maySkipDemotions = successors.some(({ id }) => removesVotersUnchecked(lookup.byId(id)));
+  const policy = { ...options.policy(), ...(maySkipDemotions && { CleanupDeadServers: false }) };
   // The leader is about to remove a server that was forced to leave, whatever the policy.
   const hasLeft = (id: string): boolean => lookup.isKnown(id) && lookup.byId(id) === undefined;
   const staying = peers.filter(({ id, isLive }) => isLive || !hasLeft(id));

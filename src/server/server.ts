@@ -32,6 +32,7 @@ import {
   waitForRemoval,
   type LeaveOptions,
 } from "./leave.ts";
+import { findReplacedVoter } from "./replaced-voter.ts";
 import { RaftConsensus } from "./consensus/raft-consensus.ts";
 import { datacenterMaps } from "./routing/datacenter-router.ts";
 import { RequestLimits } from "./routing/request-limits.ts";
@@ -98,6 +99,8 @@ export interface Server extends AsyncDisposable {
   readonly instances: CatalogInstances;
   /** Reports a change of a LAN member. */
   memberChanged(member: PoolMember): void;
+  /** Returns the address of a dead voter that this server replaces under an older leader. */
+  replacedVoterAddress(): string | undefined;
   /**
    * Checks that the cluster can do without this server.
    *
@@ -357,6 +360,7 @@ function toServer(setup: ServerSetup, parts: Parts, started: StartedParts): Serv
       if (knownServer(member) !== undefined) void bootstrap?.check();
       routines.memberChanged(member);
     },
+    replacedVoterAddress: () => findReplacedVoter(consensus, lookup, nodeId)?.address,
     requireSafeLeave: () => requireSafeLeave(leaveOptions),
     transferLeadership: () => transferLeadershipAway(consensus, logger),
     drain: () => port.drain(),

@@ -143,7 +143,11 @@ function findServerFault({ config, nodeId }: Base, { role }: Cluster): string | 
   // A rolling update stops the next server once this one is ready. The quorum then needs this
   // vote.
   const isVoter = members.some((member) => member.id === nodeId && member.isVoter);
-  return isVoter ? undefined : "This server has no vote yet";
+  if (!isVoter) return "This server has no vote yet";
+
+  const replaced = role.replacedVoterAddress();
+  if (replaced === undefined) return undefined;
+  return `The leader has not yet removed the failed server ${replaced}`;
 }
 
 /**

@@ -29,32 +29,47 @@ export interface BackupSource {
   readonly location: string;
   readonly storage: BackupStorage;
   readonly backups: readonly BackupName[];
+  /** Whether the leader has reported a backup with later writes than all of `backups`. */
+  readonly isOutdated: boolean;
 }
 
 /**
  * Finds the storage of the backups: the one in `-from`, or else the one that the servers use.
+ * Their directory is read on this machine, which need not share it, so this function warns if it
+ * lacks the leader's newest backup.
  *
  * @throws {Failure} if the servers make no backups and there is no flag, or if the storage does not
  *   respond
  */
 export async function findBackups(context: CommandContext): Promise<BackupSource> {
-  const location = context.flags.text("from") || (await configuredLocation(context));
+  const from = context.flags.text("from");
+  const status = from === "" ? await fetchStatus(context) : undefined;
+  const location = status?.Location ?? from;
   const { signal } = new AbortController();
   const prefix = `Error reading the backups in ${location}`;
   const opening = openBackupStorage(context.platform, parseBackupLocation(location), signal);
   const storage = await prefixErrors(prefix, opening);
-  return { location, storage, backups: await prefixErrors(prefix, storage.list()) };
+  const backups = await prefixErrors(prefix, storage.list());
+
+  const isOutdated =
+    status !== undefined && status.Index > (mostCompleteBackup(backups)?.index ?? 0);
+  if (isOutdated) {
+    context.stderr(
+      `Warning: the newest backup of the leader is ${status.Newest}, which is not in ${location} on this machine. See docs/runbooks/restore.md#find-a-backup\n`,
+    );
+  }
+  return { location, storage, backups, isOutdated };
 }
 
-async function configuredLocation(context: CommandContext): Promise<string> {
+async function fetchStatus(context: CommandContext): Promise<BackupStatus> {
   using api = await createApiClient(context);
   const request = api.fetch("GET", "/v1/operator/backup").then(decodeStatus);
-  const { Location } = await prefixErrors("Error asking the servers for their backups", request);
-  if (Location !== "") return Location;
+  const status = await prefixErrors("Error asking the servers for their backups", request);
+  if (status.Location !== "") return status;
   throw new Failure("The servers make no backups. Pass -from=DIRECTORY or -from=s3://BUCKET");
 }
 
-export interface SelectedBackup {
+export interface SelectedBackup extends Pick<BackupSource, "isOutdated"> {
   readonly name: string;
   /** Reads the backup from the storage, each time from its start. */
   readonly read: () => AsyncIterable<Uint8Array>;
@@ -64,7 +79,7 @@ export interface SelectedBackup {
 export async function selectBackup(context: CommandContext): Promise<SelectedBackup> {
   checkArgumentCount(context.args, 1);
   const [wanted] = context.args;
-  const { location, storage, backups } = await findBackups(context);
+  const { location, storage, backups, isOutdated } = await findBackups(context);
   const backup =
     wanted === undefined
       ? mostCompleteBackup(ofOneDatacenter(backups, context.flags.text("datacenter")))
@@ -75,7 +90,7 @@ export async function selectBackup(context: CommandContext): Promise<SelectedBac
     );
   }
   const read = () => prefixStreamErrors(`Error reading ${backup.text}`, storage.read(backup));
-  return { name: backup.text, read };
+  return { name: backup.text, read, isOutdated };
 }
 
 /**

@@ -32,6 +32,37 @@ test("restore: sends the backup with the most recent state", async () => {
   });
 });
 
+/** The response of a leader whose newest backup is only on its own disk. */
+const leaderWith = (Index: number) => ({
+  status: 200,
+  body: JSON.stringify({
+    Location: "b",
+    Newest: `dc1-20261222T130000Z-${Index}-cccccccc.snap`,
+    Index,
+  }),
+});
+
+test.each([[["list"]], [["verify"]], [["restore", LOST]]])(
+  "backup %j: warns if the leader has a newer backup than this machine",
+  async (args) => {
+    expect(await run(args, [leaderWith(52), { status: 200, body: "" }])).toMatchObject({
+      exitCode: 0,
+      stderr: expect.stringContaining("52-cccccccc.snap, which is not in b on this machine"),
+    });
+  },
+);
+
+test("restore: chooses a backup only if the leader has none with later writes", async () => {
+  const restore = (index: number) =>
+    run(["restore"], [leaderWith(index), { status: 200, body: "" }]);
+  expect(await restore(52)).toMatchObject({
+    exitCode: 1,
+    requests: [{ request: "GET /v1/operator/backup" }],
+    stderr: expect.stringContaining("Nothing was restored"),
+  });
+  expect(await restore(51)).toMatchObject({ exitCode: 0, stderr: "" });
+});
+
 test("restore -key: writes only the keys under the prefix", async () => {
   const verified = await run(["verify", "-from=b", LOST]);
   expect(verified.stdout).toMatch(

@@ -34,7 +34,11 @@ Usage: rollcall backup restore [options] [NAME]
   async run(context) {
     const { flags, platform } = context;
     using progress = new Progress(context, "Looking for the backup");
-    const { name, read } = await selectBackup(context);
+    const { name, read, isOutdated } = await selectBackup(context);
+    if (isOutdated && context.args.length === 0) {
+      throw new Failure(`Nothing was restored. To restore the older ${name}, pass its name.`);
+    }
+
     const prefix = flags.text("key");
     // The selected keys wait in memory, because none may be written before the checksums are
     // verified.

@@ -166,6 +166,8 @@ Next steps:
 ${describeInstall({ root, configDir }, added.name, address)}${added.files.has("agent.hcl") ? "" : missingConfig}  2. Start the server with an empty data directory. It votes after about 10 seconds:
        rollcall operator raft list-peers
   3. Add ${address} to retry_join of the other agents. They need no restart.
+     Other datacenters and automatic machines need the address too
+     (docs/runbooks/servers.md#update-the-addresses).
 ${template.setting("bootstrap_expect") === "1" ? bootstrap : ""}`;
 }
 

@@ -6,8 +6,8 @@
  *     CONSUL_1_16=/path/to/consul node scripts/run-typescript.mjs bench/run.ts [WORKLOAD…]
  *
  * With names of workloads (bench/workloads/), it replaces only their samples. By default it runs
- * all but `fleet` and `growth`, which take long, `small`, which needs the permission to create
- * control groups, and `wan`, which needs root, perl and /dev/net/tun. The options:
+ * all but `fleet`, `large-fleet` and `growth`, which take long, `small`, which needs the permission
+ * to create control groups, and `wan`, which needs root, perl and /dev/net/tun. The options:
  *
  * - `--rounds N`: default 5, and 3 for long workloads. The pages call fewer rounds a trial.
  * - `--program PATH`: the executable of Rollcall. The default is dist/rollcall.

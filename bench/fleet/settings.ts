@@ -1,8 +1,8 @@
 /** The workload "fleet", a fleet: its sizes and rates. */
 
 export const SIZES = [500, 2000, 5000];
-/** With more agents, two products together need more than two cores, so they take turns. */
-export const SAME_TIME_AGENTS_MAX = 2000;
+/** If all products together have more agents, they need more than two cores, and so take turns. */
+export const SAME_TIME_AGENTS_MAX = 4000;
 /**
  * Each agent watches one popular service and some quiet ones. The deployment replaces the first
  * popular service.
@@ -17,7 +17,7 @@ export const SHAPE = {
 /** `bench/run.ts --set NAME=VALUE` changes them, for both products. */
 export const DEFAULT_SETTINGS = {
   /** Some of `SIZES`, with commas. */
-  agents: SIZES.join(),
+  agents: "500,2000",
   /** Changes of checks per second and 1,000 agents. The mix has as many for each instance. */
   changes: 8,
   /**

@@ -201,7 +201,7 @@ ${groups.map(({ title, description }) => `- **${title}.** ${oneLine(description)
 ${describeRuns(results)}
 
 In the production mix, the fleet and on small machines, each round starts a new cluster of each product, and the products run at the same time.
-They take turns only for the deployment, for the loss of a follower, and in a fleet of more than ${SAME_TIME_AGENTS_MAX.toLocaleString("en-US")} agents. A round fails if its median delay exceeds 300 ms, because a process that lacks CPU time merges its work and looks cheap.
+They take turns only for the deployment, for the loss of a follower, and if their fleets together have more than ${SAME_TIME_AGENTS_MAX.toLocaleString("en-US")} agents. A round fails if its median delay exceeds 300 ms, because a process that lacks CPU time merges its work and looks cheap.
 In the other workloads, the products take turns, and each round reverses their order.
 For the rates, wrk or dnsperf first sends each product the same load for ${WARM_UP_SECONDS} s as a warm-up,
 and then for ${SAMPLE_SECONDS} s in each round. The benchmark checks the content of a response before it measures, and the status of every response meanwhile.

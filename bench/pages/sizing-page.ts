@@ -21,12 +21,12 @@ function figureOf(entry: Entry | undefined, row: string, field = "value") {
 
 /** Returns the median of a figure of the fleet, in the phase of this row; NaN without any. */
 function fleetFigureOf(
-  fleet: Entry | undefined,
+  fleets: readonly Entry[],
   nodes: number,
   row: string,
   read: (figures: ServerFigures) => number,
 ) {
-  const samples = fleet?.rows[`fleet-${nodes}-${row}`]?.rollcall ?? [];
+  const samples = fleets.flatMap(({ rows }) => rows[`fleet-${nodes}-${row}`]?.rollcall ?? []);
   return median(
     samples.flatMap(({ figures: { cpu, memoryMB } = {} }) =>
       cpu && memoryMB ? read({ cpu, memoryMB }) : [],
@@ -49,15 +49,20 @@ const tableByNodes = (
     ...Object.entries(rows).map(([name, cellOf]) => [name, ...sizes.map(cellOf)]),
   ]);
 
-function partsOf({ sizing, mix, start, fleet }: Results): Record<string, string> {
+function partsOf(results: Results): Record<string, string> {
+  const { sizing, mix, start, fleet } = results;
+  const fleets = [fleet, results["large-fleet"]].filter((entry) => entry !== undefined);
+
   const measured = (nodes: number, field: string) => figureOf(sizing, `nodes-${nodes}`, field);
   const megabytes = (field: string) => (nodes: number) => format(measured(nodes, field), "MB");
   const withAgents = (
     nodes: number,
     read: (figures: ServerFigures) => number,
     row: string = "p99",
-  ) => fleetFigureOf(fleet, nodes, row, read);
-  const fleetSizes = fleet?.settings?.agents?.toString().split(",").map(Number) ?? [];
+  ) => fleetFigureOf(fleets, nodes, row, read);
+  const fleetSizes = fleets.flatMap(
+    ({ settings }) => settings?.agents?.toString().split(",").map(Number) ?? [],
+  );
   const largestMB = (figures: ServerFigures) => Math.max(...figures.memoryMB);
   const followerCpu = (nodes: number) => withAgents(nodes, ({ cpu }) => Math.max(...cpu.slice(1)));
   const memoryGB = (nodes: number) => {
@@ -69,7 +74,9 @@ function partsOf({ sizing, mix, start, fleet }: Results): Record<string, string>
     ];
     return 2 ** Math.ceil(Math.log2(Math.max(1000, ...needs) / 1000));
   };
-  const warning = trialWarning([sizing, mix, start, fleet].filter((entry) => entry !== undefined));
+  const warning = trialWarning(
+    [sizing, mix, start, ...fleets].filter((entry) => entry !== undefined),
+  );
   return {
     recommendations: [
       tableByNodes("Each server", {

@@ -1,4 +1,4 @@
-/** The workload "fleet", a fleet of client agents. Its generator is in bench/fleet/. */
+/** The workloads "fleet" and "large-fleet". Their generator of client agents is in bench/fleet/. */
 import { join } from "node:path";
 import type { PhaseFigures, Phases } from "../fleet/measure-fleet.ts";
 import {
@@ -125,10 +125,22 @@ export const fleetWorkload: Comparison<FleetSettings> = {
     for (const agents of sizes) {
       for (let round = 1; round <= rounds; round += 1) {
         const ordered = inOrder(round, products);
-        if (agents <= SAME_TIME_AGENTS_MAX) {
+        if (agents * products.length <= SAME_TIME_AGENTS_MAX) {
           await atSameTime(ordered, (product, schedule) => measure(agents, product, schedule));
         } else for (const product of ordered) await measure(agents, product, SINGLE);
       }
     }
   },
+};
+
+/** The largest size for which docs/deploy/sizing.md gives advice. */
+export const largeFleetWorkload: Comparison<FleetSettings> = {
+  ...fleetWorkload,
+  name: "large-fleet",
+  title: "Large fleet",
+  describe: ({ steadySeconds, warmUpSeconds } = DEFAULT_SETTINGS) =>
+    `The same as the fleet, measured for ${steadySeconds} s after ${warmUpSeconds} s of warm-up. It has only one round, so its ratios are less certain.`,
+  fullRounds: 1,
+  limitSeconds: 3600,
+  settings: { ...DEFAULT_SETTINGS, agents: "5000" },
 };

@@ -138,6 +138,7 @@ export const growthWorkload: Comparison<GrowthSettings> = {
     `One server has keys of 32 B, and a tenth as many instances with checks. It restarts after \`kill -9\`, and then receives ${rate} requests a second for ${seconds} s:
     a quarter are KV writes, and the others read a key, a node or a service of 100 instances. Memory is read afterward. Then a second, empty server joins and catches up.
     The stall is the longest time of \`/v1/status/leader\` while the leader lists all keys, services and checks, saves a snapshot, and deletes all keys. It includes garbage collections.`,
+  compares: ["previous"],
   isOptional: true,
   fullRounds: 3,
   limitSeconds: 3600,

@@ -3,7 +3,7 @@ import type { Comparison, Workload } from "../harness/workload.ts";
 import { clusterWorkload } from "./cluster.ts";
 import { coldWorkload } from "./cold.ts";
 import { failoverWorkload } from "./failover.ts";
-import { fleetWorkload } from "./fleet.ts";
+import { fleetWorkload, largeFleetWorkload } from "./fleet.ts";
 import { growthWorkload } from "./growth.ts";
 import { idleWorkload } from "./idle.ts";
 import { mixWorkload } from "./mix.ts";
@@ -17,6 +17,7 @@ import { wanWorkload } from "./wan.ts";
 export const COMPARISONS: readonly Comparison[] = [
   mixWorkload,
   fleetWorkload,
+  largeFleetWorkload,
   smallWorkload,
   growthWorkload,
   wanWorkload,

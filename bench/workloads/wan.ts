@@ -31,9 +31,10 @@ export const wanWorkload: Comparison<WanSettings> = {
   title: "Slow links between datacenters",
   describe,
   settings: DEFAULT_SETTINGS,
+  compares: ["previous"],
   isOptional: true,
   fullRounds: 3,
-  limitSeconds: 1800,
+  limitSeconds: 3600,
   rows: Object.fromEntries(PHASES.flatMap(({ rows }) => Object.entries(rows))),
   async run(context) {
     const { products, rounds, inOrder } = context;

@@ -191,6 +191,29 @@ describe("web UI", () => {
     expect(faults).toEqual([]);
   });
 
+  test("quotes names in the commands for a key and a folder, and names the shown agent", async () => {
+    const folder = encodeURIComponent("-a $(id)");
+    await cluster.put(`/v1/kv/${folder}/b`, "1");
+    await using opened = await visit(`dc1/kv/${folder}/b/edit`);
+    const { page } = opened;
+    const address = `-http-addr=${cluster.origin}`;
+
+    await page.context().grantPermissions(["clipboard-read", "clipboard-write"]);
+    await page.getByRole("button", { name: "Copy command" }).click();
+    await page.locator(".message").waitFor();
+    const copied = await page.evaluate<string>("navigator.clipboard.readText()");
+    expect
+      .soft(copied.replace(/index=\d+/, "index=1"))
+      .toBe(`rollcall kv put ${address} -cas -modify-index=1 -- '-a $(id)/b' '@value'`);
+
+    await page.goto(page.url().replace(/b\/edit$/, ""));
+    await page.getByRole("button", { name: "Delete folder..." }).click();
+    expect(await page.locator("dialog .command code").textContent()).toBe(
+      `rollcall kv export ${address} -- '-a $(id)/' > backup.json && rollcall kv delete ${address} -recurse -- '-a $(id)/'`,
+    );
+    await fetch(`${cluster.origin}/v1/kv/${folder}/b`, { method: "DELETE" });
+  });
+
   test("shows the history of a key, and restores an earlier version, also of a deleted key", async () => {
     for (const value of ["slow", "fast"]) await cluster.put("/v1/kv/app/mode", value);
     await using opened = await visit("dc1/kv/app/mode/edit", { bypassCSP: true });

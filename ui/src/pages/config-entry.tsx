@@ -1,6 +1,7 @@
 /** A config entry as JSON, and its editor. The servers validate each write. */
 import { ApiError, type ConfigKind } from "@rollcall/client";
 import { useState } from "preact/hooks";
+import { commandLine } from "../command-line.ts";
 import {
   CONFIG_KINDS,
   exampleOf,
@@ -16,6 +17,7 @@ import { draftOf, setDraft } from "../drafts.ts";
 import { useLive, type ReadOptions } from "../live-query.ts";
 import { hrefOf, open } from "../location.ts";
 import { ConfirmButton } from "../parts/confirm-button.tsx";
+import { shownTarget } from "../parts/first-step.tsx";
 import { copy, sayChanged } from "../parts/messages.tsx";
 import { Failure, Loading, Notice, RequestButton } from "../parts/states.tsx";
 import { LazyTextEditor, TextView } from "../parts/text-view.tsx";
@@ -166,7 +168,7 @@ function Entry(props: EntryProps) {
     open(hrefOf({ name: "config-entries", dc }));
   };
 
-  const command = `rollcall config read -kind=${kind} -name='${name.replaceAll("'", "'\\''")}'`;
+  const command = commandLine("config read", [`-kind=${kind}`, `-name=${name}`], shownTarget());
   const isShown = entry !== undefined && draft === undefined;
   return (
     <>

@@ -3,6 +3,7 @@
  * folder.
  */
 import { useState } from "preact/hooks";
+import { asArguments, commandLine } from "../command-line.ts";
 import { client, writeObstacle } from "../connection.ts";
 import { copyFolder, createKeys, deleteKeys } from "../kv-changes.ts";
 import { useLive } from "../live-query.ts";
@@ -11,7 +12,9 @@ import { useUsage } from "../read-usage.ts";
 import { DEFAULT_PERIOD } from "../usage.ts";
 import { NameField } from "./confirm-button.tsx";
 import { Dialog } from "./dialog.tsx";
-import { copy, say, sayChanged } from "./messages.tsx";
+import { shownTarget } from "./first-step.tsx";
+import { say, sayChanged } from "./messages.tsx";
+import { Command } from "./states.tsx";
 import { RecentUsers } from "./used-by.tsx";
 
 export function FolderHeading({
@@ -94,7 +97,8 @@ function DeleteFolder({ folder, close }: { readonly folder: string; readonly clo
     }
   };
 
-  const command = `rollcall kv export ${folder} > backup.json && rollcall kv delete -recurse ${folder}`;
+  const exportLine = commandLine("kv export", asArguments(folder), shownTarget());
+  const deleteLine = commandLine("kv delete", ["-recurse", ...asArguments(folder)], shownTarget());
   return (
     <Dialog title={`Delete ${folder}`} onClose={close}>
       <h2>
@@ -103,12 +107,8 @@ function DeleteFolder({ folder, close }: { readonly folder: string; readonly clo
       {error !== undefined && <p class="field-error">{error.message}</p>}
       <RecentUsers {...record} usage={usage} />
       {count > UNCONFIRMED_MAX && <NameField name={folder} typed={typed} setTyped={setTyped} />}
-      <div class="command">
-        <code>{command}</code>
-        <button type="button" onClick={() => void copy(command, "Command")}>
-          Copy
-        </button>
-      </div>
+      {/* Commands ignore a slash at the start, so they would delete other keys, or all keys. */}
+      {!folder.startsWith("/") && <Command text={`${exportLine} > backup.json && ${deleteLine}`} />}
       <p class="actions">
         <button type="button" class="danger" disabled={!isConfirmed} onClick={() => void remove()}>
           Delete {count === 1 ? "1 key" : `${count} keys`}

@@ -2,6 +2,7 @@
 import { KvEntry, type DirEntry, type KvReplicationState } from "@rollcall/client";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { download } from "../browser.ts";
+import { asArguments, commandLine } from "../command-line.ts";
 import { client, writeObstacle } from "../connection.ts";
 import { draftOf, setDraft } from "../drafts.ts";
 import { createKeys, deleteKey, deleteKeys, restoreValue, saveKey } from "../kv-changes.ts";
@@ -12,6 +13,7 @@ import { useAllowed } from "../permission.ts";
 import { preferences } from "../preferences.ts";
 import { ConfirmButton } from "./confirm-button.tsx";
 import { CopyButton } from "./copy-button.tsx";
+import { shownTarget } from "./first-step.tsx";
 import { copy, say, sayChanged } from "./messages.tsx";
 import { agoText, KeyHistory, useVersions } from "./key-history.tsx";
 import { Failure, Loading } from "./states.tsx";
@@ -134,7 +136,11 @@ function Entry({ dc, name, entry, isDeleted }: EntryProps) {
     writeObstacle.value || (text === undefined ? "Binary values cannot be edited here." : "");
   const versions = useVersions(name, isDeleted ? 0 : entry.ModifyIndex);
   const isHistoryOpen = queryValue("history") !== "";
-  const command = `rollcall kv put -cas -modify-index=${entry.ModifyIndex} ${name} @value`;
+  const command = commandLine(
+    "kv put",
+    ["-cas", `-modify-index=${entry.ModifyIndex}`, ...asArguments(name, "@value")],
+    shownTarget(),
+  );
 
   return (
     <section class={isDeleted ? "key-view deleted" : "key-view"}>

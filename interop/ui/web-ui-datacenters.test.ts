@@ -210,6 +210,19 @@ describe("three datacenters", () => {
     expect(page.url()).toBe(`${ORIGIN}/ui/virginia/services/payments`);
   });
 
+  test("names the datacenter in the commands that delete a remote folder", async () => {
+    await send("kv/old/key?dc=virginia", {});
+    await using opened = await visit("../virginia/kv/old/");
+    const { page } = opened;
+
+    await page.getByRole("button", { name: "Delete folder..." }).click();
+
+    const target = `-http-addr=${ORIGIN} -datacenter=virginia`;
+    expect(await page.locator("dialog .command code").textContent()).toBe(
+      `rollcall kv export ${target} old/ > backup.json && rollcall kv delete ${target} -recurse old/`,
+    );
+  });
+
   test("calls nothing healthy for a token that may read one service", async () => {
     const Rules = 'service "shop" { policy = "read" }\nnode_prefix "app" { policy = "read" }';
     await send("acl/policy", { Name: "shop", Rules });

@@ -29,6 +29,9 @@ const VALUE = "v".repeat(40_000);
 const BOUNDS: Readonly<Record<string, number>> = {
   // Three servers keep the 20 entries of 105 names, and up to 1,024 empty places.
   "EntryBuffer.#entries": 3 * (20 * 105 + 1024),
+  // An idle server has its trailing entries, the last one of its snapshot, and fewer new entries
+  // than cause the next snapshot.
+  "RaftLog.#recent": 3 * (100 + 1 + 99),
   // On each server, a generation has at most 5 % of the memory budget. A result has a key and a
   // value, and counts as 1 kB or more.
   "ResultCache.#young": 3 * 2 * 819,

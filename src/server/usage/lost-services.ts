@@ -5,7 +5,7 @@
  */
 import { forEachInSteps, type Steps } from "../../collections/index.ts";
 import type { LostService } from "../../model/index.ts";
-import type { Clock } from "../../platform/index.ts";
+import { SizedCache, type Clock } from "../../platform/index.ts";
 import {
   foldCase,
   type CommandStamp,
@@ -26,7 +26,12 @@ const LOOKUP_LASTS_MS = 60_000;
  */
 const SETTLE_MS = 1000;
 /** Beyond this number of losses within an hour, the oldest ones are dropped. */
-const LOSSES_MAX = 10_000;
+const LOSSES_MAX = 8192;
+/**
+ * The length of a name that counts as one loss. A longer name counts as several, because no quota
+ * covers deleted names, and a writer could otherwise fill the memory with them.
+ */
+const CHARS_PER_LOSS = 128;
 
 interface Loss {
   readonly name: string;
@@ -38,7 +43,7 @@ export class LostServices implements PreparingObserver {
   readonly #clock: Clock;
   readonly #store: Store;
   /** The losses by the name of the service after `foldCase`, the oldest first. */
-  readonly #losses = new Map<string, Loss>();
+  readonly #losses = new SizedCache<Loss>(LOSSES_MAX);
 
   constructor(clock: Clock, store: Store) {
     this.#clock = clock;
@@ -68,12 +73,8 @@ export class LostServices implements PreparingObserver {
 
   #addLosses(names: readonly string[], lostAtWallMs: number): void {
     for (const name of [...new Set(names)].slice(-LOSSES_MAX)) {
-      this.#losses.delete(foldCase(name));
-      this.#losses.set(foldCase(name), { name, lostAtWallMs, lookedUpAtWallMs: -Infinity });
-    }
-    for (const oldest of this.#losses.keys()) {
-      if (this.#losses.size <= LOSSES_MAX) break;
-      this.#losses.delete(oldest);
+      const loss = { name, lostAtWallMs, lookedUpAtWallMs: -Infinity };
+      this.#losses.set(foldCase(name), loss, Math.ceil(name.length / CHARS_PER_LOSS));
     }
   }
 
@@ -82,11 +83,11 @@ export class LostServices implements PreparingObserver {
 
   /** Returns whether a lookup of this service matters. It is cheap enough for every call. */
   has(name: string): boolean {
-    return this.#losses.size > 0 && this.#losses.has(foldCase(name));
+    return this.#losses.peek(foldCase(name)) !== undefined;
   }
 
   noteLookup(name: string): void {
-    const loss = this.#losses.get(foldCase(name));
+    const loss = this.#losses.peek(foldCase(name));
     const nowMs = this.#clock.wallMs();
     if (loss !== undefined && nowMs >= loss.lostAtWallMs + SETTLE_MS) loss.lookedUpAtWallMs = nowMs;
   }
@@ -98,18 +99,21 @@ export class LostServices implements PreparingObserver {
    */
   list(watchedNames: () => Iterable<string>): LostService[] {
     const nowMs = this.#clock.wallMs();
-    for (const [key, { name, lostAtWallMs }] of this.#losses) {
-      if (nowMs - lostAtWallMs >= REMEMBERED_MS || this.#exists(name)) this.#losses.delete(key);
+    for (const { name, lostAtWallMs } of this.#losses.values()) {
+      const isOver = nowMs - lostAtWallMs >= REMEMBERED_MS || this.#exists(name);
+      if (isOver) this.#losses.delete(foldCase(name));
     }
-    if (this.#losses.size === 0) return [];
+
+    const losses = this.#losses.values();
+    if (losses.length === 0) return [];
 
     const watched = new Set([...watchedNames()].map((name) => foldCase(name)));
-    return [...this.#losses]
-      .filter(([key, loss]) => watched.has(key) || nowMs - loss.lookedUpAtWallMs < LOOKUP_LASTS_MS)
-      .map(([, { name, lostAtWallMs }]) => ({
-        Name: name,
-        SecondsAgo: Math.max(0, Math.floor((nowMs - lostAtWallMs) / 1000)),
-      }));
+    const isNeeded = ({ name, lookedUpAtWallMs }: Loss): boolean =>
+      watched.has(foldCase(name)) || nowMs - lookedUpAtWallMs < LOOKUP_LASTS_MS;
+    return losses.filter(isNeeded).map(({ name, lostAtWallMs }) => ({
+      Name: name,
+      SecondsAgo: Math.max(0, Math.floor((nowMs - lostAtWallMs) / 1000)),
+    }));
   }
 
   #exists(name: string): boolean {

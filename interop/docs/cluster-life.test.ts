@@ -55,12 +55,10 @@ test("a datacenter takes two commands, and three for each server", () => {
   expect(body.split(/[\n|;&]+/)).toHaveLength(3);
 });
 
-/** @param program the one that runs `secure init`, which is the first command of the first guide */
-async function followGuides(program: string): Promise<void> {
+/** @param adapt changes the commands of the first guide, which creates the cluster */
+async function followGuides(adapt = (command: string) => command): Promise<void> {
   const create = GUIDES.create.map((block) =>
-    block.kind === "command"
-      ? { ...block, command: block.command.replace(/^rollcall(?= secure init)/, program) }
-      : block,
+    block.kind === "command" ? { ...block, command: adapt(block.command) } : block,
   );
   using shell = new PageShell();
   await shell.runBlocks([
@@ -99,11 +97,19 @@ const TAGS = [...SHELL_TAGS, "root-namespaces", "ip", "long"];
 test(
   "two datacenters outlast a new management token, new certificates, and the loss of dc1",
   { tags: TAGS },
-  () => followGuides("rollcall"),
+  () => followGuides(),
 );
 
 test(
   `the guides also work with a directory that secure init of ${PREVIOUS_RELEASE.version} wrote`,
   { tags: [...TAGS, "previous-release"] },
-  async () => followGuides(await buildPreviousRelease()),
+  async () => {
+    const program = await buildPreviousRelease();
+    // Such a directory does not say which tokens were revoked, so the changelog asks for the flag.
+    await followGuides((command) =>
+      command
+        .replace(/^rollcall(?= secure init)/, program)
+        .replace(/^rollcall secure create-tokens$/, "$& -recreate"),
+    );
+  },
 );

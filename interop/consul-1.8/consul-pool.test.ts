@@ -1,5 +1,5 @@
 /**
- * An encrypted LAN pool of a Consul server, a Consul client and two Rollcall agents. All must
+ * An encrypted LAN pool of a Consul server, a Consul client and two Rollcall servers. All must
  * report the same members, also after one fails, returns or leaves, receive all events, and follow
  * key rotations by either implementation.
  *
@@ -16,9 +16,7 @@ const CONSUL = { server: nextAddress(), client: nextAddress() };
 const ROLLCALL_AGENTS = { first: nextAddress(), second: nextAddress() };
 const ALL = { ...CONSUL, ...ROLLCALL_AGENTS };
 
-/**
- * The timers of `-dev` would mark members as failed, and end keyring queries, on a busy machine.
- */
+/** Shorter timers would mark members as failed, and end keyring queries, on a busy machine. */
 const TIMERS =
   'gossip_interval = "500ms" probe_interval = "500ms" probe_timeout = "250ms" suspicion_mult = 10';
 const FLAGS = [
@@ -33,12 +31,12 @@ const agents = new Map<string, AgentProcess>();
 
 function start(name: keyof typeof ALL): void {
   const joins = {
-    server: [],
+    server: ["-bootstrap"],
     client: [`-retry-join=${CONSUL.server}`],
     first: [`-retry-join=${CONSUL.server}`],
     second: [`-join=${ROLLCALL_AGENTS.first}`],
   };
-  const agent = new AgentProcess(name === "client" ? "client" : "dev", {
+  const agent = new AgentProcess(name === "client" ? "client" : "server", {
     name,
     address: ALL[name],
     implementation: name in CONSUL ? "consul-1.8" : "rollcall",
@@ -98,6 +96,12 @@ beforeAll(async () => {
       ({ length }) => length === 3,
     );
   }
+
+  await eventually(
+    "all servers vote, so that one may fail",
+    async () => (await http(CONSUL.server, "/v1/operator/raft/configuration")).body,
+    (body) => body.match(/"Voter":true/g)?.length === 3,
+  );
 });
 
 const COMMANDS = { consul: "consul", rollcall: ROLLCALL };
@@ -210,9 +214,6 @@ test.each(["client", "second"] as const)(
     const left = await run([command, "leave", `-http-addr=${ALL[name]}:8500`]);
     expect(left).toMatchObject({ code: 0, stdout: "Graceful leave complete\n" });
     await waitForStatuses({ [name]: "left" }, ["client", name]);
-    // This pool has three servers with catalogs of their own: the client may have registered with
-    // another one while leaving.
-    if (name === "client") return;
     await eventually(
       "the catalog deletes the node",
       async () => (await http(ROLLCALL_AGENTS.first, `/v1/catalog/node/${name}`)).body.trim(),

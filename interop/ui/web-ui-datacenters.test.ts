@@ -256,6 +256,9 @@ describe("twenty datacenters", () => {
   test("shows all others while requests to two datacenters get no response", async () => {
     await using opened = await visit("services");
     const { page } = opened;
+    // Each page asks all datacenters, so the requests of this first page must not be counted.
+    await page.goto("about:blank");
+
     const counts = new Map<string, number>();
     await page.route(/dc=(?:amsterdam|dublin)/, (route) => {
       const url = route.request().url();

@@ -56,6 +56,9 @@ function startProvider(): Server {
     ],
     claims: { groups: ["groups"] },
     conformIdTokenClaims: false,
+    // One test uses a code only at its end. On a slow machine, the default of a minute is over
+    // then.
+    ttl: { AuthorizationCode: 3600 },
     findAccount: (_, sub) => ({
       accountId: sub,
       claims: () => ({ sub, groups: sub === "ada" ? ["operators"] : [] }),

@@ -1,6 +1,5 @@
 /** The workload "fleet", a fleet: its sizes and rates. */
 
-export const SIZES = [500, 2000, 5000];
 /** If all products together have more agents, they need more than two cores, and so take turns. */
 export const SAME_TIME_AGENTS_MAX = 4000;
 /**
@@ -16,7 +15,7 @@ export const SHAPE = {
 
 /** `bench/run.ts --set NAME=VALUE` changes them, for both products. */
 export const DEFAULT_SETTINGS = {
-  /** Some of `SIZES`, with commas. */
+  /** Some of the workload's numbers of agents, with commas. */
   agents: "500,2000",
   /** Changes of checks per second and 1,000 agents. The mix has as many for each instance. */
   changes: 8,

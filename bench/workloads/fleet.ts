@@ -5,7 +5,6 @@ import {
   DEFAULT_SETTINGS,
   describe,
   SAME_TIME_AGENTS_MAX,
-  SIZES,
   type FleetSettings,
 } from "../fleet/settings.ts";
 import { atSameTime, SINGLE, type Schedule } from "../harness/at-same-time.ts";
@@ -82,16 +81,18 @@ const FIGURES: Record<string, Figure> = {
 };
 
 const rowOf = (agents: number, id: string) => `fleet-${agents}-${id}`;
-const rows = Object.fromEntries(
-  SIZES.flatMap((agents) =>
-    Object.entries(FIGURES).map(([id, { title, unit }]): [string, Row] => [
-      rowOf(agents, id),
-      { title: `${agents.toLocaleString("en-US")} agents: ${title}`, unit, better: "lower" },
-    ]),
-  ),
-);
+const rowsOf = (sizes: readonly number[]) =>
+  Object.fromEntries(
+    sizes.flatMap((agents) =>
+      Object.entries(FIGURES).map(([id, { title, unit }]): [string, Row] => [
+        rowOf(agents, id),
+        { title: `${agents.toLocaleString("en-US")} agents: ${title}`, unit, better: "lower" },
+      ]),
+    ),
+  );
 
-export const fleetWorkload: Comparison<FleetSettings> = {
+/** Returns the workload for fleets with these numbers of agents. */
+const workloadOf = (allSizes: readonly number[]): Comparison<FleetSettings> => ({
   name: "fleet",
   title: "Fleet",
   describe,
@@ -99,14 +100,14 @@ export const fleetWorkload: Comparison<FleetSettings> = {
   isOptional: true,
   fullRounds: 3,
   limitSeconds: 3 * 3600,
-  settings: DEFAULT_SETTINGS,
-  rows,
+  settings: { ...DEFAULT_SETTINGS, agents: allSizes.join() },
+  rows: rowsOf(allSizes),
   async run({ products, rounds, directory, settings, inOrder, record, fail }) {
     // The generator needs the build, and the pages do not.
     const { measureFleet } = await import("../fleet/measure-fleet.ts");
     const sizes = settings.agents.split(",").map(Number);
-    if (!sizes.every((size) => SIZES.includes(size))) {
-      throw new Error(`Set agents to some of ${SIZES.join()}.`);
+    if (!sizes.every((size) => allSizes.includes(size))) {
+      throw new Error(`Set agents to some of ${allSizes.join()}.`);
     }
     const measure = async (agents: number, product: Product, schedule: Schedule) => {
       const own = { ...settings, agents, schedule, directory: join(directory, product.name) };
@@ -131,16 +132,17 @@ export const fleetWorkload: Comparison<FleetSettings> = {
       }
     }
   },
-};
+});
+
+export const fleetWorkload = workloadOf([500, 2000]);
 
 /** The largest size for which docs/deploy/sizing.md gives advice. */
 export const largeFleetWorkload: Comparison<FleetSettings> = {
-  ...fleetWorkload,
+  ...workloadOf([5000]),
   name: "large-fleet",
   title: "Large fleet",
   describe: ({ steadySeconds, warmUpSeconds } = DEFAULT_SETTINGS) =>
     `The same as the fleet, measured for ${steadySeconds} s after ${warmUpSeconds} s of warm-up. It has only one round, so its ratios are less certain.`,
   fullRounds: 1,
   limitSeconds: 3600,
-  settings: { ...DEFAULT_SETTINGS, agents: "5000" },
 };

@@ -41,7 +41,7 @@ import {
 } from "./harness/results.ts";
 import type { Product, ProductName, Settings, Workload } from "./harness/workload.ts";
 import { chart } from "./pages/chart.ts";
-import { FULL_ROUNDS } from "./pages/comparison.ts";
+import { FULL_ROUNDS, trialWarning } from "./pages/comparison.ts";
 import { growthChart } from "./pages/growth-chart.ts";
 import { resultsPage } from "./pages/results-page.ts";
 import { sizingPage } from "./pages/sizing-page.ts";
@@ -129,15 +129,18 @@ function findIsolation() {
 
 /**
  * Returns the CPU seconds so far of all but this process and its finished descendants. Only user
- * mode counts, since the threads of the kernel also work for the benchmark.
+ * mode counts, since the threads of the kernel also work for the benchmark. In a virtual machine,
+ * so does the steal time, in which the host ran something else although this machine had work.
  */
 function otherCpuSeconds() {
   const numbers = (text: string) => text.trim().split(/\s+/).map(Number);
-  const [, user = NaN, nice = NaN] = numbers(readFileSync("/proc/stat", "latin1"));
+  const machine = numbers(readFileSync("/proc/stat", "latin1"));
+  // proc_stat(5) lists the columns.
+  const { 1: user = NaN, 2: nice = NaN, 8: steal = NaN } = machine;
   const [own = NaN, , descendants = NaN] = numbers(
     readFileSync("/proc/self/stat", "latin1").split(") ").pop() ?? "",
   ).slice(11);
-  return (user + nice - own - descendants) / 100;
+  return (user + nice + steal - own - descendants) / 100;
 }
 
 /** Returns the settings of a workload with the values of `--set`; undefined if it has none. */
@@ -261,6 +264,9 @@ async function measure() {
     process.stdout.write(
       `${workload.name}: ${hasFailure(entry) ? "FAILED" : "ok"}, ${entry.seconds} s\n`,
     );
+
+    const warning = trialWarning([entry]);
+    if (warning !== undefined) process.stdout.write(`${warning}\n`);
   }
 }
 

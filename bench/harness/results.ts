@@ -44,7 +44,7 @@ export interface Entry {
   readonly fullRounds?: number;
   readonly settings: Settings | undefined;
   readonly seconds: number;
-  /** The mean number of cores that other programs used meanwhile. */
+  /** The mean number of cores that other programs or virtual machines used meanwhile. */
   readonly otherCores: number;
   /** The reason why the workload ended early. */
   error: string | undefined;

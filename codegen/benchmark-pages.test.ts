@@ -9,17 +9,23 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 
-const PAGES = ["bench/RESULTS.md", "docs/drawings/benchmark.svg", "docs/deploy/sizing.md"];
+const RESULTS_PAGE = "bench/RESULTS.md";
+const PAGES = [
+  RESULTS_PAGE,
+  "docs/drawings/benchmark.svg",
+  "docs/drawings/growth.svg",
+  "docs/deploy/sizing.md",
+];
 const inCheckout = (path: string): string => fileURLToPath(new URL(`../${path}`, import.meta.url));
 
 /** Returns the text of each of the pages for these results. */
-function generate(results: string): string[] {
+function generate(results: string, pages = PAGES): string[] {
   const output = mkdtempSync(join(tmpdir(), "benchmark-pages-"));
   try {
     mkdirSync(join(output, "bench"));
     writeFileSync(join(output, "bench/results.json"), results);
     execFileSync(process.execPath, [inCheckout("bench/run.ts"), "--pages", `--output=${output}`]);
-    return PAGES.map((page) => readFileSync(join(output, page), "utf8"));
+    return pages.map((page) => readFileSync(join(output, page), "utf8"));
   } finally {
     rmSync(output, { recursive: true });
   }
@@ -53,7 +59,7 @@ test(
     const run = { startedAt: "2026-01-01", commit: "", versions: {}, machine: {} };
     const server = { run, rounds: 3, seconds: 1, otherCores: 0, rows };
     const fleet = { ...server, rows: { "fleet-500-loss": loss } };
-    const [page] = generate(JSON.stringify({ server, fleet }));
+    const [page] = generate(JSON.stringify({ server, fleet }), [RESULTS_PAGE]);
     expect(page).toMatch(/^- 500 agents: from the loss .* Elections of Rollcall: 3\.$/m);
     expect(page).not.toContain("5,000 agents:");
     expect(page).toContain("**Only a trial: 3 of 5 rounds.**");

@@ -85,7 +85,7 @@ function previousSection(groups: readonly ComparedWorkload[]) {
   );
   if (rows.length === 0) return "";
   const text = markdownTable([["Workload", "Ratio to the earlier release"], ...rows]);
-  return `## Beside an earlier release\n\n[Method](#method) names its version.\n\n${text}\n\n`;
+  return `## Beside an earlier release\n\n[Method](#method) names its version for each workload.\n\n${text}\n\n`;
 }
 
 function summary(rows: readonly ComparedRow[]) {
@@ -187,6 +187,7 @@ ${groups.flatMap(problemsOf).join("")}
 - **Large machines.** An agent of Rollcall uses about one core, and Consul uses all. With many cores, Consul is probably ahead for small reads at one server.
   [Sizing](../docs/deploy/sizing.md) says how to use more cores.
 - **Real networks and disks.** All agents and the load generator share the cores and one disk, and use loopback. Only the workload \`wan\` has slow links.
+- **Small differences.** The machine is virtual, and its speed varies with the load of its host. If the range of a ratio includes 1, the rounds do not show which product is better.
 - **The service mesh, and new TLS connections.** In earlier measurements, Rollcall's built-in proxy and a TLS handshake with X25519 needed 1.4 to 1.9 times Consul's CPU time.
 
 ## Workloads

@@ -125,8 +125,8 @@ async function sendQueries(service: WatchedService, watcher: Watcher, load: Load
 
 const NO_ITEMS: readonly FeedItem[] = [];
 /**
- * By service and index: the instances that all its watchers share. No snapshot is restored, so an
- * index identifies them.
+ * The instances that all watchers of a service share, by the ID of the service and the Raft index.
+ * No snapshot is restored, so an index identifies them.
  */
 const feedStates = new Map<string, readonly FeedItem[] | undefined>();
 
@@ -146,7 +146,7 @@ async function followFeed(service: WatchedService, watcher: Watcher, load: Load)
       const event = feedEventOnce(from.bytes.subarray(from.offset), () =>
         feedEventCodec.read(from),
       );
-      const key = `${service.name} ${event.Index}`;
+      const key = `${service.id} ${event.Index}`;
       const next = recentValue(feedStates, key, () => applyFeedEvent(items, event));
       if (next === undefined) {
         feedStates.delete(key);

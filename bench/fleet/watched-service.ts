@@ -2,6 +2,7 @@
  * A service with its watchers. Compares their lists with the instances that the fleet has written.
  * A list is a map from ID to status.
  */
+import { randomUUID } from "node:crypto";
 import type { FleetAgent } from "./fleet-agent.ts";
 
 /** The status of each instance, by its ID. */
@@ -15,6 +16,8 @@ export interface Watcher {
 }
 
 export class WatchedService {
+  /** Tells this service from those with the same name in the clusters of the other products. */
+  readonly id = randomUUID();
   readonly name: string;
   /** The list that each watcher must end with. */
   expected: InstanceList = new Map();

@@ -275,6 +275,12 @@ test.each<[method: Method, value: object, enough: string, tooLittle: string]>([
   },
 );
 
+test("a caller that knows its ID may read a prepared query without a name", () => {
+  const answer = { value: { Queries: [ZERO_QUERY] }, meta: {} };
+  const filter = authorize("PreparedQuery.Get", "", {});
+  expect(filter?.(answer as never, new FilteredValues(testMemory()))).toMatchObject(answer);
+});
+
 test("writing a config entry needs access to its service, and to read where it redirects", () => {
   const entry = {
     Kind: "service-resolver",

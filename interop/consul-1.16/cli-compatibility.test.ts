@@ -19,7 +19,7 @@ import {
   TRANSCRIPTS,
   type Replayed,
 } from "./cli-runner.ts";
-import { PROGRAMS, run } from "../harness/index.ts";
+import { PROGRAMS, run, TEST_TIMEOUT_MS } from "../harness/index.ts";
 
 const CONSUL = PROGRAMS["consul-1.16"];
 const NAMES = TRANSCRIPTS.filter((name) => !name.startsWith("legacy-"));
@@ -83,7 +83,11 @@ test("Rollcall's commands with its agent differ only as listed", async () => {
   expect(CLI_DIFFERENCES.filter((entry) => !needed.has(entry))).toEqual([]);
 });
 
-describe("with Consul 1.16", { tags: ["consul-1_16"] }, () => {
+/** Each command of Consul starts a process, and the longest transcript has hundreds of commands. */
+const REPLAY_TIMEOUT_MS =
+  TEST_TIMEOUT_MS + 1000 * Math.max(...NAMES.map((name) => readTranscript(name).length));
+
+describe("with Consul 1.16", { tags: ["consul-1_16"], timeout: REPLAY_TIMEOUT_MS }, () => {
   /** Returns `command` and `command -flag` for all commands in the help of a group. */
   async function listHelp(words: readonly string[]): Promise<string[]> {
     const { stdout, stderr } = await run([CONSUL, ...words, "-help"]);

@@ -47,6 +47,11 @@ test("seed 663: the end of a permission reaches the owner after the last write",
   expect((await runRemoteWatchers(663)).violation).toBeUndefined();
 });
 
+// Known issue: "Other datacenters can miss a restore for five minutes".
+test.fails("seed 776754363672: a restore brings back a token while the link is cut", async () => {
+  expect((await runRemoteWatchers(776_754_363_672)).violation).toBeUndefined();
+});
+
 test("19 datacenters watch a service of the twentieth", { tags: ["long"] }, async () => {
   // A single run may have no restore, so the seeds continue until one has all kinds of faults.
   for (let seed = 1; seed <= 10; seed += 1) {

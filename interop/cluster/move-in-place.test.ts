@@ -16,6 +16,7 @@ import {
   eventually,
   PROGRAMS,
   tagsOf,
+  TEST_TIMEOUT_MS,
   type AgentProcess,
 } from "../harness/index.ts";
 import { readEveryList, RECORD_SETTINGS, writeEveryRecord, type Lists } from "./every-record.ts";
@@ -192,19 +193,27 @@ const SOURCES: readonly Source[] = (["SIGKILL", "SIGTERM"] as const).flatMap((si
   { consul: "consul-1.16", store: "wal", signal },
 ]);
 
+/** Three servers move there and back, and each move waits until the cluster is healthy again. */
+const MOVES_TIMEOUT_MS = TEST_TIMEOUT_MS + 6 * 30_000;
+
 for (const source of SOURCES) {
   const { consul, store, signal } = source;
   const isLegacy = consul === "consul-1.8";
   const tags = [...tagsOf(consul), ...(isLegacy && signal === "SIGTERM" ? ["long"] : [])];
   describe(`${consul} with ${store}, after ${signal}`, { tags }, () => {
     test("one server moves, and goes back", () => moveOneServer(source));
-    test("three servers move one at a time, and go back", { tags: isLegacy ? ["long"] : [] }, () =>
-      moveThreeServers(source),
+    test(
+      "three servers move one at a time, and go back",
+      { tags: isLegacy ? ["long"] : [], timeout: MOVES_TIMEOUT_MS },
+      () => moveThreeServers(source),
     );
     test("three servers move at once", { tags: ["long"] }, () => moveAllAtOnce(source));
   });
 }
 
-test("three servers that leave on SIGTERM move, and go back", { tags: ["consul-1_16"] }, () =>
-  moveThreeServers({ consul: "consul-1.16", store: "boltdb", signal: "SIGTERM", leaves: true }),
+test(
+  "three servers that leave on SIGTERM move, and go back",
+  { tags: ["consul-1_16"], timeout: MOVES_TIMEOUT_MS },
+  () =>
+    moveThreeServers({ consul: "consul-1.16", store: "boltdb", signal: "SIGTERM", leaves: true }),
 );

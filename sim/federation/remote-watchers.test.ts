@@ -47,8 +47,7 @@ test("seed 663: the end of a permission reaches the owner after the last write",
   expect((await runRemoteWatchers(663)).violation).toBeUndefined();
 });
 
-// Known issue: "Other datacenters can miss a restore for five minutes".
-test.fails("seed 776754363672: a restore brings back a token while the link is cut", async () => {
+test("seed 776754363672: a restore brings back a token while the link is cut", async () => {
   expect((await runRemoteWatchers(776_754_363_672)).violation).toBeUndefined();
 });
 

@@ -201,12 +201,12 @@ class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
   }
 
   start(first: Result<T>): void {
-    const { options, signal } = this.#request;
+    const { signal } = this.#request;
     if (signal?.aborted === true) {
       this.#reject(signal.reason);
       return;
     }
-    const { delayMs, grainMs } = timeoutOf(this.#context, options.MaxQueryTimeMs);
+    const { delayMs, grainMs } = timeoutOf(this.#context, this.#request);
     this.#timeout = this.#context.timeouts.add(this, delayMs, grainMs);
     signal?.addEventListener("abort", this);
     this.#wait(first);
@@ -310,12 +310,24 @@ const JITTER_FRACTION = 1 / 16;
 /** The step to which long timeouts are rounded, so that many queries share a timer. */
 const COARSE_GRAIN_MS = 1000;
 
-function timeoutOf(
-  { settings, platform }: EndpointContext,
-  requestedMs: number,
+/**
+ * The longest wait of a query that has missed a restore. It is not 0, because a client that keeps
+ * its highest index would then repeat its query without a pause.
+ */
+const MISSED_RESTORE_WAIT_MS = 1000;
+
+function timeoutOf<T extends object>(
+  { settings, platform, store }: EndpointContext,
+  { options: { MinQueryIndex, MaxQueryTimeMs }, firstIndex }: BlockingRequest<T>,
 ): { readonly delayMs: number; readonly grainMs: number } {
-  const baseMs = requestedMs === 0 ? settings.defaultQueryTimeMs : requestedMs;
-  const boundedMs = Math.min(baseMs, settings.maxQueryTimeMs);
+  // A restore ends only the queries that wait at that moment. A query that arrives later with an
+  // index of the discarded state would wait until the next write, and its caller, such as the
+  // replication of tokens, would keep the discarded records for minutes. So it gets a short wait.
+  const hasMissedRestore = firstIndex < MinQueryIndex && MinQueryIndex <= store.discardedIndex;
+  const maxMs = hasMissedRestore ? MISSED_RESTORE_WAIT_MS : Infinity;
+  const baseMs = MaxQueryTimeMs === 0 ? settings.defaultQueryTimeMs : MaxQueryTimeMs;
+  const boundedMs = Math.min(baseMs, settings.maxQueryTimeMs, maxMs);
+
   const rangeMs = boundedMs * JITTER_FRACTION;
   const grainMs = rangeMs > 2 * COARSE_GRAIN_MS ? COARSE_GRAIN_MS : 1;
   const jitterMs = platform.random.float() * Math.max(0, rangeMs - grainMs);

@@ -111,6 +111,7 @@ export class Store {
   #lastIndex = 0;
   readonly #observers = new Map<Observer, (error: unknown) => void>();
   #restoreCount = 0;
+  #discardedIndex = 0;
   #cacheMaxBytes: number;
 
   /**
@@ -155,6 +156,14 @@ export class Store {
   /** How often a snapshot has replaced the state. */
   get restoreCount(): number {
     return this.#restoreCount;
+  }
+
+  /**
+   * The highest index of a state that a restore has replaced with an older state. It is 0 until
+   * that happens. A follower that catches up with a snapshot discards nothing.
+   */
+  get discardedIndex(): number {
+    return this.#discardedIndex;
   }
 
   /**
@@ -321,6 +330,9 @@ export class Store {
   restore({ tables, lastIndex }: RestoredState): void {
     Object.assign(this.#tables, tables);
     this.#listed = listTables(tables);
+    if (lastIndex < this.#lastIndex) {
+      this.#discardedIndex = Math.max(this.#discardedIndex, this.#lastIndex);
+    }
     this.#lastIndex = lastIndex;
     this.#restoreCount += 1;
     for (const observer of this.#observers.keys()) observer.restored(lastIndex);

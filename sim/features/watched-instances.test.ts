@@ -54,8 +54,7 @@ test("seed 372: old events arrive at the end of a partition, just before a looku
   expect((await runWatchedInstances(372)).violation).toBeUndefined();
 });
 
-// Known issue: "A DNS answer can exceed a short `max_stale` after two faults in a row".
-test.fails("seed 944303675521: a paused agent reads old events of an isolated server", async () => {
+test("seed 944303675521: a paused agent reads old events of an isolated server", async () => {
   expect((await runWatchedInstances(944_303_675_521)).violation).toBeUndefined();
 });
 

@@ -1,5 +1,5 @@
 // The rules by which DNS lookups use feeds. The tests play the server.
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { testMemory } from "../../limits/testkit.ts";
 import { MsgpackReader } from "../../msgpack/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
@@ -19,7 +19,7 @@ const FIRST_EVENT = { IsResumption: true, HasAge: true, Added };
 function startAgent() {
   const { clock, scheduler } = simPlatform({ seed: 1 });
   const feeds: (CallOptions & { reply: () => void })[] = [];
-  const source = { silenceMs: 0, delayMaxMs: 0, probe: () => {} };
+  const source = { silenceMs: 0, delayMaxMs: 0, probe: vi.fn() };
   const servers = { current: { name: "s1", address: "s1:8300" } as RemoteServer, demote() {} };
   const subscribe = (_server: unknown, _method: string, _args: unknown, options: CallOptions) =>
     new Promise<void>((reply) => feeds.push({ ...options, reply }));
@@ -92,10 +92,23 @@ test("lookups do not subscribe at a server of Consul", async () => {
 });
 
 test("a feed answers only while it cannot be older than max_stale", async () => {
-  const { lookUp, source } = await startSubscribed();
+  const { clock, lookUp, source } = await startSubscribed();
+  await clock.run(5000);
   source.delayMaxMs = 2750;
   expect(await lookUp(1, { MaxStaleMs: 5000 })).toBe("feed");
   expect(await lookUp(1, { MaxStaleMs: 4999 })).toBe("server");
+});
+
+test("a lookup pings the server once half of the delay that max_stale allows has passed", async () => {
+  const { clock, lookUp, source } = await startSubscribed();
+  await clock.run(5000);
+  source.delayMaxMs = 1000;
+  await lookUp();
+  await lookUp(1, { MaxStaleMs: 4250 });
+  expect(source.probe).not.toHaveBeenCalled();
+
+  expect(await lookUp(1, { MaxStaleMs: 4249 })).toBe("feed");
+  expect(source.probe).toHaveBeenCalledOnce();
 });
 
 test("a feed does not answer while its server is outdated", async () => {

@@ -134,7 +134,7 @@ export class FeedLookups implements Disposable {
     // The reply of an outdated server makes the agent look for a better one.
     if (subscription.isOutdated) return undefined;
 
-    const isRecent = SERVER_DELAY_MS + subscription.delayMaxMs <= (query.MaxStaleMs ?? Infinity);
+    const isRecent = subscription.confirmDelay((query.MaxStaleMs ?? Infinity) - SERVER_DELAY_MS);
     const answer = isRecent ? subscription.answer(query, selectionKey) : undefined;
     // Only a server knows whether a service fails open. If no server responds, the empty result of
     // the feed would become NXDOMAIN, and resolvers would drop their addresses.

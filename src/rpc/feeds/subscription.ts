@@ -76,6 +76,7 @@ export class Subscription {
   usedAt = 0;
   readonly #options: SubscriptionOptions;
   readonly #client: string;
+  readonly #startedAt: number;
   readonly #onEnd: (end: End) => void;
   readonly #aborting = new AbortController();
   /**
@@ -102,6 +103,7 @@ export class Subscription {
     this.#options = options;
     this.server = server;
     this.#client = clientOfToken(token);
+    this.#startedAt = options.clock.now();
     this.#onEnd = onEnd;
   }
 
@@ -114,9 +116,17 @@ export class Subscription {
     return this.#currentAt < Infinity;
   }
 
-  /** The longest time by which the network can have delayed the next event. */
-  get delayMaxMs(): number {
-    return this.#source?.delayMaxMs ?? Infinity;
+  /**
+   * Returns whether all events that the server sent more than `delayMs` ago have arrived. After
+   * half of that time it pings the server, so that the result stays true for frequent callers.
+   */
+  confirmDelay(delayMs: number): boolean {
+    if (this.#source === undefined) return false;
+    // No event can have been on its way for longer than its subscription exists.
+    const ageMs = this.#options.clock.now() - this.#startedAt;
+    const delayMaxMs = Math.min(this.#source.delayMaxMs, ageMs);
+    if (delayMaxMs > delayMs / 2) this.#source.probe();
+    return delayMaxMs <= delayMs;
   }
 
   update(state: FeedState, event: FeedEvent, source: PushSource): void {

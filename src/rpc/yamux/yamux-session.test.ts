@@ -416,6 +416,30 @@ test.each([
   },
 );
 
+test("only the answer to a probe limits the delay of the peer's frames", async () => {
+  const { clock, frames, send, session } = startWithManualPeer("dialer");
+  const startedAt = clock.now();
+  await clock.run(1000);
+  const probedAt = clock.now();
+  session.probe();
+  await clock.run(500);
+  session.probe();
+  await clock.run(500);
+  expect(frames).toMatchObject([{ type: ping, flags: syn, length: 1 }]);
+
+  // The peer can have sent these frames long before it received the probe.
+  await send(windowUpdate, 0, 77, 0);
+  await send(ping, ack, 0, 0);
+  expect(session.delayMaxMs).toBe(clock.now() - startedAt);
+
+  await send(ping, ack, 0, 1);
+  await send(ping, ack, 0, 1);
+  expect(session.delayMaxMs).toBe(clock.now() - probedAt);
+  session.probe();
+  await clock.run(100);
+  expect(frames).toHaveLength(2);
+});
+
 const SIGN_OF_LIFE = 0xffff_0000;
 
 test.each([

@@ -48,8 +48,8 @@ const KEEPALIVE = {
   dialer: { silenceMs: 4000, timeoutMs: 6000 },
   acceptor: { silenceMs: 30_000, timeoutMs: 10_000 },
 } as const;
-/** The time after a cut of the network within which TCP delivers the bytes that have waited. */
-const BACKLOG_MS = 500;
+/** The ID of the pings of `probe`, which distinguishes their answers from those of other pings. */
+const PROBE_ID = 1;
 /**
  * The frame with which a side shows that it is alive: the answer to a ping that nobody sent. A peer
  * requests such frames with a ping whose ID is greater than this one, by the allowed silence in
@@ -115,8 +115,10 @@ export class YamuxSession implements Disposable {
   #receivedAt: number;
   /** When the last bytes arrived. Unlike for `#receivedAt`, they need not answer anything. */
   #readAt: number;
-  /** The start and the end of the last silence that was longer than `BACKLOG_MS`. */
-  #gap = { fromAt: 0, untilAt: -Infinity };
+  /** When `probe` sent its ping, until the peer answers that ping. */
+  #probedAt: number | undefined;
+  /** When the last answered ping of `probe` was sent, or else when the session began. */
+  #confirmedAt: number;
   /** The listeners of `probe`. */
   readonly #probes = new Set<() => void>();
   /**
@@ -161,7 +163,7 @@ export class YamuxSession implements Disposable {
       waitForRoom: (stream) => this.#output.waitForRoom(stream),
       remove: (stream) => this.#remove(stream),
     };
-    this.#receivedAt = this.#readAt = clock.now();
+    this.#receivedAt = this.#readAt = this.#confirmedAt = clock.now();
     this.#keepalive = clock.after(silenceMs, () => this.#checkSilence());
     connection.on("data", (chunk: Uint8Array) => this.#read(chunk));
     connection.on("end", () => this.#close(new RollcallError("net/dial", "EOF")));
@@ -186,12 +188,13 @@ export class YamuxSession implements Disposable {
   }
 
   /**
-   * How long ago the peer may have sent its last bytes. When a cut of the network ends, old bytes
-   * arrive first, so a silence still counts for a moment after its end.
+   * The longest time for which a frame of the peer can have been on its way. Received bytes do not
+   * limit that time, because old bytes arrive first after a cut of the network or a pause of this
+   * process. Only the answer to a ping follows all earlier frames, so this time grows until `probe`
+   * gets an answer.
    */
   get delayMaxMs(): number {
-    const now = this.#options.clock.now();
-    return now - (now < this.#gap.untilAt + BACKLOG_MS ? this.#gap.fromAt : this.#readAt);
+    return this.#options.clock.now() - this.#confirmedAt;
   }
 
   get streamCount(): number {
@@ -245,11 +248,19 @@ export class YamuxSession implements Disposable {
     this.#sender.send(YAMUX_TYPE.ping, YAMUX_FLAG.syn, 0, id);
   }
 
-  /** Sends a ping without a deadline, and calls `listener` after the next bytes of the peer. */
-  probe(listener: () => void): void {
+  /**
+   * Sends a ping without a deadline, unless the previous one is still unanswered. The answer lowers
+   * `delayMaxMs`.
+   *
+   * @param listener called after the next bytes of the peer
+   */
+  probe(listener?: () => void): void {
     if (this.#isClosed) return;
-    if (this.#probes.size === 0) this.#sender.send(YAMUX_TYPE.ping, YAMUX_FLAG.syn, 0, 0);
-    this.#probes.add(listener);
+    if (listener !== undefined) this.#probes.add(listener);
+    if (this.#probedAt !== undefined) return;
+
+    this.#probedAt = this.#options.clock.now();
+    this.#sender.send(YAMUX_TYPE.ping, YAMUX_FLAG.syn, 0, PROBE_ID);
   }
 
   [Symbol.dispose](): void {
@@ -292,7 +303,6 @@ export class YamuxSession implements Disposable {
     if (this.#isClosed) return;
     this.#receivedBytes = (this.#receivedBytes + chunk.length) >>> 0;
     const now = this.#options.clock.now();
-    if (now - this.#readAt > BACKLOG_MS) this.#gap = { fromAt: this.#readAt, untilAt: now };
     this.#readAt = now;
     try {
       this.#decoder.read(chunk, {
@@ -441,7 +451,13 @@ export class YamuxSession implements Disposable {
   }
 
   #onPing({ flags, length }: YamuxHeader): void {
-    if ((flags & YAMUX_FLAG.syn) === 0) return;
+    if ((flags & YAMUX_FLAG.syn) === 0) {
+      if (length !== PROBE_ID || this.#probedAt === undefined) return;
+      this.#confirmedAt = this.#probedAt;
+      this.#probedAt = undefined;
+      return;
+    }
+
     this.#sender.send(YAMUX_TYPE.ping, YAMUX_FLAG.ack, 0, length);
     const silenceMs = 1000 * (length - SIGN_OF_LIFE.length);
     if (silenceMs < KEEPALIVE.dialer.silenceMs || silenceMs === this.#peerSilenceMs) return;

@@ -194,6 +194,32 @@ test("resets a subscription if another server has other instances at the same in
   ]);
 });
 
+test.each([
+  ["request/forbidden", "Aborted"],
+  ["raft/no-leader", "No cluster leader"],
+] as const)("the error %s of another datacenter ends a subscription with %s", async (code, end) => {
+  const server = endpointsUnderTest();
+  const error = new RollcallError(code);
+  const remote = { isFailing: false };
+  const call: Delegate["call"] = (method, args, options) =>
+    remote.isFailing
+      ? Promise.reject(error)
+      : server.delegate.call(method, { ...args, Datacenter: "" }, options);
+  const { subscribe, register, run } = subscriptionsOf(server, { call });
+  const subscriber = subscribe({ Datacenter: "dc2" });
+  await run();
+
+  remote.isFailing = true;
+  register("a");
+  await run();
+  expect(subscriber.end).toContain(end);
+
+  // Another reset would make the agent subscribe again without a pause.
+  const next = subscribe({ Datacenter: "dc2" });
+  await run();
+  expect(next.end).toBe(error.message);
+});
+
 test("a rate limit refuses new subscribers, and only delays the events of others", async () => {
   const server = endpointsUnderTest();
   const limit = { isReached: false };

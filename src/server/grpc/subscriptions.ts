@@ -5,6 +5,7 @@
  * of the service with Rollcall's agents, as long as this server has one for its token.
  */
 import { runInPortions } from "../../collections/index.ts";
+import { RollcallError } from "../../errors/index.ts";
 import { GrpcError } from "../../grpc/index.ts";
 import { ANONYMOUS_SECRET, foldCase, requireLocalScope } from "../../model/index.ts";
 import { clientOfToken, SerialQueue, type Clock, type Scheduler } from "../../platform/index.ts";
@@ -62,12 +63,20 @@ export class Subscriptions implements StoreObserver {
     }
 
     const args = queryOf(request);
-    const query = async (MinQueryIndex: number, signal: AbortSignal): Promise<ServiceState> => {
+    const read = async (MinQueryIndex: number, signal: AbortSignal): Promise<ServiceState> => {
       const { value, meta } = await delegate.call(method, { ...args, MinQueryIndex }, { signal });
       return { instances: value.Nodes, index: meta.Index };
     };
+    // A token can be deleted during its subscription without a command in this store, for example
+    // in another datacenter. Consul's agents keep their instances after any error but a reset, and
+    // would still serve them to that token. So only the first query reports the refusal itself.
+    const query: typeof read = (index, signal) =>
+      read(index, signal).catch((error: unknown) => {
+        throw error instanceof RollcallError && error.code === "request/forbidden" ? RESET : error;
+      });
+
     // Each subscriber is authorized, and counts in the rate limit.
-    let state = await query(0, signal);
+    let state = await read(0, signal);
     signal.throwIfAborted();
     if (request.Index !== 0) call.send(newSnapshotToFollow());
 

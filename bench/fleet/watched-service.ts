@@ -16,7 +16,7 @@ export interface Watcher {
 }
 
 export class WatchedService {
-  /** Tells this service from those with the same name in the clusters of the other products. */
+  /** Distinguishes this service from those with the same name in the other products' clusters. */
   readonly id = randomUUID();
   readonly name: string;
   /** The list that each watcher must end with. */

@@ -119,10 +119,13 @@ export class Subscription {
   /**
    * Returns whether all events that the server sent more than `delayMs` ago have arrived. After
    * half of that time it pings the server, so that the result stays true for frequent callers.
+   *
+   * An event counts as sent once the connection has taken it. While it waits behind a large reply,
+   * the answer to a ping can overtake it.
    */
   confirmDelay(delayMs: number): boolean {
     if (this.#source === undefined) return false;
-    // No event can have been on its way for longer than its subscription exists.
+    // No event can have been in transit for longer than its subscription has existed.
     const ageMs = this.#options.clock.now() - this.#startedAt;
     const delayMaxMs = Math.min(this.#source.delayMaxMs, ageMs);
     if (delayMaxMs > delayMs / 2) this.#source.probe();

@@ -188,7 +188,7 @@ export class YamuxSession implements Disposable {
   }
 
   /**
-   * The longest time for which a frame of the peer can have been on its way. Received bytes do not
+   * The longest time for which a frame of the peer can have been in transit. Received bytes do not
    * limit that time, because old bytes arrive first after a cut of the network or a pause of this
    * process. Only the answer to a ping follows all earlier frames, so this time grows until `probe`
    * gets an answer.

@@ -311,8 +311,8 @@ const JITTER_FRACTION = 1 / 16;
 const COARSE_GRAIN_MS = 1000;
 
 /**
- * The longest wait of a query that has missed a restore. It is not 0, because a client that keeps
- * its highest index would then repeat its query without a pause.
+ * The longest wait of a query that has missed a restore. Without any wait, a client that keeps its
+ * highest index would repeat its query without a pause.
  */
 const MISSED_RESTORE_WAIT_MS = 1000;
 

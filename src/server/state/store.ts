@@ -159,8 +159,8 @@ export class Store {
   }
 
   /**
-   * The highest index of a state that a restore has replaced with an older state. It is 0 until
-   * that happens. A follower that catches up with a snapshot discards nothing.
+   * The highest index of a state that `restore` has replaced with an older state, or else 0. A
+   * follower that catches up with a snapshot discards nothing.
    */
   get discardedIndex(): number {
     return this.#discardedIndex;

@@ -5,7 +5,7 @@
  *
  * @module-tag consul-1_8
  */
-import { renameSync } from "node:fs";
+import { renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { send, TOKEN } from "../consul-1.16/move-workload.ts";
@@ -142,6 +142,8 @@ async function moveOneServer(source: Source): Promise<void> {
   await server.kill(source.signal);
   server.start({ implementation: source.consul });
   await eventually("Consul refuses Rollcall's log", async () => !server.isRunning, Boolean);
+  // The failed start can have emptied this file.
+  rmSync(join(server.dataDirectory, "server_metadata.json"), { force: true });
   moveFolder(server, "raft", "raft.rollcall");
   moveFolder(server, "raft.rollcall/consul-backup", "raft");
   server.start();

@@ -107,7 +107,9 @@ describe("a server with a new address", { tags: dockerTags("docker-26") }, () =>
 
       await using refused = await startConsul();
       expect(await refused.docker("wait")).toBe("1");
-      const move = "cd /consul/data; mv raft raft.rollcall; mv raft.rollcall/consul-backup raft";
+      // As docs/migrate/back-to-consul.md says: the failed start can have emptied the metadata.
+      const move = `cd /consul/data; rm -f server_metadata.json
+        mv raft raft.rollcall; mv raft.rollcall/consul-backup raft`;
       const shell = `${flagsAt(FIRST_ADDRESS)} --entrypoint sh`;
       await using debug = await Container.start(box, shell, `-ec '${move}'`);
       expect(await debug.docker("wait"), await debug.docker("logs")).toBe("0");

@@ -3,7 +3,7 @@
  * has the tests of formats and crashes.
  */
 import { closeSync, ftruncateSync, mkdirSync, openSync, readdirSync } from "node:fs";
-import { readFileSync, statSync, writeFileSync, writeSync } from "node:fs";
+import { readFileSync, rmSync, statSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import {
@@ -77,6 +77,8 @@ describe.each([
       for (const backend of implementation === "consul-1.16" ? [[], [WAL]] : [[]]) {
         server.start({ implementation, flags: [...FLAGS, ...backend] });
         expect(await outputAtExit(server)).toMatch(/Failed to start Raft: (invalid|file size)/);
+        // Consul can exit while it rewrites this file, and would refuse its next start for that.
+        rmSync(join(dataDirectory, "server_metadata.json"), { force: true });
       }
       expect(readFileSync(join(dataDirectory, "raft", "raft.db"))).toEqual(record);
     },

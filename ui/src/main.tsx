@@ -3,62 +3,74 @@ import { render } from "preact";
 import { useEffect } from "preact/hooks";
 import { effect } from "@preact/signals";
 import { observeVisibility } from "./browser.ts";
-import { catalog, loadDatacenters, startCatalog } from "./catalog.ts";
-import { observeCutCells } from "./column-widths.ts";
-import { connection, observeConnection } from "./connection.ts";
-import { keepDrafts } from "./drafts.ts";
-import { hrefOf, observeLocation, page } from "./location.ts";
-import { completeProviderLogin } from "./login.ts";
-import { LookupPage } from "./pages/lookup.tsx";
-import { NodesPage } from "./pages/nodes.tsx";
-import { ServicePage } from "./pages/service.tsx";
-import { ServicesPage } from "./pages/services.tsx";
-import { SettingsPage } from "./pages/settings.tsx";
-import { Frame } from "./parts/frame.tsx";
-import { lazy } from "./parts/lazy.tsx";
-import { Notice } from "./parts/states.tsx";
-import { OpenUndo } from "./parts/undo-button.tsx";
-import { applyPreferences } from "./preferences.ts";
-import { observeChanges } from "./recent-changes.ts";
-import type { Page } from "./routes.ts";
-import { observeKeys } from "./shortcuts.ts";
-import { shareToken } from "./token.ts";
+import { catalog, loadDatacenters, startCatalog } from "./api/catalog.ts";
+import { observeCutCells } from "./components/column-widths.ts";
+import { connection, observeConnection } from "./api/connection.ts";
+import { keepDrafts } from "./app/drafts.ts";
+import { hrefOf, observeLocation, page } from "./app/location.ts";
+import { completeProviderLogin } from "./login/login.ts";
+import { LookupPage } from "./services/lookup-page.tsx";
+import { NodesPage } from "./nodes/nodes-page.tsx";
+import { ServicePage } from "./services/service-page.tsx";
+import { ServicesPage } from "./services/services-page.tsx";
+import { SettingsPage } from "./app/preferences-page.tsx";
+import { Frame } from "./app/frame.tsx";
+import { lazy } from "./components/lazy.tsx";
+import { Notice } from "./components/states.tsx";
+import { OpenUndo } from "./changes/undo-button.tsx";
+import { applyPreferences } from "./app/preferences.ts";
+import { observeChanges } from "./changes/recent-changes.ts";
+import type { Page } from "./app/routes.ts";
+import { observeKeys } from "./app/shortcuts.ts";
+import { shareToken } from "./api/token.ts";
 import "./styles.css";
 
-const AccessPage = lazy("Access", async () => (await import("./pages/access.tsx")).AccessPage);
-const ChangesPage = lazy("Changes", async () => (await import("./pages/changes.tsx")).ChangesPage);
+const AccessPage = lazy(
+  "Access",
+  async () => (await import("./access/access-page.tsx")).AccessPage,
+);
+const ChangesPage = lazy(
+  "Changes",
+  async () => (await import("./changes/changes-page.tsx")).ChangesPage,
+);
 const IntentionsPage = lazy(
   "Intentions",
-  async () => (await import("./pages/intentions.tsx")).IntentionsPage,
+  async () => (await import("./mesh/intentions-page.tsx")).IntentionsPage,
 );
 const TroubleshootPage = lazy(
   "Troubleshooting",
-  async () => (await import("./pages/troubleshoot.tsx")).TroubleshootPage,
+  async () => (await import("./services/troubleshoot-page.tsx")).TroubleshootPage,
 );
 const ConfigEntriesPage = lazy(
   "Config entries",
-  async () => (await import("./pages/config-entries.tsx")).ConfigEntriesPage,
+  async () => (await import("./mesh/config-entries-page.tsx")).ConfigEntriesPage,
 );
 const ConfigEntryPage = lazy(
   "Config entry",
-  async () => (await import("./pages/config-entry.tsx")).ConfigEntryPage,
+  async () => (await import("./mesh/config-entry-page.tsx")).ConfigEntryPage,
 );
 const CreateKeyPage = lazy(
   "Create a key",
-  async () => (await import("./pages/create-key.tsx")).CreateKeyPage,
+  async () => (await import("./kv/create-key-page.tsx")).CreateKeyPage,
 );
-const KvPage = lazy("Keys", async () => (await import("./pages/kv.tsx")).KvPage);
-const NodePage = lazy("Node", async () => (await import("./pages/node.tsx")).NodePage);
+const KvPage = lazy("Keys", async () => (await import("./kv/kv-page.tsx")).KvPage);
+const NodePage = lazy("Node", async () => (await import("./nodes/node-page.tsx")).NodePage);
 const PeeringsPage = lazy(
   "Peerings",
-  async () => (await import("./pages/peerings.tsx")).PeeringsPage,
+  async () => (await import("./cluster/peerings-page.tsx")).PeeringsPage,
 );
-const ServersPage = lazy("Servers", async () => (await import("./pages/servers.tsx")).ServersPage);
+const ServersPage = lazy(
+  "Servers",
+  async () => (await import("./cluster/servers-page.tsx")).ServersPage,
+);
 const DatacentersPage = lazy(
   "Datacenters",
-  async () => (await import("./pages/datacenters.tsx")).DatacentersPage,
+  async () => (await import("./cluster/datacenters-page.tsx")).DatacentersPage,
 );
-const StatusPage = lazy("Status", async () => (await import("./pages/status.tsx")).StatusPage);
+const StatusPage = lazy(
+  "Status",
+  async () => (await import("./cluster/status-page.tsx")).StatusPage,
+);
 
 function App() {
   const current = page.value;
@@ -187,7 +199,7 @@ observeVisibility();
 observeKeys();
 observeCutCells();
 startCatalog();
-void import("./watch-status.ts").then(({ watchStatus }) => watchStatus());
+void import("./cluster/watch-status.ts").then(({ watchStatus }) => watchStatus());
 observeChanges();
 keepDrafts();
 effect(() => {

@@ -7,8 +7,8 @@ import { expect, test } from "vitest";
 import { systemRuntime } from "../../../client/src/runtime.ts";
 import { startTestAgent, type TestAgent } from "../../../src/agent/testkit.ts";
 import { SimRandom } from "../../../src/platform/sim/index.ts";
-import { readTopology } from "../../../ui/src/read-topology.ts";
-import { decisionText, type Edge } from "../../../ui/src/topology.ts";
+import { readTopology } from "../../../ui/src/mesh/read-topology.ts";
+import { decisionText, type Edge } from "../../../ui/src/mesh/topology.ts";
 import { IS_FULL_SIZE } from "../harness/index.ts";
 
 const MESHES_PER_POLICY = IS_FULL_SIZE ? 50 : 4;

@@ -1,0 +1,114 @@
+/**
+ * The client of the agent's API, and whether the agent and the leader respond. Without a leader all
+ * reads are stale reads, because others would block for seconds and then fail.
+ */
+import { ApiError, Client, NoAnswerError, type Consistency } from "@rollcall/client";
+import { batch, computed, signal } from "@preact/signals";
+import { agentSettings } from "./agent-settings.ts";
+import { isTabActive, pause, wallMs } from "../browser.ts";
+import { page } from "../app/location.ts";
+import { rejectToken, token } from "./token.ts";
+
+const HEARTBEAT_MS = 5000;
+const HEARTBEAT_LIMIT_MS = 4000;
+
+export const datacenter = computed(() => page.value.dc);
+
+/** Changes with the datacenter and the token, so that all queries start again. */
+export const client = computed(
+  () =>
+    new Client({
+      address: location.origin + agentSettings.apiPath,
+      datacenter: datacenter.value,
+      token: token.value,
+      attempts: 1,
+      isVisit: true,
+    }),
+);
+
+export type ConnectionState = "connected" | "no-leader" | "no-agent";
+export const connection = signal<ConnectionState>("connected");
+/** Time at which the last state began. */
+export const connectionSinceMs = signal(0);
+
+export const consistency = computed<Consistency>(() =>
+  connection.value === "no-leader" ? "stale" : "default",
+);
+/** Writes need a leader. Returns the reason why they are disabled, or "". */
+export const writeObstacle = computed(() =>
+  connection.value === "connected"
+    ? ""
+    : connection.value === "no-leader"
+      ? "There is no leader, so nothing can be written."
+      : "The agent does not respond.",
+);
+
+let checkNow = new AbortController();
+/** Called after a failed request, to find out the reason at once. */
+export const checkConnection = (): void => checkNow.abort();
+
+export async function observeConnection(): Promise<never> {
+  for (;;) {
+    if (isTabActive.value) setConnection(await connectionState());
+    checkNow = new AbortController();
+    await pause(HEARTBEAT_MS, checkNow.signal);
+    // At most one request a second, also if all queries fail.
+    await pause(HEARTBEAT_MS / 5, new AbortController().signal);
+  }
+}
+
+async function connectionState(): Promise<ConnectionState> {
+  try {
+    const leader = await client.peek().status.leader({ timeoutMs: HEARTBEAT_LIMIT_MS });
+    return leader === undefined ? "no-leader" : "connected";
+  } catch (error) {
+    if (error instanceof NoAnswerError) return (await agentResponds()) ? "connected" : "no-agent";
+    // For example an unknown datacenter. The page shows the error.
+    return /No cluster leader|No known Consul servers/.test((error as Error).message)
+      ? "no-leader"
+      : "connected";
+  }
+}
+
+/**
+ * Whether the agent responds although a request of this page got no response. That happens on the
+ * pages of another datacenter that has just failed.
+ */
+async function agentResponds(): Promise<boolean> {
+  if (datacenter.peek() === agentSettings.datacenter) return false;
+  const request = { dc: agentSettings.datacenter, timeoutMs: HEARTBEAT_LIMIT_MS };
+  return await client
+    .peek()
+    .call("GET /v1/status/leader", request)
+    .then(
+      () => true,
+      (error: unknown) => !(error instanceof NoAnswerError),
+    );
+}
+
+function setConnection(state: ConnectionState): void {
+  if (state === connection.peek()) return;
+  batch(() => {
+    connection.value = state;
+    connectionSinceMs.value = wallMs();
+  });
+}
+
+/**
+ * Handles errors that concern the whole UI. Returns whether the request can succeed later without a
+ * change by the user.
+ */
+export function isTemporary(error: unknown, usedToken: string): boolean {
+  if (error instanceof NoAnswerError) {
+    checkConnection();
+    return true;
+  }
+  if (!(error instanceof ApiError)) return false;
+  if (error.status === 403) {
+    // "token does not exist" is about the requested token, not about that of the request.
+    if (/(?<!does not exist: )ACL not found/.test(error.message)) rejectToken(usedToken);
+    return false;
+  }
+  if (error.status >= 500) checkConnection();
+  return error.status >= 500;
+}

@@ -1,0 +1,101 @@
+/**
+ * The ACL token of this tab. It is sent only in the header of API requests. A new tab receives it
+ * from an open one, and logging out reaches all tabs.
+ */
+import { signal } from "@preact/signals";
+import { readStorage, wallMs, writeStorage } from "../browser.ts";
+
+const KEY = "rollcall-token";
+const ISSUED_KEY = "rollcall-token-issued";
+const KEPT_FOR_MS = 12 * 60 * 60 * 1000;
+
+export interface Credential {
+  /** The secret ID; "" if the user is not logged in. */
+  readonly secret: string;
+  /** Set if the UI has created the token, by a login at an identity provider. */
+  readonly issued?: Readonly<{ accessorId: string; datacenter: string }> | undefined;
+}
+const NO_CREDENTIAL: Credential = { secret: "" };
+
+type Message =
+  | Readonly<{ kind: "request" }>
+  | Readonly<{ kind: "token"; credential: Credential }>
+  | Readonly<{ kind: "logout" }>;
+
+let current = tabCredential() ?? keptCredential() ?? NO_CREDENTIAL;
+export const currentCredential = (): Credential => current;
+
+export const token = signal(current.secret);
+/** The agent rejected the last token, and it was deleted. */
+export const wasRejected = signal(false);
+
+const tabs = typeof BroadcastChannel === "undefined" ? undefined : new BroadcastChannel(KEY);
+// oxlint-disable-next-line unicorn/require-post-message-target-origin -- only windows have one
+const send = (message: Message): void => tabs?.postMessage(message);
+
+/** Makes all tabs use a token. `isKept` also stores it for later tabs. */
+export function storeToken(credential: Credential, { isKept }: { readonly isKept: boolean }): void {
+  setCredential(credential);
+  const { secret, issued } = credential;
+  writeStorage(
+    "local",
+    KEY,
+    isKept ? JSON.stringify([wallMs() + KEPT_FOR_MS, secret, issued]) : "",
+  );
+  send({ kind: "token", credential });
+}
+
+/** Removes the token from all tabs, and from the storage of the browser. */
+export function discardToken(): void {
+  discardOwnCopy();
+  send({ kind: "logout" });
+}
+
+/** Deletes a token that the agent does not know any more. */
+export function rejectToken(rejected: string): void {
+  if (token.peek() !== rejected || rejected === "") return;
+  discardToken();
+  wasRejected.value = true;
+}
+
+export function shareToken(): void {
+  if (tabs === undefined) return;
+  tabs.addEventListener("message", ({ data }: MessageEvent<Message>) => {
+    if (data.kind === "logout") discardOwnCopy();
+    // A tab that was opened before an upgrade of the agent sends no credential.
+    else if (data.kind === "token") setCredential(data.credential ?? current);
+    else if (current.secret !== "") send({ kind: "token", credential: current });
+  });
+  if (current.secret === "") send({ kind: "request" });
+}
+
+function setCredential(credential: Credential): void {
+  const { secret, issued } = credential;
+  current = credential;
+  writeStorage("session", KEY, secret);
+  writeStorage("session", ISSUED_KEY, issued ? JSON.stringify(issued) : "");
+  if (secret !== "") wasRejected.value = false;
+  token.value = secret;
+}
+
+function discardOwnCopy(): void {
+  writeStorage("local", KEY, "");
+  setCredential(NO_CREDENTIAL);
+}
+
+function tabCredential(): Credential | undefined {
+  const [secret, issued] = [readStorage("session", KEY), readStorage("session", ISSUED_KEY)];
+  if (secret === "") return undefined;
+  return issued === ""
+    ? { secret }
+    : { secret, issued: JSON.parse(issued) as Credential["issued"] };
+}
+
+function keptCredential(): Credential | undefined {
+  const text = readStorage("local", KEY);
+  if (text === "") return undefined;
+  const [endMs, secret, issued] = JSON.parse(text) as [number, string, Credential["issued"]?];
+  if (wallMs() < endMs) return { secret, issued: issued ?? undefined };
+  writeStorage("local", KEY, "");
+  return undefined;
+}

@@ -1,0 +1,184 @@
+/**
+ * The pages and their paths, relative to `ui_content_path`. Paths of Consul's UI lead to the page
+ * with the same content. A page that does not exist leads to `missing`, with a note about what to
+ * use instead.
+ */
+import { ACCESS_KINDS, type AccessKind } from "../access/access.ts";
+
+export interface InstanceKey {
+  readonly node: string;
+  readonly id: string;
+}
+/** The page of a service shows its instances if it has no tab. */
+export type ServiceTab = "usage" | "timeline" | "topology" | "routing";
+export type Page =
+  | Readonly<{ name: "services"; dc: string }>
+  | Readonly<{
+      name: "service";
+      dc: string;
+      service: string;
+      instance?: InstanceKey;
+      tab?: ServiceTab;
+    }>
+  | Readonly<{ name: "lookup"; dc: string; service: string }>
+  /** `service` is the source; the query string has the destination. */
+  | Readonly<{ name: "troubleshoot"; dc: string; service: string }>
+  | Readonly<{ name: "nodes"; dc: string }>
+  | Readonly<{ name: "node"; dc: string; node: string }>
+  /** `path` is a folder if it is empty or ends with a slash. */
+  | Readonly<{ name: "kv"; dc: string; path: string }>
+  | Readonly<{ name: "create-key"; dc: string; folder: string }>
+  | Readonly<{ name: "changes"; dc: string }>
+  /** The intentions of one service, or all intentions if `service` is empty. */
+  | Readonly<{ name: "intentions"; dc: string; service: string }>
+  | Readonly<{ name: "access"; dc: string; section: AccessKind | "check" }>
+  /** `id` is empty for a new record. */
+  | Readonly<{ name: "access-record"; dc: string; kind: AccessKind; id: string }>
+  | Readonly<{ name: "config-entries"; dc: string }>
+  /** `entry` is empty for a new entry. */
+  | Readonly<{ name: "config-entry"; dc: string; kind: string; entry: string }>
+  /** The peering with `peer`, or all peerings if that is empty. */
+  | Readonly<{ name: "peerings"; dc: string; peer: string }>
+  | Readonly<{ name: "servers"; dc: string }>
+  | Readonly<{ name: "datacenters"; dc: string }>
+  | Readonly<{ name: "status"; dc: string }>
+  | Readonly<{ name: "settings"; dc: string }>
+  | Readonly<{ name: "missing"; dc: string; path: string; note: string }>;
+
+/** Our tab for each of Consul's. Those of its gateways are `upstreams` and `services`. */
+const SERVICE_TABS = new Map<string, ServiceTab>([
+  ["usage", "usage"],
+  ["timeline", "timeline"],
+  ["topology", "topology"],
+  ["upstreams", "topology"],
+  ["services", "topology"],
+  ["routing", "routing"],
+]);
+
+/** @param path without the content path and the query string; percent-encoded */
+export function pageOf(path: string, localDc: string): Page {
+  // Consul Enterprise begins paths with a partition and a namespace.
+  const segments = path
+    .replace(/^(?:[_~][^/]*\/)+/, "")
+    .split("/")
+    .map(decodeSegment);
+  const [dc = "", section = "", name = "", tab = "", ...rest] = segments;
+  if (dc === "") return { name: "services", dc: localDc };
+  if (dc === "setting") return { name: "settings", dc: localDc };
+  if (section === "" || (section === "services" && name === "")) return { name: "services", dc };
+  if (section === "services") {
+    if (tab === "lookup" || tab === "troubleshoot") return { name: tab, dc, service: name };
+    if (tab === "intentions") return { name: "intentions", dc, service: name };
+    if (tab === "instances" && rest.length >= 2) {
+      const [node = "", id = ""] = rest;
+      return { name: "service", dc, service: name, instance: { node, id } };
+    }
+    if (["", "instances", "tags"].includes(tab)) return { name: "service", dc, service: name };
+    const known = SERVICE_TABS.get(tab);
+    if (known !== undefined) return { name: "service", dc, service: name, tab: known };
+  }
+  if (section === "nodes") {
+    return name === "" ? { name: "nodes", dc } : { name: "node", dc, node: name };
+  }
+  if (section === "kv") return keyPage(dc, segments.slice(2).join("/"));
+  if (section === "acls") return accessPage(dc, name, tab, path);
+  if (section === "intentions") return { name: "intentions", dc, service: "" };
+  if (section === "changes") return { name: "changes", dc };
+  if (section === "config") {
+    if (name === "") return { name: "config-entries", dc };
+    return { name: "config-entry", dc, kind: name, entry: tab };
+  }
+  if (section === "peers") return { name: "peerings", dc, peer: name };
+  if (section === "overview") return { name: "servers", dc };
+  if (section === "datacenters" || section === "status") return { name: section, dc };
+  return { name: "missing", dc, path, note: "" };
+}
+
+function accessPage(dc: string, section: string, id: string, path: string): Page {
+  if (section === "" || section === "check") {
+    return { name: "access", dc, section: section === "" ? "tokens" : "check" };
+  }
+  if (!Object.hasOwn(ACCESS_KINDS, section)) {
+    const note = `Use the command rollcall acl ${section.replace(/s$/, "")}.`;
+    return { name: "missing", dc, path, note };
+  }
+  const kind = section as AccessKind;
+  if (id === "") return { name: "access", dc, section: kind };
+  return { name: "access-record", dc, kind, id: id === "create" ? "" : id };
+}
+
+/**
+ * Returns the page for a path below the KV store. Its last segment says what to do: `app/edit/edit`
+ * edits the key `app/edit`.
+ */
+function keyPage(dc: string, path: string): Page {
+  if (path === "create" || path.endsWith("/create")) {
+    return { name: "create-key", dc, folder: path.slice(0, -"create".length) };
+  }
+  return { name: "kv", dc, path: path.replace(/\/edit$/, "") };
+}
+
+export function pathOf(page: Page): string {
+  const dc = encodeURIComponent(page.dc);
+  switch (page.name) {
+    case "services":
+      return `${dc}/services`;
+    case "service": {
+      const path = `${dc}/services/${encodeURIComponent(page.service)}`;
+      const { instance, tab } = page;
+      if (tab !== undefined) return `${path}/${tab}`;
+      if (instance === undefined) return path;
+      return `${path}/instances/${encodeURIComponent(instance.node)}/${encodeURIComponent(instance.id)}`;
+    }
+    case "lookup":
+    case "troubleshoot":
+      return `${dc}/services/${encodeURIComponent(page.service)}/${page.name}`;
+    case "nodes":
+      return `${dc}/nodes`;
+    case "node":
+      return `${dc}/nodes/${encodeURIComponent(page.node)}`;
+    case "kv": {
+      const isFolder = page.path === "" || page.path.endsWith("/");
+      return `${dc}/kv/${encodeKey(page.path)}${isFolder ? "" : "/edit"}`;
+    }
+    case "create-key":
+      return `${dc}/kv/${encodeKey(page.folder)}create`;
+    case "access":
+      return `${dc}/acls/${page.section}`;
+    case "access-record":
+      return `${dc}/acls/${page.kind}/${encodeURIComponent(page.id || "create")}`;
+    case "changes":
+    case "datacenters":
+    case "status":
+      return `${dc}/${page.name}`;
+    case "intentions":
+      return page.service === ""
+        ? `${dc}/intentions`
+        : `${dc}/services/${encodeURIComponent(page.service)}/intentions`;
+    case "config-entries":
+      return `${dc}/config`;
+    case "config-entry":
+      return `${dc}/config/${encodeURIComponent(page.kind)}/${encodeURIComponent(page.entry)}`;
+    case "peerings":
+      return page.peer === "" ? `${dc}/peers` : `${dc}/peers/${encodeURIComponent(page.peer)}`;
+    case "servers":
+      return `${dc}/overview/server-status`;
+    case "settings":
+      return "setting";
+    case "missing":
+      return page.path;
+  }
+}
+
+/** Returns the same page in another datacenter. */
+export const inDatacenter = (page: Page, dc: string): Page => ({ ...page, dc });
+
+const encodeKey = (key: string): string => key.split("/").map(encodeURIComponent).join("/");
+
+function decodeSegment(segment: string): string {
+  try {
+    return decodeURIComponent(segment);
+  } catch {
+    return segment;
+  }
+}

@@ -1,0 +1,37 @@
+/**
+ * Opens the preview of an undo. The dialog belongs to the address, so that it outlasts the line of
+ * a live list.
+ */
+import { writeObstacle } from "../api/connection.ts";
+import { queryValue, setQueryValue } from "../app/location.ts";
+import { lazy } from "../components/lazy.tsx";
+
+/** @param index of the request in the history */
+export function UndoButton({
+  index,
+  subject,
+}: {
+  readonly index: number;
+  readonly subject: string;
+}) {
+  return (
+    <button
+      type="button"
+      aria-label={`Undo the change of ${subject}`}
+      disabled={writeObstacle.value !== ""}
+      title={writeObstacle.value}
+      onClick={() => setQueryValue("undo", String(index))}
+    >
+      Undo...
+    </button>
+  );
+}
+
+const UndoDialog = lazy("Undo", async () => (await import("./undo-dialog.tsx")).UndoDialog, {
+  isTab: true,
+});
+
+export function OpenUndo() {
+  const index = Number(queryValue("undo"));
+  return index > 0 ? <UndoDialog key={index} index={index} /> : null;
+}

@@ -1,0 +1,121 @@
+/**
+ * The preview of an undo, or the reason why it is refused. The client makes the plan and the
+ * writes.
+ */
+import type { UndoPlan } from "@rollcall/client";
+import { useState } from "preact/hooks";
+import { client } from "../api/connection.ts";
+import { textOf } from "../kv/kv-value.ts";
+import { reloadQueries, useLoaded } from "../api/live-query.ts";
+import { setQueryValue } from "../app/location.ts";
+import { preferences } from "../app/preferences.ts";
+import { Dialog, DialogHeading } from "../components/dialog.tsx";
+import { DiffView } from "../editor/diff-view.tsx";
+import { sayChanged } from "../components/messages.tsx";
+
+const [SHOWN_MAX, OPEN_MAX] = [20, 3];
+const close = (): void => setQueryValue("undo", "");
+
+export function UndoDialog({ index }: { readonly index: number }) {
+  const api = client.value;
+  const { value: plan, error } = useLoaded(() => api.history.planUndo(index), String(index));
+  const [state, setState] = useState<"ready" | "writing" | Error>("ready");
+  const steps = plan?.steps ?? [];
+  const object =
+    steps.length === 1 ? steps[0]?.name : `${steps.length.toLocaleString("en")} records`;
+
+  const undo = async (confirmed: UndoPlan): Promise<void> => {
+    setState("writing");
+    try {
+      await api.history.undo(confirmed);
+      sayChanged(`Undid the change of ${object}`);
+      close();
+    } catch (failure) {
+      setState(failure as Error);
+    }
+    reloadQueries();
+  };
+
+  const failure = state instanceof Error ? state : error;
+  const title =
+    error !== undefined
+      ? "This change cannot be undone"
+      : plan === undefined
+        ? "Preparing the preview"
+        : steps.length === 0
+          ? "This change is already undone"
+          : `Undo the change of ${object}?`;
+
+  return (
+    <Dialog title="Undo" class={steps.length > 0 ? "wide undo" : "undo"} onClose={close}>
+      <DialogHeading text={title} close={close} />
+      {steps.length > 0 && (
+        <div class="steps">
+          {steps.slice(0, SHOWN_MAX).map((step) => (
+            <Step key={step.name} step={step} isOpen={steps.length <= OPEN_MAX} />
+          ))}
+          {steps.length > SHOWN_MAX && (
+            <p>
+              And {(steps.length - SHOWN_MAX).toLocaleString("en")} more:{" "}
+              <code>rollcall undo {index}</code> lists all.
+            </p>
+          )}
+        </div>
+      )}
+      {failure !== undefined && (
+        <p role="alert" class="field-error">
+          {failure.message}
+        </p>
+      )}
+      {plan !== undefined && steps.length > 0 && (
+        <>
+          {["A later change is never overwritten.", ...plan.warnings].map((text) => (
+            <p key={text} class="detail">
+              {text}
+            </p>
+          ))}
+          <p class="actions">
+            <button
+              type="button"
+              class="primary"
+              disabled={state !== "ready"}
+              onClick={() => void undo(plan)}
+            >
+              Undo
+            </button>
+            <button type="button" onClick={close}>
+              Cancel
+            </button>
+          </p>
+        </>
+      )}
+    </Dialog>
+  );
+}
+
+function Step({
+  step,
+  isOpen,
+}: {
+  readonly step: UndoPlan["steps"][number];
+  readonly isOpen: boolean;
+}) {
+  const { kind, name, current, restored, currentFlags, restoredFlags } = step;
+  const [before, after] = [current, restored].map((bytes) =>
+    bytes === undefined ? "" : textOf(bytes),
+  );
+  const verb = restored === undefined ? "Delete" : current === undefined ? "Create" : "Change";
+  return (
+    <details open={isOpen && !preferences.value.hidesValues}>
+      <summary>
+        {verb} {kind === "acl" ? "ACL" : kind.replace("-", " ")} <b>{name}</b>
+        {currentFlags !== restoredFlags && `, flags ${currentFlags} → ${restoredFlags}`}
+      </summary>
+      {before === undefined || after === undefined ? (
+        <p class="detail">The value is binary.</p>
+      ) : (
+        <DiffView before={before} after={after} />
+      )}
+    </details>
+  );
+}

@@ -1,0 +1,332 @@
+/**
+ * The peerings with other clusters, and one peering with the services that it imports and exports.
+ */
+import type { Peering, ServiceSummary } from "@rollcall/client";
+import { useState } from "preact/hooks";
+import { agentSettings } from "../api/agent-settings.ts";
+import { parseTimeMs, wallMs } from "../browser.ts";
+import { columnWidths } from "../components/column-widths.ts";
+import { client } from "../api/connection.ts";
+import { polled, useLive } from "../api/live-query.ts";
+import { hrefOf, open } from "../app/location.ts";
+import { ConfirmButton } from "../components/confirm-button.tsx";
+import { Fields } from "../components/fields.tsx";
+import { countText, matchesFilter, TextFilter } from "../components/filters.tsx";
+import { LocalFirstStep } from "../components/first-step.tsx";
+import { MeshTabs } from "../mesh/mesh-tabs.tsx";
+import { sayChanged } from "../components/messages.tsx";
+import { PeeringButton } from "./peering-dialog.tsx";
+import { Rows } from "../components/rows.tsx";
+import { Failure, Loading, Notice, PartialNote } from "../components/states.tsx";
+import { StatusIcon } from "../components/status-icon.tsx";
+import { useAllowed } from "../api/permission.ts";
+import type { Page } from "../app/routes.ts";
+import { compareStatus, STATUS_WORDS, type Status } from "../../../src/status/index.ts";
+import { duration } from "../components/time.ts";
+
+const STATES: Readonly<Record<string, readonly [Status, meaning: string]>> = {
+  ACTIVE: ["passing", "The leaders of both clusters are connected."],
+  PENDING: ["none", "The peer has not connected yet. It needs the token of this cluster."],
+  ESTABLISHING: ["none", "This cluster is connecting to the peer."],
+  FAILING: [
+    "critical",
+    "There is no connection, so imported instances keep their last status. The log of the leader has the reason.",
+  ],
+  TERMINATED: ["warning", "The peer has deleted the peering. Delete it here too."],
+  DELETING: ["none", "The servers are deleting the imported services."],
+};
+const stateOf = ({ State }: Peering) => STATES[State] ?? (["none", ""] as const);
+const wordOf = ({ State }: Peering): string => (State in STATES ? State.toLowerCase() : "unknown");
+
+interface PeeringProps {
+  readonly dc: string;
+  readonly isWritable: boolean;
+  readonly reload: () => void;
+}
+
+export function PeeringsPage({
+  page: { dc, peer },
+}: {
+  readonly page: Extract<Page, { name: "peerings" }>;
+}) {
+  const [loads, setLoads] = useState(0);
+  // A change of the state does not end a blocking query.
+  const { value, error } = useLive(
+    `${dc} ${loads}`,
+    polled((options) => client.peek().call("GET /v1/peerings", options)),
+  );
+  const common = {
+    dc,
+    isWritable: useAllowed("peering", "", "write"),
+    reload: () => setLoads(loads + 1),
+  };
+
+  if (value === undefined) {
+    if (error === undefined) return <Loading title="Peerings" />;
+    return <Failure title="Peerings cannot be shown" error={error} needs="`peering:read`" />;
+  }
+  const peering = value?.find(({ Name }) => Name === peer);
+  // Consul's UI has its form at `create`.
+  if (peering === undefined && (peer === "" || peer === "create")) {
+    return <List {...common} peerings={value ?? []} />;
+  }
+
+  return (
+    <>
+      <nav class="crumbs" aria-label="Path">
+        <a href={hrefOf({ name: "peerings", dc, peer: "" })}>Peerings</a>
+      </nav>
+      {peering === undefined ? (
+        <Notice
+          title={`No peering "${peer}" in ${dc}`}
+          text="It was deleted, or the link is wrong."
+        />
+      ) : (
+        <Details {...common} peering={peering} />
+      )}
+    </>
+  );
+}
+
+function titleOf(peerings: readonly Peering[]): string {
+  const [only] = peerings;
+  if (only === undefined) return "No peerings yet";
+  if (peerings.length === 1) return `The only peering is ${wordOf(only)}`;
+  const count = peerings.filter(({ State }) => State !== "ACTIVE").length;
+  if (count === 0) return `All ${peerings.length} peerings are active`;
+  return `${count} of ${peerings.length} peerings ${count === 1 ? "is" : "are"} not active`;
+}
+
+function List({
+  dc,
+  isWritable,
+  reload,
+  peerings,
+}: PeeringProps & { readonly peerings: readonly Peering[] }) {
+  const shown = peerings
+    .filter(({ Name }) => matchesFilter(Name))
+    .toSorted((a, b) => compareStatus(stateOf(a)[0], stateOf(b)[0]));
+
+  return (
+    <>
+      <div class="heading">
+        <h1>{titleOf(peerings)}</h1>
+        {isWritable && <PeeringButton step="generate" onChanged={reload} />}
+        {isWritable && <PeeringButton step="establish" onChanged={reload} />}
+      </div>
+      <MeshTabs />
+      {peerings.length === 0 ? (
+        <FirstPeering />
+      ) : shown.length === 0 ? (
+        <p class="empty">None matches.</p>
+      ) : (
+        <Rows
+          label="Peerings"
+          columns={["", "Peer", "State", "Details"]}
+          items={shown}
+          keyOf={({ Name }) => Name}
+          stateOf={({ State }) => State}
+          class="mesh-list"
+          widths={columnWidths(peerings, { name: ({ Name }) => Name })}
+        >
+          {(peering) => {
+            const [status, meaning] = stateOf(peering);
+            const { ImportedServices, ExportedServices } = peering.StreamStatus;
+            return (
+              <>
+                <StatusIcon status={status} label="" />
+                <span role="cell" class="name">
+                  <a href={hrefOf({ name: "peerings", dc, peer: peering.Name })}>{peering.Name}</a>
+                </span>
+                <span role="cell">{wordOf(peering)}</span>
+                <span role="cell" class="reason">
+                  {status === "passing"
+                    ? `Services: ${ImportedServices?.length ?? 0} imported, ${ExportedServices?.length ?? 0} exported`
+                    : meaning}
+                </span>
+              </>
+            );
+          }}
+        </Rows>
+      )}
+    </>
+  );
+}
+
+function FirstPeering() {
+  return (
+    <LocalFirstStep
+      title="Connect another cluster"
+      text="A peering lets two clusters call chosen services of each other. Generate a token in one cluster, and establish the peering with that token in the other. This command generates the token."
+      command="peering generate-token"
+      words={["-name=other-cluster"]}
+      needs="peering:write"
+      guide="docs/datacenters/peering.md"
+    />
+  );
+}
+
+const agoText = (time: string | null): string =>
+  time ? `${duration(Math.max(0, wallMs() - parseTimeMs(time)))} ago` : "";
+
+function Details({
+  dc,
+  isWritable,
+  reload,
+  peering,
+}: PeeringProps & { readonly peering: Peering }) {
+  const { Name, Remote, StreamStatus, Meta } = peering;
+  const addresses = peering.PeerServerAddresses ?? [];
+  const isDialer = addresses.length > 0;
+
+  const remove = async (): Promise<void> => {
+    await client.peek().peering.delete(Name);
+    sayChanged(`Deleted the peering with ${Name}`);
+    open(hrefOf({ name: "peerings", dc, peer: "" }));
+    reload();
+  };
+
+  return (
+    <>
+      <div class="heading">
+        <h1>
+          The peering with {Name} is {wordOf(peering)}
+        </h1>
+        {isWritable && (
+          <PeeringButton
+            step={isDialer ? "establish" : "generate"}
+            existing={peering}
+            onChanged={reload}
+          />
+        )}
+        {isWritable && (
+          <ConfirmButton action="Delete" object={Name} asksName run={remove}>
+            <p>
+              Both clusters delete the services that they have imported from each other. This cannot
+              be undone.
+            </p>
+          </ConfirmButton>
+        )}
+      </div>
+      <p class="detail">{stateOf(peering)[1]}</p>
+      <div class="panel details-fields peering-facts">
+        <Fields
+          title="Connection"
+          fields={[
+            ["Direction", isDialer ? `${dc} dials ${Name}` : `${Name} dials ${dc}`],
+            ["Addresses", addresses.join(", ")],
+            ["Its datacenter", Remote.Datacenter],
+            ["Last heartbeat", agoText(StreamStatus.LastHeartbeat)],
+            ["Last received", agoText(StreamStatus.LastReceive)],
+            ["Last sent", agoText(StreamStatus.LastSend)],
+          ]}
+        />
+        <Fields title="Metadata" fields={Object.entries(Meta ?? {})} />
+      </div>
+      <div class="filters" role="search">
+        <TextFilter label="Filter the services" />
+      </div>
+      <Services dc={dc} peer={Name} direction="Imported" />
+      <Services dc={dc} peer={Name} direction="Exported" />
+      <p class="actions">
+        <a
+          class="button"
+          href={hrefOf({ name: "config-entry", dc, kind: "exported-services", entry: "default" })}
+        >
+          Change the exports
+        </a>
+      </p>
+    </>
+  );
+}
+
+const statusOf = (service: ServiceSummary): Status =>
+  service.ChecksCritical > 0
+    ? "critical"
+    : service.ChecksWarning > 0
+      ? "warning"
+      : service.ChecksPassing > 0
+        ? "passing"
+        : "none";
+
+interface ServicesProps {
+  readonly dc: string;
+  readonly peer: string;
+  readonly direction: "Imported" | "Exported";
+}
+
+function Services({ dc, peer, direction }: ServicesProps) {
+  const isImported = direction === "Imported";
+  const endpoint = isImported
+    ? "GET /v1/internal/ui/services"
+    : "GET /v1/internal/ui/exported-services";
+  const { value, error, isPartial } = useLive(
+    `${dc} ${peer}`,
+    polled((options) => client.peek().call(endpoint, { ...options, peer })),
+  );
+
+  const services = (value ?? []).filter(({ Kind }) => Kind !== "connect-proxy");
+  const shown = services.filter(({ Name }) => matchesFilter(Name));
+  const label = `${direction} services`;
+
+  return (
+    <section>
+      <h2>
+        {label} {value !== undefined && <small>{countText(shown, services)}</small>}
+      </h2>
+      <PartialNote isPartial={isPartial} />
+      {error !== undefined && <p class="finding">They cannot be listed: {error.message}</p>}
+      {value !== undefined && services.length === 0 && !isPartial && (
+        <p class="detail">
+          {isImported
+            ? `${peer} exports no instances to ${dc}.`
+            : `${dc} exports no services to ${peer}.`}
+        </p>
+      )}
+      {shown.length > 0 && (
+        <Rows
+          label={label}
+          columns={isImported ? ["", "Service", "Health", "DNS name"] : ["", "Service"]}
+          items={shown}
+          keyOf={({ Name }) => Name}
+          class="mesh-list"
+          widths={columnWidths(services, { name: ({ Name }) => Name })}
+        >
+          {(service) =>
+            isImported ? (
+              <ImportedCells service={service} peer={peer} />
+            ) : (
+              <span role="cell" class="name">
+                <a href={hrefOf({ name: "service", dc, service: service.Name })}>{service.Name}</a>
+              </span>
+            )
+          }
+        </Rows>
+      )}
+    </section>
+  );
+}
+
+function ImportedCells({
+  service,
+  peer,
+}: {
+  readonly service: ServiceSummary;
+  readonly peer: string;
+}) {
+  const { Name, InstanceCount } = service;
+  const status = statusOf(service);
+  return (
+    <>
+      <StatusIcon status={status} label="" />
+      <span role="cell" class="name">
+        {Name}
+      </span>
+      <span role="cell">{`${InstanceCount} ${InstanceCount === 1 ? "instance" : "instances"}, ${STATUS_WORDS[status]}`}</span>
+      <span
+        role="cell"
+        class="reason"
+      >{`${Name}.service.${peer}.peer.${agentSettings.dnsDomain}`}</span>
+    </>
+  );
+}

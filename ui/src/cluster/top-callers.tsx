@@ -1,0 +1,104 @@
+/**
+ * The section of the page Servers with the callers that cause the most load. Only two recordings
+ * run at a time, so it waits for a click.
+ */
+import type { Top, TopCounts } from "@rollcall/client";
+import { useState } from "preact/hooks";
+import { client } from "../api/connection.ts";
+import "./top-callers.css";
+
+const GROUPS = { source: "Source", token: "Token", method: "Method", subject: "Subject" };
+type Group = keyof typeof GROUPS;
+const COLUMNS = ["Calls", "Blocking", "Bytes", "Errors"] as const;
+
+export function TopCallers() {
+  const [by, setBy] = useState<Group>("source");
+  const [isBusy, setBusy] = useState(false);
+  const [result, setResult] = useState<{ by: Group; top?: Top; error?: Error }>();
+
+  const record = async (): Promise<void> => {
+    setBusy(true);
+    try {
+      setResult({ by, top: await client.peek().operator.top({ by }) });
+    } catch (error) {
+      setResult({ by, error: error as Error });
+    }
+    setBusy(false);
+  };
+
+  return (
+    <section class="top-callers">
+      <div class="heading">
+        <h2>Heaviest callers</h2>
+        <select
+          aria-label="Group callers by"
+          value={by}
+          onChange={({ currentTarget }) => setBy(currentTarget.value as Group)}
+        >
+          {Object.keys(GROUPS).map((group) => (
+            <option key={group} value={group}>{`By ${group}`}</option>
+          ))}
+        </select>
+        <button type="button" disabled={isBusy} onClick={() => void record()}>
+          {isBusy ? "Recording" : "Record for 5 seconds"}
+        </button>
+      </div>
+      {result === undefined && (
+        <p class="detail">If the servers are slow, record who calls them.</p>
+      )}
+      {result?.error && (
+        <p class="field-error" role="alert">
+          {result.error.message}
+        </p>
+      )}
+      {result?.top && <CallerTable by={result.by} top={result.top} />}
+    </section>
+  );
+}
+
+function CallerTable({ by, top }: { readonly by: Group; readonly top: Top }) {
+  const rate = (count: number): string => {
+    const perSecond = (1000 * count) / top.DurationMs;
+    return perSecond.toLocaleString("en-US", { maximumFractionDigits: perSecond < 100 ? 1 : 0 });
+  };
+
+  const row = (name: string, counts: TopCounts, description = "") => (
+    <tr key={name}>
+      <th scope="row">
+        {name} <span class="reason">{description}</span>
+      </th>
+      {COLUMNS.map((column) => (
+        <td key={column}>{rate(counts[column])}</td>
+      ))}
+    </tr>
+  );
+
+  return (
+    <>
+      <div class="panel">
+        <table aria-label="Heaviest callers">
+          <thead>
+            <tr>
+              <th scope="col">{GROUPS[by]}</th>
+              {COLUMNS.map((column) => (
+                <th key={column} scope="col">{`${column}/s`}</th>
+              ))}
+            </tr>
+          </thead>
+          <tbody>{top.Rows?.map((one) => row(one.Name, one, one.Description))}</tbody>
+          <tfoot>
+            {row("Total", top.Total)}
+            {top.BetweenServers.Calls > 0 && row("Between servers", top.BetweenServers)}
+          </tfoot>
+        </table>
+      </div>
+      <p class="detail">
+        {`Recorded on ${top.Agents?.join(", ")}.`}
+        {top.MaxMissedCalls > 0 && ` A row can lack up to ${rate(top.MaxMissedCalls)} calls/s.`}
+      </p>
+      {Object.entries(top.Missing ?? {}).map(([name, reason]) => (
+        <p key={name} class="finding">{`${name} is missing: ${reason}`}</p>
+      ))}
+    </>
+  );
+}

@@ -1,0 +1,174 @@
+/**
+ * What a page shows instead of its content: while it loads, and after an error, with the cause and
+ * the next step.
+ */
+import { ApiError, NoAnswerError } from "@rollcall/client";
+import type { ComponentChildren } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { after } from "../browser.ts";
+import { checkConnection, connection, datacenter } from "../api/connection.ts";
+import { agentSettings } from "../api/agent-settings.ts";
+import { hrefOf } from "../app/location.ts";
+import { token } from "../api/token.ts";
+import { isLoginOpen } from "../login/login-dialog.tsx";
+import { copy } from "./messages.tsx";
+
+/** A faster response replaces the page without a flash. */
+const OUTLINE_AFTER_MS = 150;
+
+/** Shows the outline of a page with its heading, once loading takes noticeably long. */
+export function Loading({ title }: { readonly title: string }) {
+  const [isShown, setShown] = useState(false);
+  useEffect(() => after(OUTLINE_AFTER_MS, () => setShown(true)), []);
+  if (!isShown) return null;
+  return (
+    <div aria-busy="true">
+      <h1>{title}</h1>
+      <p class="detail">Loading</p>
+      <div class="outline" aria-hidden="true">
+        <i />
+        <i />
+        <i />
+        <i />
+      </div>
+    </div>
+  );
+}
+
+export interface FailureProps {
+  readonly title: string;
+  readonly error: Error;
+  /** The permission that the page needs, such as `service:read` on `web`. */
+  readonly needs: string;
+}
+
+/**
+ * Shows why a page has no data. A page with older data shows that instead, with the banner of the
+ * frame.
+ */
+export function Failure({ title, error, needs }: FailureProps) {
+  const isRemote = datacenter.value !== agentSettings.datacenter;
+  const isLate = error instanceof NoAnswerError && isRemote && connection.value !== "no-agent";
+  if (error instanceof NoAnswerError && !isLate) {
+    return (
+      <Notice
+        title={title}
+        text={`The agent ${agentSettings.node} does not respond. This page tries again by itself.`}
+      >
+        <button type="button" onClick={checkConnection}>
+          Try now
+        </button>
+      </Notice>
+    );
+  }
+  if (error instanceof ApiError && error.status === 403) {
+    return <Denied title={title} needs={needs} />;
+  }
+  if (isLate || /No path to datacenter/.test(error.message)) {
+    return (
+      <Notice
+        title={`The datacenter ${datacenter.value} cannot be reached`}
+        text="It does not exist, or none of its servers responds."
+      >
+        <a class="button" href={hrefOf({ name: "services", dc: agentSettings.datacenter })}>
+          Open {agentSettings.datacenter}
+        </a>
+      </Notice>
+    );
+  }
+  return (
+    <Notice title={title} text={`The agent returned an error: ${error.message}`}>
+      <button type="button" onClick={() => location.reload()}>
+        Reload
+      </button>
+    </Notice>
+  );
+}
+
+/** Copies a text that a user can send to an administrator. */
+export function RequestButton({ needs }: Pick<FailureProps, "needs">) {
+  const request = `My token for Rollcall in ${datacenter.value} needs ${needs.replaceAll("`", "")}, for ${location.href}`;
+  return (
+    <button type="button" onClick={() => void copy(request, "Request")}>
+      Copy request for an administrator
+    </button>
+  );
+}
+
+function Denied({ title, needs }: Pick<FailureProps, "title" | "needs">) {
+  const isAnonymous = token.value === "";
+  return (
+    <Notice
+      title={title}
+      text={isAnonymous ? `Log in with a token that has ${needs}.` : `Your token needs ${needs}.`}
+    >
+      <button type="button" class="primary" onClick={() => (isLoginOpen.value = true)}>
+        {isAnonymous ? "Log in" : "Use another token"}
+      </button>
+      <RequestButton needs={needs} />
+    </Notice>
+  );
+}
+
+/**
+ * Explains an empty list under access control, where the agent leaves out what the token may not
+ * read, without saying so.
+ */
+export function NothingVisible({ title, needs }: Pick<FailureProps, "title" | "needs">) {
+  return (
+    <Notice
+      title={title}
+      text={
+        token.value === ""
+          ? `You are not logged in, and without a token you may not see all. Use one that has ${needs}.`
+          : `Either there are none, or your token lacks ${needs}.`
+      }
+    >
+      <button type="button" class="primary" onClick={() => (isLoginOpen.value = true)}>
+        {token.value === "" ? "Log in" : "Use another token"}
+      </button>
+    </Notice>
+  );
+}
+
+/** Shows a note below the heading of a list that the token may read only in part. */
+export function PartialNote({ isPartial }: { readonly isPartial: boolean }) {
+  return isPartial ? (
+    <p class="detail">Some entries are hidden, because your token may not read them.</p>
+  ) : null;
+}
+
+export interface NoticeProps {
+  readonly title: string;
+  readonly text: string;
+  readonly children?: ComponentChildren;
+}
+
+export function Notice({ title, text, children }: NoticeProps) {
+  return (
+    <section class="notice">
+      <h1>{title}</h1>
+      <p>{withCode(text)}</p>
+      <p class="actions">{children}</p>
+    </section>
+  );
+}
+
+/** Shows the parts of a text between backticks as code. */
+export const withCode = (text: string): ComponentChildren =>
+  text.split("`").map((part, at) => (at % 2 === 0 ? part : <code key={at}>{part}</code>));
+
+/**
+ * Shows a command with a button that copies it, such as the one that creates the first entry of an
+ * empty list.
+ */
+export function Command({ text }: { readonly text: string }) {
+  return (
+    <div class="command">
+      <code>{text}</code>
+      <button type="button" onClick={() => void copy(text, "Command")}>
+        Copy
+      </button>
+    </div>
+  );
+}

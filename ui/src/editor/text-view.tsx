@@ -1,0 +1,30 @@
+/** Shows the text of a key or a config entry, and loads its editor when that is first opened. */
+import { formatOf, jsonTokens } from "../kv/kv-value.ts";
+import { lazy } from "../components/lazy.tsx";
+
+export const LazyTextEditor = lazy(
+  "The editor",
+  async () => (await import("./text-editor.tsx")).TextEditor,
+  { isTab: true },
+);
+
+/** Numbers the lines, and colors JSON. */
+export function TextView({ text }: { readonly text: string }) {
+  const isJson = formatOf(text) === "JSON";
+  return (
+    <pre class="value" tabIndex={0}>
+      {text.split("\n").map((line, at) => (
+        <code key={at}>
+          {isJson
+            ? jsonTokens(line).map((token, i) => (
+                <span key={i} class={token.kind}>
+                  {token.text}
+                </span>
+              ))
+            : line}
+          {"\n"}
+        </code>
+      ))}
+    </pre>
+  );
+}

@@ -1,0 +1,86 @@
+/** Creates a key, or a folder if the name ends with a slash. */
+import { useState } from "preact/hooks";
+import { client, writeObstacle } from "../api/connection.ts";
+import { deleteKey, saveKey } from "./kv-changes.ts";
+import { syntaxOf } from "./kv-value.ts";
+import { hrefOf, open, queryValue } from "../app/location.ts";
+import { CodeEditor, syntaxWarning } from "../editor/code-editor.tsx";
+import { Dialog } from "../components/dialog.tsx";
+import { say, sayChanged } from "../components/messages.tsx";
+import { SaveButtons } from "../editor/text-editor.tsx";
+import type { Page } from "../app/routes.ts";
+
+export function CreateKeyPage({ page }: { readonly page: Extract<Page, { name: "create-key" }> }) {
+  const { dc, folder } = page;
+  const [key, setKey] = useState(folder + queryValue("name"));
+  const [value, setValue] = useState("");
+  const [warning, setWarning] = useState("");
+  const syntax = syntaxOf(key, value, "");
+
+  const create = async (): Promise<void> => {
+    setWarning("");
+    const api = client.peek();
+    try {
+      if (!(await saveKey(api, key, value, undefined))) {
+        say(`${key} exists already`, { isError: true });
+        return;
+      }
+      const created = await api.kv.get(key);
+      sayChanged(`Created ${key}`, created && (() => deleteKey(api, created)));
+      open(hrefOf({ name: "kv", dc, path: key }));
+    } catch (error) {
+      say(`Not created: ${(error as Error).message}`, { isError: true });
+    }
+  };
+
+  return (
+    <>
+      <nav class="crumbs" aria-label="Path">
+        <a href={hrefOf({ name: "kv", dc, path: folder })}>{folder.slice(0, -1) || "Key/Value"}</a>
+      </nav>
+      <h1>Create a key</h1>
+      <form
+        class="editor"
+        onSubmit={(event) => {
+          event.preventDefault();
+          const found = syntaxWarning(value, syntax);
+          if (found === "") void create();
+          else setWarning(found);
+        }}
+      >
+        <label>
+          Name, with its folders
+          <input
+            required
+            autofocus
+            autocomplete="off"
+            spellcheck={false}
+            value={key}
+            onInput={(event) => setKey(event.currentTarget.value)}
+          />
+        </label>
+        <div class="code-field">
+          <span aria-hidden="true">Value</span>
+          <CodeEditor text={value} syntax={syntax} onInput={setValue} />
+        </div>
+        <p class="actions">
+          <button
+            type="submit"
+            class="primary"
+            disabled={writeObstacle.value !== ""}
+            title={writeObstacle.value}
+          >
+            Create
+          </button>
+        </p>
+      </form>
+      {warning !== "" && (
+        <Dialog title={`Create ${key}`} onClose={() => setWarning("")}>
+          <h2>Create {key}?</h2>
+          <p class="warning syntax-fault">{warning}</p>
+          <SaveButtons isBroken save={() => void create()} cancel={() => setWarning("")} />
+        </Dialog>
+      )}
+    </>
+  );
+}

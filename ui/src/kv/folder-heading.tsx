@@ -1,0 +1,191 @@
+/**
+ * The heading of a folder of keys, with its actions: create a key, copy, move and delete the
+ * folder.
+ */
+import { useState } from "preact/hooks";
+import { asArguments, commandLine } from "../components/command-line.ts";
+import { client, writeObstacle } from "../api/connection.ts";
+import { copyFolder, createKeys, deleteKeys } from "./kv-changes.ts";
+import { useLive } from "../api/live-query.ts";
+import { hrefOf, open } from "../app/location.ts";
+import { useUsage } from "../usage/read-usage.ts";
+import { DEFAULT_PERIOD } from "../usage/usage.ts";
+import { NameField } from "../components/confirm-button.tsx";
+import { Dialog } from "../components/dialog.tsx";
+import { shownTarget } from "../components/first-step.tsx";
+import { say, sayChanged } from "../components/messages.tsx";
+import { Command } from "../components/states.tsx";
+import { RecentUsers } from "../usage/used-by.tsx";
+
+export function FolderHeading({
+  dc,
+  folder,
+  count,
+}: {
+  readonly dc: string;
+  readonly folder: string;
+  readonly count: number;
+}) {
+  const [opened, setOpened] = useState<"copy" | "delete" | undefined>(undefined);
+  const close = (): void => setOpened(undefined);
+  const action = { disabled: writeObstacle.value !== "", title: writeObstacle.value };
+  return (
+    <div class="heading">
+      <h1>{folder === "" ? `Keys in ${dc}` : folder}</h1>
+      <a class="button" href={hrefOf({ name: "create-key", dc, folder })}>
+        Create key
+      </a>
+      {folder !== "" && count > 0 && (
+        <>
+          <button type="button" {...action} onClick={() => setOpened("copy")}>
+            Copy or move...
+          </button>
+          <button type="button" {...action} onClick={() => setOpened("delete")}>
+            Delete folder...
+          </button>
+        </>
+      )}
+      {opened === "copy" && <CopyFolder dc={dc} folder={folder} close={close} />}
+      {opened === "delete" && <DeleteFolder folder={folder} close={close} />}
+    </div>
+  );
+}
+
+/**
+ * The largest number of keys that need no confirmation. For more, the user types the name of the
+ * folder.
+ */
+const UNCONFIRMED_MAX = 20;
+/** The values stay in this tab for Undo, up to this size. */
+const UNDO_MAX_BYTES = 10 * 1024 * 1024;
+
+function DeleteFolder({ folder, close }: { readonly folder: string; readonly close: () => void }) {
+  const [typed, setTyped] = useState("");
+  const api = client.value;
+  const { value: entries, error } = useLive(`delete ${folder}`, async (options) => {
+    // A plain list of all keys would count as a use of each of them, and a list with a separator
+    // does not. No key has this separator.
+    const request = { ...options, path: folder, keys: true, separator: "\u{10FFFF}" };
+    const answer = await api.call("GET /v1/kv/:key", request);
+    return { ...answer, value: (answer.value ?? []) as readonly string[] };
+  });
+  const record = { question: "key", name: folder } as const;
+  const usage = useUsage({ ...record, period: DEFAULT_PERIOD });
+  const count = entries?.length ?? 0;
+  const isLoaded = entries !== undefined && usage !== undefined;
+  const isConfirmed = isLoaded && (count <= UNCONFIRMED_MAX || typed === folder);
+
+  const remove = async (): Promise<void> => {
+    try {
+      const before = await api.kv.list(folder);
+      const sizeBytes = before.reduce((sum, { Value }) => sum + Value.length, 0);
+      if (sizeBytes > UNDO_MAX_BYTES) {
+        say(
+          `The folder has ${Math.round(sizeBytes / 1e6)} MB, too much for Undo. Export and delete it with the commands.`,
+          { isError: true },
+        );
+        return;
+      }
+      await api.kv.deleteTree(folder);
+      sayChanged(
+        `Deleted ${folder} with ${before.length === 1 ? "1 key" : `${before.length} keys`}`,
+        () => createKeys(api, before),
+      );
+      close();
+    } catch (failure) {
+      say((failure as Error).message, { isError: true });
+    }
+  };
+
+  const exportLine = commandLine("kv export", asArguments(folder), shownTarget());
+  const deleteLine = commandLine("kv delete", ["-recurse", ...asArguments(folder)], shownTarget());
+  return (
+    <Dialog title={`Delete ${folder}`} onClose={close}>
+      <h2>
+        Delete {folder} with {entries === undefined ? "its" : count} {count === 1 ? "key" : "keys"}?
+      </h2>
+      {error !== undefined && <p class="field-error">{error.message}</p>}
+      <RecentUsers {...record} usage={usage} />
+      {count > UNCONFIRMED_MAX && <NameField name={folder} typed={typed} setTyped={setTyped} />}
+      {/* Commands ignore a slash at the start, so they would delete other keys, or all keys. */}
+      {!folder.startsWith("/") && <Command text={`${exportLine} > backup.json && ${deleteLine}`} />}
+      <p class="actions">
+        <button type="button" class="danger" disabled={!isConfirmed} onClick={() => void remove()}>
+          Delete {count === 1 ? "1 key" : `${count} keys`}
+        </button>
+        <button type="button" onClick={close}>
+          Keep
+        </button>
+      </p>
+    </Dialog>
+  );
+}
+
+interface CopyFolderProps {
+  readonly dc: string;
+  readonly folder: string;
+  readonly close: () => void;
+}
+
+function CopyFolder({ dc, folder, close }: CopyFolderProps) {
+  const [typed, setTyped] = useState(folder);
+  const [isBusy, setBusy] = useState(false);
+  const target = typed === "" || typed.endsWith("/") ? typed : `${typed}/`;
+
+  const run = async (isMove: boolean): Promise<void> => {
+    const api = client.peek();
+    setBusy(true);
+    try {
+      const { copies, copied, keptCount } = await copyFolder(api, folder, target);
+      const removed = isMove ? await deleteKeys(api, copied) : [];
+      const count = copies.length === 1 ? "1 key" : `${copies.length} keys`;
+      const kept =
+        keptCount === 0
+          ? ""
+          : keptCount === 1
+            ? ". 1 exists there, and was kept"
+            : `. ${keptCount} exist there, and were kept`;
+      sayChanged(
+        `${isMove ? "Moved" : "Copied"} ${count} from ${folder} to ${target}${kept}`,
+        async () => {
+          await createKeys(api, removed);
+          await deleteKeys(api, copies);
+        },
+      );
+      close();
+      open(hrefOf({ name: "kv", dc, path: target }));
+    } catch (failure) {
+      say((failure as Error).message, { isError: true });
+      setBusy(false);
+    }
+  };
+
+  const isDisabled = isBusy || target === "" || target === folder;
+  return (
+    <Dialog title={`Copy or move ${folder}`} onClose={close}>
+      <h2>Copy or move {folder}</h2>
+      <label>
+        New folder
+        <input
+          autofocus
+          autocomplete="off"
+          spellcheck={false}
+          value={typed}
+          onInput={(event) => setTyped(event.currentTarget.value)}
+        />
+      </label>
+      <p>Keys that exist there are not replaced. Locks are not copied.</p>
+      <p class="actions">
+        <button type="button" class="primary" disabled={isDisabled} onClick={() => void run(false)}>
+          Copy
+        </button>
+        <button type="button" disabled={isDisabled} onClick={() => void run(true)}>
+          Move
+        </button>
+        <button type="button" onClick={close}>
+          Cancel
+        </button>
+      </p>
+    </Dialog>
+  );
+}

@@ -1,0 +1,218 @@
+/**
+ * Config entries: their kinds, their text without private keys, and writes that never overwrite
+ * another change.
+ */
+import type { Client, ConfigEntryInput, ConfigKind } from "@rollcall/client";
+import type { Version } from "../app/drafts.ts";
+
+interface KindInfo {
+  readonly purpose: string;
+  /** The fields of a new entry. */
+  readonly example: Readonly<Record<string, unknown>>;
+}
+
+const PARENTS = [{ Name: "edge" }];
+const WEB = [{ Name: "web" }];
+
+export const CONFIG_KINDS: Readonly<Record<ConfigKind, KindInfo>> = {
+  "proxy-defaults": {
+    purpose: "Settings of all proxies",
+    example: { Name: "global", Config: { protocol: "http" } },
+  },
+  mesh: {
+    purpose: "Settings of the whole mesh",
+    example: { TLS: { Incoming: { TLSMinVersion: "TLSv1_3" } } },
+  },
+  "service-defaults": {
+    purpose: "Protocol and limits of a service",
+    example: { Name: "web", Protocol: "http" },
+  },
+  "service-intentions": {
+    purpose: "Sources that may connect to a service",
+    example: { Name: "db", Sources: [{ Name: "web", Action: "allow" }] },
+  },
+  "service-router": {
+    purpose: "Routes by path, header or method",
+    example: {
+      Name: "web",
+      Routes: [{ Match: { HTTP: { PathPrefix: "/admin" } }, Destination: { Service: "admin" } }],
+    },
+  },
+  "service-splitter": {
+    purpose: "Shares of the requests to a service",
+    example: { Name: "web", Splits: [{ Weight: 90 }, { Weight: 10, Service: "web-next" }] },
+  },
+  "service-resolver": {
+    purpose: "Subsets, redirect and failover",
+    example: { Name: "web", Subsets: { v1: { Filter: "Service.Meta.version == v1" } } },
+  },
+  "exported-services": {
+    purpose: "Services that peers may use",
+    example: { Name: "default", Services: [{ Name: "web", Consumers: [{ Peer: "west" }] }] },
+  },
+  "ingress-gateway": {
+    purpose: "Listeners for traffic into the mesh",
+    example: { Name: "ingress", Listeners: [{ Port: 8080, Protocol: "http", Services: WEB }] },
+  },
+  "terminating-gateway": {
+    purpose: "Services outside the mesh",
+    example: { Name: "egress", Services: [{ Name: "billing" }] },
+  },
+  "api-gateway": {
+    purpose: "Listeners for routes",
+    example: { Name: "edge", Listeners: [{ Name: "http", Port: 8080, Protocol: "http" }] },
+  },
+  "http-route": {
+    purpose: "HTTP route of an API gateway",
+    example: { Name: "web", Parents: PARENTS, Rules: [{ Services: WEB }] },
+  },
+  "tcp-route": {
+    purpose: "TCP route of an API gateway",
+    example: { Name: "db", Parents: PARENTS, Services: [{ Name: "db" }] },
+  },
+  "inline-certificate": {
+    purpose: "Certificate and key of an API gateway",
+    example: { Name: "site", Certificate: "", PrivateKey: "" },
+  },
+  "file-system-certificate": {
+    purpose: "Certificate in files of an API gateway",
+    example: {
+      Name: "site",
+      Certificate: "/etc/tls/site.pem",
+      PrivateKey: "/etc/tls/site-key.pem",
+    },
+  },
+  "jwt-provider": {
+    purpose: "Issuer of JSON Web Tokens",
+    example: {
+      Name: "login",
+      Issuer: "https://login.example",
+      JSONWebKeySet: { Remote: { URI: "https://login.example/jwks.json" } },
+    },
+  },
+};
+
+export const isConfigKind = (kind: string): kind is ConfigKind => Object.hasOwn(CONFIG_KINDS, kind);
+
+const format = (fields: object): string => JSON.stringify(fields, undefined, 2);
+export const exampleOf = (Kind: ConfigKind): string =>
+  format({ Kind, ...CONFIG_KINDS[Kind].example });
+
+const PRIVATE_KEY =
+  /-----BEGIN [A-Z ]*PRIVATE KEY-----[^]*?(?:-----END [A-Z ]*PRIVATE KEY-----|$)/g;
+const HIDDEN_KEY = /\(hidden private key (\d+)\)/g;
+
+export const hideNewKeys = (text: string): string => text.replace(PRIVATE_KEY, "(new private key)");
+
+interface Condition {
+  readonly Status: string;
+  readonly Message: string;
+  readonly Type: string;
+}
+/** The fields that the servers set, and the name, which the kind `mesh` lacks. */
+interface StoredFields {
+  readonly Name?: string;
+  readonly ModifyIndex?: number;
+  readonly CreateIndex?: number;
+  readonly Hash?: unknown;
+  readonly Status?: { readonly Conditions?: readonly Condition[] | null };
+}
+
+export class StoredEntry implements Version {
+  readonly kind: ConfigKind;
+  readonly name: string;
+  readonly ModifyIndex: number;
+  /** The reasons why the servers do not use a gateway or a route. */
+  readonly problems: readonly string[];
+  /** The fields that users write, as JSON, with private keys. */
+  readonly fullText: string;
+
+  constructor(kind: ConfigKind, entry: object) {
+    const { ModifyIndex = 0, CreateIndex: _, Hash: __, Status, ...fields } = entry as StoredFields;
+    this.kind = kind;
+    this.name = fields.Name ?? kind;
+    this.ModifyIndex = ModifyIndex;
+    this.problems = (Status?.Conditions ?? [])
+      .filter(({ Type, Status: status }) => status === (Type === "Conflicted" ? "True" : "False"))
+      .map(({ Message }) => Message);
+    this.fullText = format({ Kind: kind, ...fields });
+  }
+
+  /** Returns the text with a placeholder for each private key. */
+  text(): string {
+    let count = 0;
+    return this.fullText.replace(PRIVATE_KEY, () => `(hidden private key ${++count})`);
+  }
+}
+
+export interface ParsedEntry {
+  readonly kind: ConfigKind;
+  readonly name: string;
+  readonly fields: ConfigEntryInput<ConfigKind>;
+}
+
+/**
+ * Parses an edited text, whose placeholders stand for the private keys of `base`.
+ *
+ * @throws {Error} if it is no entry, or another one than `base`
+ */
+export function parseEntry(text: string, base?: StoredEntry): ParsedEntry {
+  const keys = base?.fullText.match(PRIVATE_KEY) ?? [];
+  const fullText = text.replace(HIDDEN_KEY, (placeholder, number: string) => {
+    const key = keys[Number(number) - 1];
+    if (key === undefined) throw new Error(`Replace ${placeholder} by the key.`);
+    return key;
+  });
+  let fields: { Kind?: unknown; Name?: unknown } | null;
+  try {
+    fields = JSON.parse(fullText) as typeof fields;
+  } catch {
+    // The browser's error can lack the line, and can quote a private key.
+    throw new Error("This is not valid JSON. Correct the line that is marked above.");
+  }
+  const kind = String(fields?.Kind);
+  if (!isConfigKind(kind)) {
+    throw new Error(`"Kind" must be one of ${Object.keys(CONFIG_KINDS).join(", ")}.`);
+  }
+  const name = kind === "mesh" ? kind : kind === "proxy-defaults" ? "global" : fields?.Name;
+  if (typeof name !== "string" || name === "") throw new Error('The entry needs a "Name".');
+  if (base !== undefined && (kind !== base.kind || name !== base.name)) {
+    throw new Error('"Kind" and "Name" cannot be changed. Create another entry instead.');
+  }
+  return { kind, name, fields: fields as ParsedEntry["fields"] };
+}
+
+export async function readEntry(
+  api: Client,
+  { kind, name }: Pick<ParsedEntry, "kind" | "name">,
+): Promise<StoredEntry | undefined> {
+  const entry = await api.config.get(kind, name);
+  return entry && new StoredEntry(kind, entry);
+}
+
+/**
+ * Replaces the stored version `from` by `to`. Undefined stands for no entry.
+ *
+ * @returns a function that undoes it; undefined if `from` is no longer the stored version
+ */
+export async function replaceEntry(
+  api: Client,
+  from: StoredEntry | undefined,
+  to: ParsedEntry | undefined,
+): Promise<(() => Promise<void>) | undefined> {
+  const options = { cas: from?.ModifyIndex ?? 0 };
+  const isReplaced =
+    to === undefined
+      ? from === undefined || (await api.config.delete(from.kind, from.name, options))
+      : await api.config.set(to.fields, options);
+  if (!isReplaced) return undefined;
+  const written = to && (await readEntry(api, to));
+  return async () => {
+    // The servers write the status of gateways and routes, which changes their index.
+    const current = written && (await readEntry(api, written));
+    const isSame = current?.fullText === written?.fullText;
+    if (!isSame || !(await replaceEntry(api, current, from && parseEntry(from.fullText)))) {
+      throw new Error("the entry has changed since");
+    }
+  };
+}

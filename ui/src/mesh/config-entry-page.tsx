@@ -1,0 +1,228 @@
+/** A config entry as JSON, and its editor. The servers validate each write. */
+import { ApiError, type ConfigKind } from "@rollcall/client";
+import { useState } from "preact/hooks";
+import { commandLine } from "../components/command-line.ts";
+import {
+  CONFIG_KINDS,
+  exampleOf,
+  hideNewKeys,
+  isConfigKind,
+  parseEntry,
+  readEntry,
+  replaceEntry,
+  StoredEntry,
+} from "./config-entries.ts";
+import { client, writeObstacle } from "../api/connection.ts";
+import { draftOf, setDraft } from "../app/drafts.ts";
+import { useLive, type ReadOptions } from "../api/live-query.ts";
+import { hrefOf, open } from "../app/location.ts";
+import { ConfirmButton } from "../components/confirm-button.tsx";
+import { shownTarget } from "../components/first-step.tsx";
+import { copy, sayChanged } from "../components/messages.tsx";
+import { Failure, Loading, Notice, RequestButton } from "../components/states.tsx";
+import { LazyTextEditor, TextView } from "../editor/text-view.tsx";
+import { useAllowed } from "../api/permission.ts";
+import type { Page } from "../app/routes.ts";
+
+export function ConfigEntryPage({
+  page,
+}: {
+  readonly page: Extract<Page, { name: "config-entry" }>;
+}) {
+  const { dc, kind, entry } = page;
+  return (
+    <>
+      <nav class="crumbs" aria-label="Path">
+        <a href={hrefOf({ name: "config-entries", dc })}>Config entries</a>
+        {entry !== "" && (
+          <a href={hrefOf({ name: "config-entries", dc }, { filter: kind })}>{kind}</a>
+        )}
+      </nav>
+      {!isConfigKind(kind) ? (
+        <Notice title="There is no such kind" text={`No config entry has the kind \`${kind}\`.`} />
+      ) : entry === "" ? (
+        <NewEntry dc={dc} kind={kind} />
+      ) : (
+        <Entry dc={dc} kind={kind} name={entry} />
+      )}
+    </>
+  );
+}
+
+interface EntryProps {
+  readonly dc: string;
+  readonly kind: ConfigKind;
+  readonly name: string;
+}
+
+function NewEntry({ dc, kind }: Omit<EntryProps, "name">) {
+  const id = `config ${dc} ${kind}`;
+
+  const create = async (text: string): Promise<boolean> => {
+    const api = client.peek();
+    const entry = parseEntry(text);
+    const path = `${entry.kind}/${entry.name}`;
+    // The servers accept an equal entry with any index, and Undo would delete it.
+    const undo = !(await readEntry(api, entry)) && (await replaceEntry(api, undefined, entry));
+    if (!undo) throw new Error(`${path} exists already.`);
+    setDraft(id, undefined);
+    sayChanged(`Created ${path}`, undo);
+    open(hrefOf({ name: "config-entry", dc, kind: entry.kind, entry: entry.name }));
+    return true;
+  };
+  const select = (selected: string): void =>
+    open(hrefOf({ name: "config-entry", dc, kind: selected, entry: "" }));
+
+  return (
+    <>
+      <h1>Create a config entry</h1>
+      <div class="editor">
+        <label>
+          Kind
+          <select onChange={(event) => select(event.currentTarget.value)}>
+            {Object.keys(CONFIG_KINDS).map((each) => (
+              <option key={each} selected={each === kind}>
+                {each}
+              </option>
+            ))}
+          </select>
+        </label>
+        <p class="detail">{CONFIG_KINDS[kind].purpose}. Change this example:</p>
+      </div>
+      <LazyTextEditor
+        id={id}
+        noun="entry"
+        name="the new entry"
+        draft={draftOf(id) ?? { text: exampleOf(kind), base: undefined }}
+        current={undefined}
+        write={create}
+        conceal={hideNewKeys}
+      />
+    </>
+  );
+}
+
+async function watchEntry(kind: ConfigKind, name: string, options: ReadOptions) {
+  try {
+    const request = { ...options, path: `${kind}/${name}` };
+    const answer = await client.peek().call("GET /v1/config/:kindAndName", request);
+    return { ...answer, value: { entry: new StoredEntry(kind, answer.value as object) } };
+  } catch (error) {
+    if (!(error instanceof ApiError) || error.status !== 404) throw error;
+    return { value: { entry: undefined }, index: "", text: "", isPartial: false };
+  }
+}
+
+/** Returns the resource and the name of the rule that decides. */
+function ruleOf({ kind, name }: EntryProps, access: "read" | "write"): readonly [string, string] {
+  if (kind === "service-intentions") return ["intention", name];
+  const isOfService =
+    kind.startsWith("service-") || (access === "read" && kind.endsWith("-gateway"));
+  return isOfService ? ["service", name] : ["mesh", ""];
+}
+
+function needsOf(props: EntryProps, access: "read" | "write"): string {
+  const [resource, name] = ruleOf(props, access);
+  return `\`${resource}:${access}\`${name === "" ? "" : ` on \`${name}\``}`;
+}
+
+function Entry(props: EntryProps) {
+  const { dc, kind, name } = props;
+  const path = `${kind}/${name}`;
+  const id = `config ${dc} ${path}`;
+  const { value, error } = useLive<{ entry: StoredEntry | undefined }>(id, (options) =>
+    watchEntry(kind, name, options),
+  );
+  const isWritable = useAllowed(...ruleOf(props, "write"), "write");
+  const [showsKeys, setShowsKeys] = useState(false);
+
+  if (value === undefined) {
+    if (error === undefined) return <Loading title={name} />;
+    return (
+      <Failure title={`${path} cannot be shown`} error={error} needs={needsOf(props, "read")} />
+    );
+  }
+  const { entry } = value;
+  const draft = draftOf(id);
+  if (entry === undefined && draft === undefined) {
+    return (
+      <Notice title={`${path} does not exist`} text="It was deleted, or never created.">
+        <a class="button" href={hrefOf({ name: "config-entry", dc, kind, entry: "" })}>
+          Create an entry of this kind
+        </a>
+      </Notice>
+    );
+  }
+
+  const write = async (text: string): Promise<boolean> => {
+    const undo = await replaceEntry(client.peek(), entry, parseEntry(text, entry));
+    if (undo === undefined) return false;
+    setDraft(id, undefined);
+    sayChanged(`Saved ${path}`, undo);
+    return true;
+  };
+  const remove = async (): Promise<void> => {
+    const undo = await replaceEntry(client.peek(), entry, undefined);
+    if (undo === undefined) throw new Error("somebody else has changed this entry");
+    sayChanged(`Deleted ${path}`, undo);
+    open(hrefOf({ name: "config-entries", dc }));
+  };
+
+  const command = commandLine("config read", [`-kind=${kind}`, `-name=${name}`], shownTarget());
+  const isShown = entry !== undefined && draft === undefined;
+  return (
+    <>
+      <div class="heading">
+        <h1>{name}</h1>
+        {isShown && isWritable && (
+          <button
+            type="button"
+            class="primary"
+            data-key="e"
+            disabled={writeObstacle.value !== ""}
+            title={writeObstacle.value}
+            onClick={() => setDraft(id, { text: entry.text(), base: entry })}
+          >
+            Edit <kbd>e</kbd>
+          </button>
+        )}
+        {isShown && entry.text() !== entry.fullText && (
+          <button type="button" onClick={() => setShowsKeys(!showsKeys)}>
+            {showsKeys ? "Hide" : "Show"} the private key
+          </button>
+        )}
+        <button type="button" onClick={() => void copy(command, "Command")}>
+          Copy command
+        </button>
+        {isShown && isWritable && (
+          <ConfirmButton action="Delete" object={path} run={remove}>
+            <p>Proxies and gateways apply the change at once.</p>
+          </ConfirmButton>
+        )}
+        {!isWritable && <RequestButton needs={needsOf(props, "write")} />}
+      </div>
+      <p class="detail">
+        {CONFIG_KINDS[kind].purpose}.{entry && ` Index ${entry.ModifyIndex.toLocaleString("en")}.`}
+        {!isWritable &&
+          ` To change it, your token needs ${needsOf(props, "write").replaceAll("`", "")}.`}
+      </p>
+      {[...new Set(entry?.problems)].map((problem) => (
+        <p key={problem} class="finding">
+          {problem}
+        </p>
+      ))}
+      {isShown && <TextView text={showsKeys ? entry.fullText : entry.text()} />}
+      {draft !== undefined && (
+        <LazyTextEditor
+          id={id}
+          noun="entry"
+          name={path}
+          draft={draft}
+          current={entry}
+          write={write}
+          conceal={hideNewKeys}
+        />
+      )}
+    </>
+  );
+}

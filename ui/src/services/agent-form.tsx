@@ -1,0 +1,151 @@
+/**
+ * Forms for changes that the agent of a node makes: they wait until it has confirmed, or show the
+ * command to run there.
+ */
+import { ApiError } from "@rollcall/client";
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+import { endMaintenance, startMaintenance, type AgentTarget } from "./agent-changes.ts";
+import { writeObstacle } from "../api/connection.ts";
+import { isMaintenanceCheck } from "../../../src/status/index.ts";
+import { sayChanged } from "../components/messages.tsx";
+import { Command } from "../components/states.tsx";
+
+export interface AgentFormProps {
+  readonly node: string;
+  readonly title: string;
+  readonly button: string;
+  readonly style: "primary" | "danger";
+  /** Does the same on the machine of the agent. */
+  readonly command: string;
+  readonly run: () => Promise<void>;
+  readonly children: ComponentChildren;
+}
+
+export function AgentForm(props: AgentFormProps) {
+  const { node, title, button, style, command, run, children } = props;
+  const [state, setState] = useState<"ready" | "waiting" | Error>("ready");
+  const isWaiting = state === "waiting";
+  const submit = async (): Promise<void> => {
+    setState("waiting");
+    try {
+      await run();
+    } catch (error) {
+      setState(error as Error);
+    }
+  };
+  return (
+    <form
+      class="agent-form"
+      onSubmit={(event) => {
+        event.preventDefault();
+        if (!isWaiting) void submit();
+      }}
+    >
+      <h3>{title}</h3>
+      {children}
+      <button
+        type="submit"
+        class={style}
+        disabled={isWaiting || writeObstacle.value !== ""}
+        title={writeObstacle.value}
+      >
+        {isWaiting ? `Waiting for the agent on ${node}` : button}
+      </button>
+      {state instanceof Error && <AgentFailure node={node} error={state} command={command} />}
+    </form>
+  );
+}
+
+function AgentFailure({
+  node,
+  error,
+  command,
+}: Pick<AgentFormProps, "node" | "command"> & { readonly error: Error }) {
+  const isDenied = error instanceof ApiError && error.status === 403;
+  return (
+    <div role="alert">
+      <p class="field-error">{error.message.replace(/^(rpc error making call: )+/, "")}.</p>
+      {!isDenied && (
+        <>
+          <p>To do it there, run on {node}:</p>
+          <Command text={command} />
+        </>
+      )}
+    </div>
+  );
+}
+
+export interface MaintenanceProps {
+  readonly target: AgentTarget;
+  /** All checks of the node. */
+  readonly checks: readonly {
+    readonly CheckID: string;
+    readonly ServiceID: string;
+    readonly Notes: string;
+  }[];
+  readonly close: () => void;
+}
+
+/** Starts or ends the maintenance mode of an instance or a node. */
+export function Maintenance({ target, checks, close }: MaintenanceProps) {
+  const { node, serviceId } = target;
+  const [reason, setReason] = useState("");
+  const name = serviceId === "" ? node : serviceId;
+  const option = serviceId === "" ? "" : ` -service=${quote(serviceId)}`;
+  const active = checks.find((one) => isMaintenanceCheck(one) && one.ServiceID === serviceId);
+
+  if (active !== undefined) {
+    const end = async (): Promise<void> => {
+      await endMaintenance(target);
+      sayChanged(`Ended maintenance of ${name}`, () => startMaintenance(active.Notes)(target));
+      close();
+    };
+    return (
+      <AgentForm
+        node={node}
+        title="Maintenance mode is on"
+        button="End maintenance"
+        style="primary"
+        command={`rollcall maint -disable${option}`}
+        run={end}
+      >
+        <p>{active.Notes}</p>
+      </AgentForm>
+    );
+  }
+
+  const start = async (): Promise<void> => {
+    await startMaintenance(reason)(target);
+    sayChanged(`Started maintenance of ${name}`, () => endMaintenance(target));
+    close();
+  };
+  return (
+    <AgentForm
+      node={node}
+      title="Maintenance mode"
+      button="Start maintenance"
+      style="primary"
+      command={`rollcall maint -enable${option} -reason=${quote(reason)}`}
+      run={start}
+    >
+      <p>
+        Clients no longer get {serviceId === "" ? `the instances on ${node}` : "this instance"}{" "}
+        until you end it.
+      </p>
+      <label>
+        Reason
+        <input
+          required
+          autofocus
+          value={reason}
+          onInput={(event) => setReason(event.currentTarget.value)}
+        />
+      </label>
+    </AgentForm>
+  );
+}
+
+/** Quotes an argument for a shell. */
+export const quote = (text: string): string =>
+  /^[\w.:/-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;

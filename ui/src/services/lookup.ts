@@ -1,0 +1,152 @@
+/**
+ * Why clients do not find an instance: the result of `/v1/health/service/:name?explain` in
+ * sentences.
+ */
+import type { CheckServiceNode, ExplainedInstances } from "@rollcall/client";
+import { agentSettings } from "../api/agent-settings.ts";
+import { instanceKey, instanceOf, type Instance } from "../../../src/status/index.ts";
+import { shellWord } from "../components/command-line.ts";
+
+/** How a client asks: over HTTP, over HTTP with `?passing`, or over DNS. */
+export const ASK_AS = { http: "HTTP", passing: "HTTP, passing only", dns: "DNS" } as const;
+export type AskAs = keyof typeof ASK_AS;
+
+export interface LookupRequest {
+  readonly service: string;
+  readonly as: AskAs;
+  readonly tag: string;
+  readonly near: string;
+  readonly dc: string;
+}
+
+/**
+ * Why a lookup excludes an instance, as src/rpc/methods/health.ts reports it. Instances with the
+ * reason `registration` are not in the catalog.
+ */
+type Reason =
+  | Readonly<{ Kind: "check"; CheckID: string; Status: string; Output: string }>
+  | Readonly<{ Kind: "maintenance"; CheckID: string; Notes: string }>
+  | Readonly<{ Kind: "filter"; Filter: string }>
+  | Readonly<{ Kind: "tag"; Tag: string }>
+  | Readonly<{ Kind: "node-meta"; Key: string; Value: string }>
+  | Readonly<{ Kind: "truncation"; Limit: string }>
+  | Readonly<{ Kind: "dns-token"; Error: string }>;
+
+export interface Excluded {
+  readonly instance: Instance;
+  readonly reasons: readonly string[];
+}
+export interface LookupResult {
+  readonly returned: readonly Instance[];
+  readonly excluded: readonly Excluded[];
+}
+
+/**
+ * Combines the explanation of a lookup with the details of the instances.
+ *
+ * @param all the instances without any restriction: the explanation has no address of those that it
+ *   excludes
+ */
+export function lookupResult(
+  explained: ExplainedInstances,
+  all: readonly CheckServiceNode[],
+): LookupResult {
+  const known = new Map(all.map(instanceOf).map((instance) => [instance.key, instance]));
+  const excluded = (explained.Excluded ?? []).flatMap(({ Node, ServiceID, Reasons }) => {
+    const instance = known.get(instanceKey(Node, ServiceID));
+    // Deregistered between both requests.
+    if (instance === undefined) return [];
+    const reasons = (Reasons ?? []).map((reason) => sentence(reason as Reason, instance));
+    return [{ instance, reasons }];
+  });
+  return { returned: (explained.Instances ?? []).map(instanceOf), excluded };
+}
+
+function sentence(reason: Reason, { record: { Checks, Service } }: Instance): string {
+  switch (reason.Kind) {
+    case "check": {
+      const name =
+        Checks?.find(({ CheckID }) => CheckID === reason.CheckID)?.Name || reason.CheckID;
+      const [output = ""] = reason.Output.trim().split("\n");
+      return `Check "${name}" is ${reason.Status}${output === "" ? "." : `: ${output}`}`;
+    }
+    case "maintenance":
+      return reason.Notes === ""
+        ? "Maintenance mode is on."
+        : `Maintenance mode is on: ${reason.Notes}`;
+    case "tag": {
+      const tags = Service.Tags ?? [];
+      const own = tags.length === 0 ? "It has no tags." : `Its tags: ${tags.join(", ")}`;
+      return `It does not have the tag ${reason.Tag}. ${own}`;
+    }
+    case "filter":
+      return `It does not match the filter ${reason.Filter}`;
+    case "node-meta":
+      return `Its node does not have the metadata ${reason.Key}=${reason.Value}.`;
+    case "truncation":
+      return `The DNS response is full: ${reason.Limit}`;
+    case "dns-token":
+      return `${reason.Error}.`;
+  }
+}
+
+/** Returns a sentence for each critical check. */
+export const criticalChecks = (instance: Instance): readonly string[] =>
+  (instance.record.Checks ?? [])
+    .filter(({ Status }) => Status === "critical")
+    .map((check) => sentence({ ...check, Kind: "check" }, instance));
+
+export function lookupTitle(service: string, { returned, excluded }: LookupResult): string {
+  const total = returned.length + excluded.length;
+  if (returned.length === 0) return `Clients get no instance of ${service}`;
+  if (total === 1) return `Clients get the only instance of ${service}`;
+  const count = excluded.length === 0 ? `all ${total}` : `${returned.length} of ${total}`;
+  return `Clients get ${count} instances of ${service}`;
+}
+
+/** Returns which clients the heading is about: permissions decide what a client gets. */
+export const lookupBasis = ({ as }: LookupRequest): string =>
+  as === "dns"
+    ? "This is the DNS answer of the agent that serves this page, with its DNS token. Other agents can have other tokens."
+    : "This is the answer for your token. A client whose token may read less gets fewer instances.";
+
+/** Returns a sentence if no instance has the requested tag: often a typing error. */
+export function tagFinding(tag: string, { returned, excluded }: LookupResult): string {
+  if (tag === "" || returned.length > 0) return "";
+  const tags = new Set(excluded.flatMap(({ instance }) => instance.record.Service.Tags ?? []));
+  if (tags.has(tag)) return "";
+  if (tags.size === 0) return `No instance has the tag ${tag}. They have no tags.`;
+  return `No instance has the tag ${tag}. Their tags: ${[...tags].toSorted().join(", ")}.`;
+}
+
+/** Returns the result as text for a chat or a ticket. */
+export function lookupText(request: LookupRequest, result: LookupResult, url: string): string {
+  const { service, as, tag, dc } = request;
+  const lines = [
+    `${lookupTitle(service, result)} in ${dc}, over ${ASK_AS[as]}${tag === "" ? "" : `, with the tag ${tag}`}`,
+    ...result.returned.map(({ address, node }) => `  returned      ${address} on ${node}`),
+    ...result.excluded.flatMap(({ instance: { address, node }, reasons }) => [
+      `  not returned  ${address} on ${node}`,
+      ...reasons.map((reason) => `                ${reason}`),
+    ]),
+    url,
+  ];
+  return lines.join("\n");
+}
+
+/** Returns the command line that sends the same request. */
+export function lookupCommand(
+  { service, as, tag, near, dc }: LookupRequest,
+  origin: string,
+): string {
+  if (as === "dns") {
+    const labels = [...(tag === "" ? [] : [tag]), service, "service", dc, agentSettings.dnsDomain];
+    return `dig @127.0.0.1 -p ${agentSettings.dnsPort} ${shellWord(labels.join("."))} SRV`;
+  }
+  const query = new URLSearchParams({ dc });
+  if (as === "passing") query.set("passing", "true");
+  if (tag !== "") query.set("tag", tag);
+  if (near !== "") query.set("near", near);
+  const url = `${origin}/v1/health/service/${encodeURIComponent(service)}?${query.toString()}`;
+  return `curl -H "X-Consul-Token: $CONSUL_HTTP_TOKEN" ${shellWord(url)}`;
+}

@@ -133,7 +133,7 @@ const FLAGS: Readonly<Record<string, string>> = {
   "services export": `${client} consumer-partitions consumer-peers name namespace partition`,
   "services exported-services": `${client} format partition`,
   "services fail-open": `${client} ${server} disable`,
-  "services register": `${client} ${server} address id kind meta name namespace partition port tag tagged-address socket`,
+  "services register": `${client} ${server} address id kind meta name namespace partition port tag tagged-address socket check weight`,
   "snapshot decode": "",
   "snapshot inspect": "format kvdepth kvdetails kvfilter",
   "snapshot restore": `${client} ${server}`,

@@ -8,7 +8,9 @@ import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
 import { Failure, prefixErrors, type Command } from "../command.ts";
 import { flag, type CommandFlags } from "../flags.ts";
+import { checkTargetFrom, instanceFlags, weightsFrom } from "./instance-flags.ts";
 import {
+  checkOf,
   encodeRegistration,
   readServiceFiles,
   toRegistration,
@@ -25,23 +27,19 @@ Usage: rollcall services register [options] [FILE...]
   "rollcall services deregister".
 
       $ rollcall services register web.json db.hcl
-      $ rollcall services register -name=web -port=80 -tag=v1`,
+      $ rollcall services register -name=web -port=80 -check=/health
+
+  With -check, the agent probes the instance every 5 seconds, and lookups return
+  it once a probe succeeds. Without a check, it counts as healthy even if
+  nothing listens on its port.`,
   flags: [
     ...clientFlags,
     ...serverFlags,
     ...scopeFlags,
-    flag("text", "address", "Address of the service. Default: the address of the node."),
-    flag("text", "id", "ID of the service, unique on the agent. Default: the name."),
+    ...instanceFlags({ id: "the name", check: "no check" }),
     flag("text", "kind", "Kind of the service, such as connect-proxy. Default: a typical service."),
     flag("pairs", "meta", "Metadata, as key=value. May be repeated."),
-    flag(
-      "text",
-      "name",
-      "Name by which clients look up the service, and which all its instances share.",
-    ),
-    flag("int", "port", "Port on which this instance of the service listens."),
     flag("text", "socket", "Unix socket of the service, instead of an address and port."),
-    flag("list", "tag", "Tag of the service. May be repeated."),
     flag("pairs", "tagged-address", "Additional address, as name=host:port. May be repeated."),
   ],
   async run(context) {
@@ -52,6 +50,10 @@ Usage: rollcall services register [options] [FILE...]
     if (args.length > 0 && flags.text("name") !== "") {
       throw new Failure("Service registration requires arguments or -id, not both.");
     }
+    if (args.length > 0 && (flags.has("check") || flags.has("weight"))) {
+      throw new Failure('-check and -weight need -name. In a file, set "check" and "weights".');
+    }
+
     const services =
       args.length === 0
         ? [registrationFrom(flags)]
@@ -85,8 +87,8 @@ function registrationFrom(flags: CommandFlags): Registration {
     TaggedAddresses: addresses.size === 0 ? null : recordOf(addresses, parseServiceAddress),
     EnableTagOverride: false,
     Meta: meta.size === 0 ? null : recordOf(meta, (value) => value),
-    Weights: null,
-    Check: null,
+    Weights: weightsFrom(flags),
+    Check: flags.has("check") ? checkOf(checkTargetFrom(flags)) : null,
     Checks: null,
     Proxy: null,
     Connect: null,

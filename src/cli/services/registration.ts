@@ -1,10 +1,12 @@
 /** Service definitions from configuration files, and their registration through the HTTP API. */
 import { loadDefinitions } from "../../config/index.ts";
+import { hostPort } from "../../platform/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import {
   bool,
   duration,
   int,
+  jsonDecoder,
   jsonEncoder,
   list,
   Locality,
@@ -23,6 +25,7 @@ import {
   type Static,
 } from "../../model/index.ts";
 import { Failure, type CommandContext } from "../command.ts";
+import type { CheckTarget } from "./instance-flags.ts";
 
 /**
  * Returns the services in configuration files, in the order in which an agent registers them. The
@@ -82,6 +85,13 @@ const Check = struct("AgentServiceCheck", {
   DeregisterCriticalServiceAfter: goDuration,
   OutputMaxSize: omitEmpty(int()),
 });
+
+/** Returns the check with which the agent probes a target. */
+export function checkOf({ host, port, url }: CheckTarget): Static<typeof Check> {
+  const probe = url === undefined ? { TCP: hostPort({ host, port }) } : { HTTP: url };
+  return { ...decodeCheck('{ "Interval": "5s", "Timeout": "3s" }'), ...probe };
+}
+const decodeCheck = jsonDecoder(Check, { unknown: "refuse" });
 
 const fields = {
   Kind: omitEmpty(text()),

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { faultOfRefusal, findRuleFaults } from "./rule-faults.ts";
+import { faultOfRefusal, findRuleFaults, findRuleRisks } from "./rule-faults.ts";
 
 const faultsOf = (rules: string): readonly string[] =>
   findRuleFaults(rules).map(
@@ -50,4 +50,42 @@ test("takes the line of an error of syntax from the text of the servers", () => 
   const fault = faultOfRefusal("Failed to parse ACL rules: At 3:7: literal not terminated");
   expect(fault).toMatchObject({ line: 3, text: "literal not terminated" });
   expect(faultOfRefusal("Permission denied")).toBeUndefined();
+});
+
+test.each([
+  ['key_prefix "" { policy = "write" } key_prefx "secret/" { policy = "deny" }', ["key_prefix"]],
+  ['key_prfx "a" { policy = "deny" } servces "a" { policy = "deny" }', ["key_prefix", "service"]],
+  ['{"service": {"a": {"policy": "read", "intention": "deny"}}}', ["intentions"]],
+  ['operater = "read" acl = "DENY"', ["operator", '"deny"']],
+])("suggests the most similar word for each ignored part of %j", (rules, words) => {
+  expect(faultsOf(rules).map((text) => /no effect.* Did you mean (.*)\?$/.exec(text)?.[1])).toEqual(
+    words,
+  );
+});
+
+test.each([
+  ['acl = "deny"\nacl = "read"', '1 ignored: "deny" has no effect, because "read" in line 2'],
+  [
+    'key "a" { policy = "deny"\npolicy = "read" }',
+    '1 ignored: "deny" has no effect, because "read" in line 2',
+  ],
+  [
+    'key "a" { policy = "write" }\nkey "a" { policy = "read" }',
+    '2 ignored: "read" has no effect, because "write" in line 1',
+  ],
+])("names the overridden level in %j", (rules, start) => {
+  expect(faultsOf(rules)).toEqual([`${start} overrides it.`]);
+});
+
+test.each([
+  ['key_prefix "" { policy = "write" }', ["write access to every key"]],
+  ['key "secret/" { policy = "deny" }', ['Did you mean key_prefix "secret/"?']],
+  ['node "web-*" { policy = "deny" }', ['Did you mean node_prefix "web-"?']],
+  ['service "a" { policy = "read" } node "a" { policy = "deny" }', ["read access to nodes"]],
+  ['service_prefix "" { policy = "read" } node_prefix "" { policy = "read" }', []],
+  ['service "a" { policy = "write" } key_prefix "a/" { policy = "write" }', []],
+])("finds the risks of %j", (rules, parts) => {
+  expect(findRuleRisks(rules).map(({ text }) => text)).toEqual(
+    parts.map((part) => expect.stringContaining(part)),
+  );
 });

@@ -1,68 +1,45 @@
 /**
- * Finds the lines of the faults in the rules of a policy, in HCL or JSON. The servers name a line
- * only for errors of syntax.
+ * Finds the parts of a policy's rules that are invalid, have no effect, or are risky. The servers
+ * report a line only for syntax errors, and silently ignore words that they don't know.
  */
+import { similarNames } from "../../../src/status/index.ts";
+import { settingsOf, type Setting, type Token } from "./rule-settings.ts";
 
 export interface RuleFault {
   readonly line: number;
+  /** The offsets of the faulty word, if they are known. */
+  readonly range?: Token["range"];
   readonly text: string;
-  /** Whether the servers refuse the policy. Otherwise they ignore the line. */
+  /** Whether the servers refuse the policy. Otherwise the fault is a warning. */
   readonly isRefused: boolean;
 }
 
-interface Token {
-  /** The text of the token, without its quotes. */
-  readonly text: string;
-  readonly line: number;
-  readonly isQuoted: boolean;
-}
-/** A value, with the keys of all blocks around it. A block has no value. */
-interface Setting {
-  readonly keys: readonly Token[];
-  readonly value?: Token;
-}
+const CLUSTER_RESOURCES = ["acl", "keyring", "operator", "mesh", "peering"];
+const NAMED_RESOURCES = ["agent", "key", "node", "service", "session", "event", "query"].flatMap(
+  (name) => [name, `${name}_prefix`],
+);
+const ENTERPRISE_BLOCK = /^(namespace|partition)(_prefix)?$/;
+/** Of two rules for the same name, the one whose level comes later here wins. */
+const LEVELS = ["read", "list", "write", "deny"];
 
-const TOKEN = /\s+|#.*|\/\/.*|\/\*[^]*?\*\/|"((?:\\.|[^"\\\n])*)"|([\w.-]+|[^])/g;
-const CLUSTER_RESOURCE = /^(acl|keyring|operator|mesh|peering)$/i;
-const NAMED_RESOURCE = /^(agent|key|node|service|session|event|query)(_prefix)?$/i;
+const refusal = ({ line, range }: Token, text: string): RuleFault => ({
+  line,
+  range,
+  text,
+  isRefused: true,
+});
+const warning = (token: Token, text: string): RuleFault => ({
+  ...refusal(token, text),
+  isRefused: false,
+});
+const wordOf = (token: Token | undefined): string => token?.text.toLowerCase() ?? "";
 
-function tokensOf(rules: string): readonly Token[] {
-  const tokens: Token[] = [];
-  let line = 1;
-  for (const [all, quoted, plain] of rules.matchAll(TOKEN)) {
-    const text = quoted ?? plain;
-    if (text !== undefined) tokens.push({ text, line, isQuoted: quoted !== undefined });
-    line += all.split("\n").length - 1;
-  }
-  return tokens;
+function suggestion({ text }: Token, words: readonly string[]): string {
+  // `key_prfx` contains `key`, but following that suggestion would change what the rule matches.
+  const alike = words.filter((word) => Math.abs(word.length - text.length) <= 3);
+  const [similar] = [...similarNames(text, alike), ...similarNames(text, words)];
+  return similar === undefined ? "" : ` Did you mean ${similar}?`;
 }
-
-/** Extracts the settings from the text of ACL rules. Returns nothing after an error of syntax. */
-function settingsOf(rules: string): readonly Setting[] {
-  const settings: Setting[] = [];
-  const blocks: Token[][] = [];
-  let keys: Token[] = [];
-  let isValue = false;
-  for (const token of tokensOf(rules)) {
-    const mark = token.isQuoted ? "word" : token.text.replace(/^[\w.-]+$/, "word");
-    if (mark === "word" && !isValue) keys.push(token);
-    else if (mark === "word") {
-      settings.push({ keys: [...blocks.flat(), ...keys], value: token });
-      keys = [];
-    } else if (mark === "{" || mark === "[") {
-      blocks.push(keys);
-      if (keys.length > 0) settings.push({ keys: blocks.flat() });
-      keys = [];
-    } else if (mark === "}" || mark === "]") {
-      if (keys.length > 0 || blocks.pop() === undefined) return [];
-    } else if (!"=:,".includes(mark)) return [];
-    isValue = mark === "=" || mark === ":";
-  }
-  return blocks.length === 0 && keys.length === 0 ? settings : [];
-}
-
-const refused = ({ line }: Token, text: string): RuleFault => ({ line, text, isRefused: true });
-const ignored = ({ line }: Token, text: string): RuleFault => ({ line, text, isRefused: false });
 
 function faultOfLevel(
   field: Token,
@@ -71,53 +48,152 @@ function faultOfLevel(
 ): RuleFault | undefined {
   const valid = mayList ? '"read", "list", "write" or "deny"' : '"read", "write" or "deny"';
   if (value?.isQuoted !== true) {
-    return refused(field, `Set ${field.text} to ${valid}, with the quotes.`);
+    return refusal(field, `Set ${field.text} to ${valid}, with the quotes.`);
   }
-  if (valid.includes(`"${value.text.toLowerCase()}"`)) return undefined;
-  return refused(value, `"${value.text}" is not a valid value of ${field.text}. Use ${valid}.`);
+  if (valid.includes(`"${wordOf(value)}"`)) return undefined;
+  return refusal(value, `"${value.text}" is not a valid value of ${field.text}. Use ${valid}.`);
 }
 
 const isUnset = (value: Token | undefined): boolean =>
   value !== undefined && value.text === (value.isQuoted ? "" : "null");
 
-/** @param complete the names of the rules that have the field `policy` */
-function faultOf(
-  { keys, value }: Setting,
-  complete: ReadonlySet<Token | undefined>,
-): RuleFault | undefined {
-  const [resource, name, field] = keys;
-  if (resource === undefined) return undefined;
-  if (CLUSTER_RESOURCE.test(resource.text)) {
-    return isUnset(value) ? undefined : faultOfLevel(resource, name ? undefined : value, false);
-  }
-  if (!NAMED_RESOURCE.test(resource.text)) {
-    return ignored(resource, `${resource.text} is not a resource, so this rule has no effect.`);
-  }
-  if (field === undefined && value !== undefined) {
-    const text = `This rule needs a name, as in ${resource.text} "web" { policy = "read" }.`;
-    return (name?.text.toLowerCase() === "policy" ? ignored : refused)(resource, text);
-  }
-  if (name === undefined) return undefined;
-  if (!complete.has(name)) return refused(name, 'This rule needs a field such as policy = "read".');
-  if (field === undefined) return undefined;
-  if (/^policy$/i.test(field.text)) return faultOfLevel(field, value, /^key/i.test(resource.text));
-  if (/^intentions$/i.test(field.text) && /^service/i.test(resource.text)) {
-    return isUnset(value) ? undefined : faultOfLevel(field, value, false);
-  }
-  return ignored(field, `${field.text} is not a field of ${resource.text}, and has no effect.`);
+function faultOfClusterRule(resource: Token, value: Token | undefined): RuleFault | undefined {
+  if (isUnset(value)) return undefined;
+  const fault = faultOfLevel(resource, value, false);
+  if (fault !== undefined || value === undefined || value.text === wordOf(value)) return fault;
+  return warning(
+    value,
+    `"${value.text}" has no effect on ${resource.text}. Did you mean "${wordOf(value)}"?`,
+  );
 }
 
-/** Returns at most one fault for each line. */
+function faultOfUnknownResource(resource: Token): RuleFault {
+  const hint = ENTERPRISE_BLOCK.test(wordOf(resource))
+    ? " Move its rules to the top level."
+    : suggestion(resource, [...NAMED_RESOURCES, ...CLUSTER_RESOURCES]);
+  return warning(
+    resource,
+    `${resource.text} is not a resource, so this rule has no effect.${hint}`,
+  );
+}
+
+/** @param complete the names of the rules that have a `policy` field */
+function faultOf({ keys, value }: Setting, complete: ReadonlySet<Token>): RuleFault | undefined {
+  const [resource, name, field] = keys;
+  const kind = wordOf(resource);
+  if (resource === undefined) return undefined;
+  if (CLUSTER_RESOURCES.includes(kind))
+    return faultOfClusterRule(resource, name ? undefined : value);
+  if (!NAMED_RESOURCES.includes(kind)) return faultOfUnknownResource(resource);
+
+  if (field === undefined && value !== undefined) {
+    const text = `This rule needs a name, as in ${resource.text} "web" { policy = "read" }.`;
+    return (wordOf(name) === "policy" ? warning : refusal)(resource, text);
+  }
+  if (name === undefined) return undefined;
+  if (!complete.has(name)) return refusal(name, 'This rule needs a field such as policy = "read".');
+  if (field === undefined) return undefined;
+
+  const fields = kind.startsWith("service") ? ["policy", "intentions"] : ["policy"];
+  if (!fields.includes(wordOf(field))) {
+    const text = `${field.text} is not a field of ${resource.text}, and has no effect.`;
+    return warning(field, text + suggestion(field, fields));
+  }
+  if (wordOf(field) === "intentions" && isUnset(value)) return undefined;
+  return faultOfLevel(field, value, kind.startsWith("key"));
+}
+
+/** The `policy` field of a rule such as `key "a" { policy = "read" }`. */
+interface Grant {
+  /** The resource in lower case, such as `key_prefix`. */
+  readonly kind: string;
+  readonly name: Token;
+  readonly level: Token;
+}
+
+const grantsOf = (settings: readonly Setting[]): readonly Grant[] =>
+  settings.flatMap(({ keys: [resource, name, field], value: level }) => {
+    const kind = wordOf(resource);
+    const isGrant = NAMED_RESOURCES.includes(kind) && wordOf(field) === "policy";
+    return isGrant && name && level ? [{ kind, name, level }] : [];
+  });
+
+/** Finds the levels that lose to a later value of the same field, or to a rule for the same name. */
+function findOverridden(settings: readonly Setting[]): readonly RuleFault[] {
+  const winners = new Map<Token, Token>();
+  const latest = new Map<string, Token>();
+  for (const { keys, value } of settings.toReversed()) {
+    if (value === undefined) continue;
+    const field = `${keys[1]?.range[0]} ${keys.map(wordOf).join(" ")}`;
+    const later = latest.get(field);
+    if (later === undefined) latest.set(field, value);
+    else winners.set(value, later);
+  }
+
+  const rankOf = ({ level }: Grant): number => LEVELS.indexOf(wordOf(level));
+  const grants = grantsOf(settings).filter(({ level }) => !winners.has(level));
+  const strongest = new Map<string, Token>();
+  for (const { kind, name, level } of grants.toSorted((a, b) => rankOf(b) - rankOf(a))) {
+    const stronger = strongest.get(`${kind} ${name.text}`);
+    if (stronger === undefined) strongest.set(`${kind} ${name.text}`, level);
+    else winners.set(level, stronger);
+  }
+
+  return [...winners]
+    .filter(([loser, winner]) => wordOf(loser) !== wordOf(winner))
+    .map(([loser, { text, line }]) =>
+      warning(
+        loser,
+        `"${loser.text}" has no effect, because "${text}" in line ${line} overrides it.`,
+      ),
+    );
+}
+
+/** Returns one fault for each word that the servers refuse or ignore, in the order of the text. */
 export function findRuleFaults(rules: string): readonly RuleFault[] {
   const settings = settingsOf(rules);
-  const complete = new Set(
-    settings.filter(({ keys }) => /^policy$/i.test(keys[2]?.text ?? "")).map(({ keys }) => keys[1]),
-  );
-  const byLine = new Map<number, RuleFault>();
-  for (const fault of settings.flatMap((setting) => faultOf(setting, complete) ?? [])) {
-    if (byLine.get(fault.line)?.isRefused !== true) byLine.set(fault.line, fault);
+  const complete = new Set(grantsOf(settings).map(({ name }) => name));
+  const faults = settings.flatMap((setting) => faultOf(setting, complete) ?? []);
+
+  // An overridden value is never validated, so its warning replaces a refusal.
+  const byWord = new Map([...faults, ...findOverridden(settings)].map((one) => [one.range, one]));
+  return [...byWord.values()].toSorted((a, b) => (a.range?.[0] ?? 0) - (b.range?.[0] ?? 0));
+}
+
+function riskOf({ kind, name, level }: Grant): RuleFault | undefined {
+  const resource = kind.replace("_prefix", "");
+  const prefixRule = `${resource}_prefix "${name.text.replace(/\*.*/s, "")}"`;
+  if (name.text.includes("*")) {
+    return warning(name, `* is not a wildcard in rules. Did you mean ${prefixRule}?`);
   }
-  return [...byLine.values()];
+  if (kind === resource && /(^|\/)$/.test(name.text)) {
+    return warning(name, `This rule matches only the exact name. Did you mean ${prefixRule}?`);
+  }
+  if (name.text === "" && wordOf(level) === "write") {
+    return warning(
+      level,
+      `An empty prefix grants write access to every ${resource} that no other rule matches.`,
+    );
+  }
+  return undefined;
+}
+
+/** Returns warnings about valid rules that probably grant more or less than their author wants. */
+export function findRuleRisks(rules: string): readonly RuleFault[] {
+  const grants = grantsOf(settingsOf(rules));
+  const risks = grants.flatMap((grant) => riskOf(grant) ?? []);
+
+  const lookup = grants.find(
+    ({ kind, level }) => kind.startsWith("service") && wordOf(level) === "read",
+  );
+  const seesNodes = grants.some(
+    ({ kind, level }) => kind.startsWith("node") && wordOf(level) !== "deny",
+  );
+  if (lookup === undefined || seesNodes) return risks;
+
+  const text =
+    'Service lookups return nothing without read access to nodes. Add node_prefix "" { policy = "read" }, unless another policy grants it.';
+  return [...risks, warning(lookup.level, text)];
 }
 
 /** Returns the fault for an error text of the servers that has a position. */

@@ -1,0 +1,54 @@
+/** Splits the rules of a policy, in HCL or JSON, into settings that know their place in the text. */
+
+export interface Token {
+  /** The text of the token, without its quotes. */
+  readonly text: string;
+  readonly line: number;
+  /** The offsets at which the token starts and ends. */
+  readonly range: readonly [from: number, to: number];
+  readonly isQuoted: boolean;
+}
+/** A value, with the keys of all blocks around it. A block has no value. */
+export interface Setting {
+  readonly keys: readonly Token[];
+  readonly value?: Token;
+}
+
+const TOKEN = /\s+|#.*|\/\/.*|\/\*[^]*?\*\/|"((?:\\.|[^"\\\n])*)"|([\w.-]+|[^])/g;
+
+function tokensOf(rules: string): readonly Token[] {
+  const tokens: Token[] = [];
+  let line = 1;
+  for (const found of rules.matchAll(TOKEN)) {
+    const [all, quoted, plain] = found;
+    const range = [found.index, found.index + all.length] as const;
+    const text = quoted ?? plain;
+    if (text !== undefined) tokens.push({ text, line, range, isQuoted: quoted !== undefined });
+    line += all.split("\n").length - 1;
+  }
+  return tokens;
+}
+
+/** Extracts the settings from the text of ACL rules. Returns nothing after a syntax error. */
+export function settingsOf(rules: string): readonly Setting[] {
+  const settings: Setting[] = [];
+  const blocks: Token[][] = [];
+  let keys: Token[] = [];
+  let isValue = false;
+  for (const token of tokensOf(rules)) {
+    const mark = token.isQuoted ? "word" : token.text.replace(/^[\w.-]+$/, "word");
+    if (mark === "word" && !isValue) keys.push(token);
+    else if (mark === "word") {
+      settings.push({ keys: [...blocks.flat(), ...keys], value: token });
+      keys = [];
+    } else if (mark === "{" || mark === "[") {
+      blocks.push(keys);
+      if (keys.length > 0) settings.push({ keys: blocks.flat() });
+      keys = [];
+    } else if (mark === "}" || mark === "]") {
+      if (keys.length > 0 || blocks.pop() === undefined) return [];
+    } else if (!"=:,".includes(mark)) return [];
+    isValue = mark === "=" || mark === ":";
+  }
+  return blocks.length === 0 && keys.length === 0 ? settings : [];
+}

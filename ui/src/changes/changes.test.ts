@@ -117,10 +117,17 @@ test("finds the changes between two states of the catalog", () => {
 
 test("does not present the token of an agent's sync as the author", () => {
   const Author = { AccessorID: "a", Description: "owner", Source: "n1" };
-  expect(authorOf(change(1, { Author }))).toBe("by owner from n1");
-  expect(authorOf(change(1, { Author: { ...Author, IsCallerUnknown: true } }))).toBe(
-    "by an unknown caller (n1 synced with token owner)",
+  const Kind = "service";
+  expect(authorOf(change(1, { Kind, Author }))).toBe("by owner from n1");
+  expect(authorOf(change(1, { Kind, Author: { ...Author, IsCallerUnknown: true } }))).toBe(
+    "from n1",
   );
+});
+
+test("names who started maintenance, but no author of a check result", () => {
+  const Author = { AccessorID: "a", Description: "owner", Source: "n1" };
+  expect(authorOf(change(1, { ...web, ...critical, Author }))).toBe("");
+  expect(authorOf(change(1, { CheckID: "_node_maintenance", Author }))).toBe("by owner from n1");
 });
 
 const deletes = (Index: number, IsRecursive: boolean, ...names: readonly string[]) =>

@@ -64,16 +64,25 @@ const UNDO_KINDS: readonly string[] = ["key", "config-entry", "intention"];
 /** Changes that people make, as opposed to those that agents report. */
 export const EDIT_KINDS: readonly string[] = [...UNDO_KINDS, "acl"];
 
+/** Returns whether a change is the result of a health check, which nobody authors. */
+const isCheckResult = ({ Kind, CheckID = "" }: StateChange): boolean =>
+  Kind === "check" && !isMaintenanceCheck({ CheckID });
+
+/**
+ * Returns the name of the token that made a change, such as `deploy`, or "" if that is unknown. The
+ * token with which an agent syncs somebody else's change is not its author.
+ */
+export function authorName(change: StateChange): string {
+  const { Author } = change;
+  if (!Author || Author.IsCallerUnknown || isCheckResult(change)) return "";
+  return Author.Description || (Author.AccessorID && `token ${Author.AccessorID.slice(0, 8)}`);
+}
+
 /** Returns `by deploy from app-12`, or the part of it that is known. */
-export function authorOf({ Author }: StateChange): string {
-  const token =
-    Author?.Description || (Author?.AccessorID && `token ${Author.AccessorID.slice(0, 8)}`);
-  if (Author?.IsCallerUnknown) {
-    return `by an unknown caller (${Author.Source || "an agent"} synced with ${Author.Description && "token "}${token})`;
-  }
-  return [token && `by ${token}`, Author?.Source && `from ${Author.Source}`]
-    .filter(Boolean)
-    .join(" ");
+export function authorOf(change: StateChange): string {
+  const name = authorName(change);
+  const source = isCheckResult(change) ? "" : change.Author?.Source;
+  return [name && `by ${name}`, source && `from ${source}`].filter(Boolean).join(" ");
 }
 
 /**

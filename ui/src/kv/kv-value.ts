@@ -17,6 +17,10 @@ export function textOf(bytes: Uint8Array): string | undefined {
   }
 }
 
+/** @throws {DOMException} if the text is not Base64 */
+export const decodeBase64 = (text: string): Uint8Array =>
+  Uint8Array.from(atob(text), (unit) => unit.charCodeAt(0));
+
 /** Returns the format of a text. YAML is recognized by the name of its key, and is not parsed. */
 export function formatOf(text: string | undefined, key = ""): KvFormat {
   if (text === undefined) return "binary";

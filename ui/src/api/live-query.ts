@@ -68,10 +68,13 @@ export const reloadQueries = (): void => void (reloadCount.value += 1);
 export class LiveQuery<T> {
   readonly #state = signal<Live<T>>(NOTHING);
   readonly #read: Read<T>;
+  readonly #pollMs: number;
   #index: string | undefined;
 
-  constructor(read: Read<T>) {
+  /** @param pollMs the pause between reads that do not block */
+  constructor(read: Read<T>, pollMs = POLL_MS) {
     this.#read = read;
+    this.#pollMs = pollMs;
   }
 
   get state(): ReadonlySignal<Live<T>> {
@@ -116,7 +119,8 @@ export class LiveQuery<T> {
         batch(() => {
           this.#state.value = { value, error: undefined, loadedMs: wallMs(), isPartial };
         });
-        const pauseMs = index === "" ? POLL_MS : Math.max(PAUSE_MIN_MS, text.length / BYTES_PER_MS);
+        const pauseMs =
+          index === "" ? this.#pollMs : Math.max(PAUSE_MIN_MS, text.length / BYTES_PER_MS);
         await pause(this.#index === undefined ? Math.max(pauseMs, RETRY_MIN_MS) : pauseMs, stopped);
       } catch (error) {
         if (stopped.aborted) return;

@@ -8,8 +8,10 @@ import { gzipSync } from "node:zlib";
 import { build, type Rolldown } from "vite";
 import { buildManual } from "./build-manual.ts";
 
-/** Limit of the first page: scripts and styles, compressed. */
-const FIRST_PAGE_MAX_BYTES = 70_000;
+/** Limit of the first page: scripts and styles, compressed. The font does not count. */
+const FIRST_PAGE_MAX_BYTES = 90_000;
+/** The modules that the home page loads on demand as soon as it opens. */
+const HOME_MODULES = /\/(overview-page\.tsx|watch-status\.ts)$/;
 const root = fileURLToPath(new URL("../../ui", import.meta.url));
 
 /** @throws {Error} if the first page is larger than its limit */
@@ -52,18 +54,27 @@ export async function buildUi() {
   );
   return {
     files: JSON.stringify(files),
-    moduleIds: output.flatMap((file) => (file.type === "chunk" ? file.moduleIds : [])),
+    // Assets are included, because the font has a license too.
+    moduleIds: output.flatMap((file) =>
+      file.type === "chunk"
+        ? file.moduleIds
+        : file.originalFileNames.map((name) => join(root, name)),
+    ),
   };
 }
 
 /**
- * Returns the names of the start page, the entry, the chunks that it imports statically, and their
- * styles.
+ * Returns the names of the start page, the entry, the home page, the chunks that they import
+ * statically, and their styles.
  */
 function filesOfFirstPage(output: Rolldown.RolldownOutput["output"]) {
   const byName = new Map(output.map((file) => [file.fileName, file]));
   const entries = output
-    .filter((file) => file.type === "chunk" && file.isEntry)
+    .filter(
+      (file) =>
+        file.type === "chunk" &&
+        (file.isEntry || file.moduleIds.some((id) => HOME_MODULES.test(id))),
+    )
     .map((file) => file.fileName);
   const names = new Set(["index.html", ...entries]);
   // The loop also visits the names that it adds.

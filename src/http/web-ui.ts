@@ -31,7 +31,7 @@ const SETTINGS_ELEMENT = '<meta name="rollcall" content="{}">';
 const SECURITY_HEADERS: readonly string[] = [
   "Content-Security-Policy",
   "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; base-uri 'self'; " +
-    "form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'",
+    "font-src 'self'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'",
   "Referrer-Policy",
   "no-referrer",
   "X-Content-Type-Options",

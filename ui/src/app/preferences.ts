@@ -31,9 +31,9 @@ export function setPreferences(changed: Partial<Preferences>): void {
 const narrow = typeof matchMedia === "undefined" ? undefined : matchMedia("(max-width: 699px)");
 const isNarrow = signal(narrow?.matches === true);
 
-/** styles.css has the same heights. */
+/** styles/tokens.css has the same heights. */
 export const rowHeightPx = computed(() =>
-  isNarrow.value ? 56 : preferences.value.density === "compact" ? 28 : 36,
+  isNarrow.value ? 56 : preferences.value.density === "compact" ? 32 : 44,
 );
 
 export function applyPreferences(): void {

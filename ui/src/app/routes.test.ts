@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { pageOf, pathOf } from "./routes.ts";
 
 test.each([
-  ["", { name: "services", dc: "here" }],
+  ["", { name: "overview", dc: "here" }],
   ["dc1/services", { name: "services", dc: "dc1" }],
   ["dc1/services/web", { name: "service", dc: "dc1", service: "web" }],
   ["dc1/services/a%2Fb/lookup", { name: "lookup", dc: "dc1", service: "a/b" }],
@@ -42,7 +42,7 @@ test.each([
   ["dc1/services/web/instances", "dc1/services/web"],
   ["dc1/kv", "dc1/kv/"],
   ["dc1/nodes/n1/lock-sessions", "dc1/nodes/n1"],
-  ["dc1", "dc1/services"],
+  ["dc1", "dc1/overview"],
   ["dc1/acls", "dc1/acls/tokens"],
   ["_default/~team/dc1/services/web/intentions/create", "dc1/services/web/intentions"],
   ["dc1/services/web/upstreams", "dc1/services/web/topology"],

@@ -12,6 +12,7 @@ export interface InstanceKey {
 /** The page of a service shows its instances if it has no tab. */
 export type ServiceTab = "usage" | "timeline" | "topology" | "routing";
 export type Page =
+  | Readonly<{ name: "overview"; dc: string }>
   | Readonly<{ name: "services"; dc: string }>
   | Readonly<{
       name: "service";
@@ -39,6 +40,7 @@ export type Page =
   | Readonly<{ name: "config-entry"; dc: string; kind: string; entry: string }>
   /** The peering with `peer`, or all peerings if that is empty. */
   | Readonly<{ name: "peerings"; dc: string; peer: string }>
+  | Readonly<{ name: "cluster"; dc: string }>
   | Readonly<{ name: "servers"; dc: string }>
   | Readonly<{ name: "datacenters"; dc: string }>
   | Readonly<{ name: "status"; dc: string }>
@@ -63,9 +65,10 @@ export function pageOf(path: string, localDc: string): Page {
     .split("/")
     .map(decodeSegment);
   const [dc = "", section = "", name = "", tab = "", ...rest] = segments;
-  if (dc === "") return { name: "services", dc: localDc };
+  if (dc === "") return { name: "overview", dc: localDc };
   if (dc === "setting") return { name: "settings", dc: localDc };
-  if (section === "" || (section === "services" && name === "")) return { name: "services", dc };
+  if (section === "" || (section === "overview" && name === "")) return { name: "overview", dc };
+  if (section === "services" && name === "") return { name: "services", dc };
   if (section === "services") {
     if (tab === "lookup" || tab === "troubleshoot") return { name: tab, dc, service: name };
     if (tab === "intentions") return { name: "intentions", dc, service: name };
@@ -89,6 +92,7 @@ export function pageOf(path: string, localDc: string): Page {
     return { name: "config-entry", dc, kind: name, entry: tab };
   }
   if (section === "peers") return { name: "peerings", dc, peer: name };
+  if (section === "cluster") return { name: "cluster", dc };
   if (section === "overview") return { name: "servers", dc };
   if (section === "datacenters" || section === "status") return { name: section, dc };
   return { name: "missing", dc, path, note: "" };
@@ -147,7 +151,9 @@ export function pathOf(page: Page): string {
       return `${dc}/acls/${page.section}`;
     case "access-record":
       return `${dc}/acls/${page.kind}/${encodeURIComponent(page.id || "create")}`;
+    case "overview":
     case "changes":
+    case "cluster":
     case "datacenters":
     case "status":
       return `${dc}/${page.name}`;

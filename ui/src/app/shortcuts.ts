@@ -8,38 +8,25 @@ import { hrefOf, open } from "./location.ts";
 import { datacenter } from "../api/connection.ts";
 import { copy } from "../components/messages.tsx";
 import { preferences } from "./preferences.ts";
-import type { Page } from "./routes.ts";
+import { SECTIONS } from "./sections.ts";
 
 export const isSearchOpen = signal(false);
 export const isKeyListOpen = signal(false);
 
-/** The page that each letter opens when it is typed after `g`. */
-const PAGES: Readonly<Record<string, (dc: string) => Page>> = {
-  s: (dc) => ({ name: "services", dc }),
-  n: (dc) => ({ name: "nodes", dc }),
-  k: (dc) => ({ name: "kv", dc, path: "" }),
-  c: (dc) => ({ name: "changes", dc }),
-  m: (dc) => ({ name: "config-entries", dc }),
-  a: (dc) => ({ name: "access", dc, section: "tokens" }),
-  v: (dc) => ({ name: "servers", dc }),
-  d: (dc) => ({ name: "datacenters", dc }),
-  t: (dc) => ({ name: "status", dc }),
-};
-
 /** The shortcuts and their effects, as the help dialog lists them. */
 export const KEY_LIST: readonly (readonly [keys: string, effect: string])[] = [
-  ["/  or  Ctrl K", "Search"],
-  ["j  k  or  ↓  ↑", "Next and previous row"],
+  ["/ or Ctrl K", "Search"],
+  ["j or ↓", "Next row"],
+  ["k or ↑", "Previous row"],
   ["Enter", "Open the row"],
-  ["Esc", "Close, or back"],
-  ["g  then  s n k c m a v", "Services, Nodes, Key/Value, Changes, Mesh, Access, Servers"],
-  ["g  then  d t", "Datacenters, Status"],
-  ["f", "Filter this list"],
-  ["w", "Why is an instance not found?"],
-  ["e", "Edit the key or the config entry"],
+  ["Esc", "Close or go back"],
+  ["f", "Filter the list"],
+  ["w", "Diagnose the service"],
+  ["e", "Edit the key or config entry"],
   ["Ctrl Enter", "Review and save"],
-  ["y", "Copy the link to this page"],
-  ["?", "This list"],
+  ["y", "Copy a link to this page"],
+  ...SECTIONS.map(({ letter, label }) => [`g then ${letter}`, `Go to ${label}`] as const),
+  ["?", "Show this list"],
 ];
 
 let isAfterG = false;
@@ -56,6 +43,11 @@ export function observeKeys(): void {
     // The editor is inside a shadow root, for which `event.target` would be the element around it.
     const target = event.composedPath()[0] as HTMLElement;
     if (isCommand || document.querySelector("dialog[open]") !== null) return;
+    const menu = document.querySelector(":popover-open");
+    if (menu !== null) {
+      moveInMenu(menu, event);
+      return;
+    }
     if (target.matches("input, textarea, select, [contenteditable]")) {
       if (event.key === "Escape") target.blur();
       return;
@@ -64,11 +56,20 @@ export function observeKeys(): void {
   });
 }
 
+function moveInMenu(menu: Element, event: KeyboardEvent): void {
+  if (event.key !== "ArrowDown" && event.key !== "ArrowUp") return;
+  event.preventDefault();
+
+  const items = [...menu.querySelectorAll<HTMLElement>("a, button:enabled")];
+  const at = items.findIndex((item) => item === document.activeElement);
+  items.at(event.key === "ArrowDown" ? (at + 1) % items.length : Math.max(at, 0) - 1)?.focus();
+}
+
 function handle(key: string): boolean {
   if (key === "ArrowDown" || key === "ArrowUp") return moveToRow(key === "ArrowDown" ? 1 : -1);
   if (key === "Escape") return goBack();
   if (!preferences.value.hasLetterShortcuts) return false;
-  const page = isAfterG ? PAGES[key] : undefined;
+  const page = isAfterG ? SECTIONS.find(({ letter }) => letter === key)?.to : undefined;
   isAfterG = key === "g";
   if (page !== undefined) {
     open(hrefOf(page(datacenter.value)));
@@ -107,10 +108,12 @@ function useControl(key: string): boolean {
  * usual, and `j` starts with the first row.
  */
 function moveToRow(step: number): boolean {
-  const links = [...document.querySelectorAll<HTMLElement>('[role="row"]')].flatMap((row) => {
-    const link = row.querySelector<HTMLElement>("a, button");
-    return link === null ? [] : [{ row, link }];
-  });
+  const links = [...document.querySelectorAll<HTMLElement>('[role="row"], tbody > tr')].flatMap(
+    (row) => {
+      const link = row.querySelector<HTMLElement>("a, button");
+      return link === null ? [] : [{ row, link }];
+    },
+  );
   const at = links.findIndex(({ row }) => row.contains(document.activeElement));
   const next = links[at === -1 ? 0 : at + step];
   next?.link.focus();

@@ -24,6 +24,7 @@ import {
   serversTitle,
 } from "../../../src/status/index.ts";
 import { duration } from "../components/time.ts";
+import "./cluster.css";
 
 /**
  * The longest time for which the page shows a notice of the election in place of the servers. The

@@ -3,6 +3,7 @@ import type { HealthCheck } from "@rollcall/client";
 import { compareStatus, statusOfCheck } from "../../../src/status/index.ts";
 import { copy } from "./messages.tsx";
 import { StatusIcon } from "./status-icon.tsx";
+import "./checks.css";
 
 export interface ChecksProps {
   readonly checks: readonly HealthCheck[];

@@ -1,20 +1,22 @@
-/** Copies a text: the answer of a page for a chat, or its link. Phones show only the icon. */
+/** Copies a text: the answer of a page for a chat, or its link. */
+import { Copy } from "lucide-static";
 import { copy } from "./messages.tsx";
+import { Icon } from "./icon.tsx";
 
 export interface CopyButtonProps {
   readonly label: string;
   /** The name of the copied thing, for the message that confirms the copy. */
   readonly what: string;
   readonly text: () => string;
+  readonly isIconOnly?: boolean;
 }
 
-export function CopyButton({ label, what, text }: CopyButtonProps) {
+export function CopyButton({ label, what, text, isIconOnly = false }: CopyButtonProps) {
+  const look = isIconOnly ? { class: "plain small square", "aria-label": label, title: label } : {};
   return (
-    <button type="button" class="copy" onClick={() => void copy(text(), what)}>
-      <svg class="icon" viewBox="0 0 16 16" aria-hidden="true">
-        <path class="line" d="M5.5 5.5h8v8h-8zM10.5 5.5v-3h-8v8h3" />
-      </svg>
-      <span>{label}</span>
+    <button type="button" {...look} onClick={() => void copy(text(), what)}>
+      <Icon of={Copy} />
+      {!isIconOnly && label}
     </button>
   );
 }

@@ -2,8 +2,10 @@
  * A modal dialog. The browser keeps the focus in it, closes it with Esc, and returns the focus
  * afterwards.
  */
+import { X } from "lucide-static";
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
+import { Icon } from "./icon.tsx";
 
 export interface DialogProps {
   readonly title: string;
@@ -23,8 +25,8 @@ export function DialogHeading({
   return (
     <div class="dialog-heading">
       <h2>{text}</h2>
-      <button type="button" class="plain" aria-label="Close" onClick={close}>
-        ×
+      <button type="button" class="plain square" aria-label="Close" onClick={close}>
+        <Icon of={X} />
       </button>
     </div>
   );

@@ -1,4 +1,6 @@
 /** A list of names and values. Fields without a value are left out. */
+import "./fields.css";
+
 export interface FieldsProps {
   readonly title: string;
   readonly fields: readonly (readonly [name: string, value: string])[];

@@ -1,8 +1,10 @@
 /** Messages about writes, with Undo. The last ones stay in the menu until the tab closes. */
+import { X } from "lucide-static";
 import { signal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import { after, copyText, wallMs } from "../browser.ts";
 import { StatusIcon } from "./status-icon.tsx";
+import { Icon } from "./icon.tsx";
 
 const SHOWN_MS = 15_000;
 const CHANGES_MAX = 20;
@@ -86,8 +88,13 @@ function MessageBox({ message }: { readonly message: Message }) {
           Undo
         </button>
       )}
-      <button type="button" class="plain" aria-label="Dismiss" onClick={() => dismiss(message)}>
-        ×
+      <button
+        type="button"
+        class="plain square"
+        aria-label="Dismiss"
+        onClick={() => dismiss(message)}
+      >
+        <Icon of={X} />
       </button>
     </div>
   );

@@ -2,6 +2,7 @@
  * What a page shows instead of its content: while it loads, and after an error, with the cause and
  * the next step.
  */
+import { CircleAlert, Lock } from "lucide-static";
 import { ApiError, NoAnswerError } from "@rollcall/client";
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
@@ -12,6 +13,8 @@ import { hrefOf } from "../app/location.ts";
 import { token } from "../api/token.ts";
 import { isLoginOpen } from "../login/login-dialog.tsx";
 import { copy } from "./messages.tsx";
+import { CopyButton } from "./copy-button.tsx";
+import { Icon } from "./icon.tsx";
 
 /** A faster response replaces the page without a flash. */
 const OUTLINE_AFTER_MS = 150;
@@ -70,7 +73,7 @@ export function Failure({ title, error, needs }: FailureProps) {
         title={`The datacenter ${datacenter.value} cannot be reached`}
         text="It does not exist, or none of its servers responds."
       >
-        <a class="button" href={hrefOf({ name: "services", dc: agentSettings.datacenter })}>
+        <a class="button" href={hrefOf({ name: "overview", dc: agentSettings.datacenter })}>
           Open {agentSettings.datacenter}
         </a>
       </Notice>
@@ -95,13 +98,13 @@ export function RequestButton({ needs }: Pick<FailureProps, "needs">) {
   );
 }
 
+const deniedText = (needs: string): string =>
+  token.value === "" ? `Log in with a token that has ${needs}.` : `Your token needs ${needs}.`;
+
 function Denied({ title, needs }: Pick<FailureProps, "title" | "needs">) {
   const isAnonymous = token.value === "";
   return (
-    <Notice
-      title={title}
-      text={isAnonymous ? `Log in with a token that has ${needs}.` : `Your token needs ${needs}.`}
-    >
+    <Notice icon={Lock} title={title} text={deniedText(needs)}>
       <button type="button" class="primary" onClick={() => (isLoginOpen.value = true)}>
         {isAnonymous ? "Log in" : "Use another token"}
       </button>
@@ -117,6 +120,7 @@ function Denied({ title, needs }: Pick<FailureProps, "title" | "needs">) {
 export function NothingVisible({ title, needs }: Pick<FailureProps, "title" | "needs">) {
   return (
     <Notice
+      icon={Lock}
       title={title}
       text={
         token.value === ""
@@ -139,18 +143,48 @@ export function PartialNote({ isPartial }: { readonly isPartial: boolean }) {
 }
 
 export interface NoticeProps {
+  readonly icon?: string;
   readonly title: string;
   readonly text: string;
   readonly children?: ComponentChildren;
 }
 
-export function Notice({ title, text, children }: NoticeProps) {
+export function Notice({ icon = CircleAlert, title, text, children }: NoticeProps) {
   return (
     <section class="notice">
+      <span class="badge none">
+        <Icon of={icon} />
+      </span>
       <h1>{title}</h1>
       <p>{withCode(text)}</p>
-      <p class="actions">{children}</p>
+      <div class="actions">{children}</div>
     </section>
+  );
+}
+
+/** Fills a card that has nothing to list. */
+export function Empty({
+  icon,
+  title,
+  text,
+  children,
+}: Omit<NoticeProps, "text"> & { readonly text?: string }) {
+  return (
+    <div class="empty-state">
+      {icon !== undefined && <Icon of={icon} />}
+      <b>{title}</b>
+      {text !== undefined && <p>{withCode(text)}</p>}
+      <div class="actions">{children}</div>
+    </div>
+  );
+}
+
+/** Fills a card whose data was denied or failed to load. */
+export function CardFailure({ error, needs }: Omit<FailureProps, "title">) {
+  return error instanceof ApiError && error.status === 403 ? (
+    <Empty icon={Lock} title="No access" text={deniedText(needs)} />
+  ) : (
+    <Empty icon={CircleAlert} title="Failed to load" text={error.message} />
   );
 }
 
@@ -166,9 +200,7 @@ export function Command({ text }: { readonly text: string }) {
   return (
     <div class="command">
       <code>{text}</code>
-      <button type="button" onClick={() => void copy(text, "Command")}>
-        Copy
-      </button>
+      <CopyButton label="Copy" what="Command" text={() => text} isIconOnly />
     </div>
   );
 }

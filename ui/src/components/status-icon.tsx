@@ -5,43 +5,53 @@ import { STATUS_WORDS, STATUSES, type Status } from "../../../src/status/index.t
 const SHAPES: Readonly<Record<Status, () => JSX.Element>> = {
   critical: () => (
     <>
-      <path class="fill" d="M5 1h6l4 4v6l-4 4H5l-4-4V5z" />
-      <path class="cut" d="m5.5 5.5 5 5m0-5-5 5" />
+      <path class="fill" d="M5.3 1.4h5.4l3.9 3.9v5.4l-3.9 3.9H5.3l-3.9-3.9V5.3z" />
+      <path class="cut" d="m5.7 5.7 4.6 4.6m0-4.6-4.6 4.6" />
     </>
   ),
   warning: () => (
     <>
-      <path class="fill" d="M8 1.2 15.4 14.6H.6z" />
-      <path class="cut" d="M8 6v4.2M8 12.2v.4" />
+      <path class="fill" d="M8 1.8 14.8 13.8H1.2z" />
+      <path class="cut" d="M8 6v3.2M8 11.8v.1" />
     </>
   ),
   maintenance: () => (
     <>
-      <circle class="line" cx="8" cy="8" r="6.2" />
-      <path class="line" d="M6.2 5.5v5M9.8 5.5v5" />
+      <circle cx="8" cy="8" r="6.6" />
+      <path d="M6.2 5.5v5M9.8 5.5v5" />
     </>
   ),
-  passing: () => <path class="line" d="m3 8.5 3.5 3.5L13 4.5" />,
-  none: () => <circle class="line" stroke-dasharray="2.4 2.4" cx="8" cy="8" r="6" />,
+  passing: () => (
+    <>
+      <circle cx="8" cy="8" r="6.6" />
+      <path d="m5.3 8.2 1.9 1.9 3.5-4" />
+    </>
+  ),
+  none: () => <circle stroke-dasharray="1.5 3.2" cx="8" cy="8" r="6" />,
 };
 
-/** @param label replaces the name of the status for screen readers; "" hides the icon from them */
-export function StatusIcon({
-  status,
-  label,
-}: {
+export interface StatusIconProps {
   readonly status: Status;
+  /** Replaces the name of the status for screen readers; "" hides the icon from them. */
   readonly label?: string;
-}) {
-  const text = label ?? STATUS_WORDS[status];
-  const shape = SHAPES[status]();
-  return text === "" ? (
-    <svg class={`icon ${status}`} viewBox="0 0 16 16" aria-hidden="true">
-      {shape}
-    </svg>
-  ) : (
-    <svg class={`icon ${status}`} viewBox="0 0 16 16" role="img" aria-label={text}>
-      {shape}
+  /** The position inside another SVG. */
+  readonly x?: number;
+  readonly y?: number;
+}
+
+export function StatusIcon({ status, label = STATUS_WORDS[status], ...position }: StatusIconProps) {
+  const meaning =
+    label === "" ? { "aria-hidden": true } : ({ role: "img", "aria-label": label } as const);
+  return (
+    <svg
+      class={`icon status-icon ${status}`}
+      viewBox="0 0 16 16"
+      width="16"
+      height="16"
+      {...meaning}
+      {...position}
+    >
+      {SHAPES[status]()}
     </svg>
   );
 }

@@ -24,7 +24,7 @@ const CHECK_DELAY_MS = 300;
 const LANGUAGES = { JSON: jsonLanguage, YAML: yamlLanguage };
 const language = new Compartment();
 
-/** The colors are those of ui/src/styles.css, which follow the light or the dark theme. */
+/** The colors are those of styles/tokens.css, which follow the light or the dark theme. */
 const COLORS = HighlightStyle.define([
   { tag: tags.propertyName, color: "var(--accent)" },
   { tag: [tags.string, tags.content], color: "var(--ok)" },

@@ -14,6 +14,7 @@ import {
 } from "./login.ts";
 import { wasRejected } from "../api/token.ts";
 import { Dialog } from "../components/dialog.tsx";
+import "./login.css";
 
 export const isLoginOpen = signal(false);
 

@@ -40,6 +40,7 @@ import { Failure, Loading, Notice } from "../components/states.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { distancesFrom, roundTripText, type Distance } from "./round-trip.ts";
 import type { Page } from "../app/routes.ts";
+import "./nodes.css";
 
 export function NodePage({ page }: { readonly page: Extract<Page, { name: "node" }> }) {
   const { dc, node } = page;

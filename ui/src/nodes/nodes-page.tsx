@@ -12,6 +12,7 @@ import { Failure, Loading, NothingVisible, PartialNote } from "../components/sta
 import { Since } from "../components/since.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { STATUS_WORDS } from "../../../src/status/index.ts";
+import "./nodes.css";
 
 export function NodesPage() {
   const dc = datacenter.value;

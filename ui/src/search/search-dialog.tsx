@@ -18,6 +18,7 @@ import { token } from "../api/token.ts";
 import { Dialog } from "../components/dialog.tsx";
 import { copy } from "../components/messages.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
+import "./search.css";
 
 const RESULTS_MAX = 5;
 

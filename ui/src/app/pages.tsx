@@ -1,0 +1,137 @@
+/** The component of each page. Its code loads when the page is first opened. */
+import { catalog } from "../api/catalog.ts";
+import { connection } from "../api/connection.ts";
+import { lazy } from "../components/lazy.tsx";
+import { Notice } from "../components/states.tsx";
+import { hrefOf } from "./location.ts";
+import type { Page } from "./routes.ts";
+
+const ServicesPage = lazy(
+  "Services",
+  async () => (await import("../services/services-page.tsx")).ServicesPage,
+);
+const ServicePage = lazy(
+  "Service",
+  async () => (await import("../services/service-page.tsx")).ServicePage,
+);
+const LookupPage = lazy(
+  "Diagnose",
+  async () => (await import("../services/lookup-page.tsx")).LookupPage,
+);
+const TroubleshootPage = lazy(
+  "Diagnose",
+  async () => (await import("../services/troubleshoot-page.tsx")).TroubleshootPage,
+);
+const IntentionsPage = lazy(
+  "Intentions",
+  async () => (await import("../mesh/intentions-page.tsx")).IntentionsPage,
+);
+const ConfigEntriesPage = lazy(
+  "Config entries",
+  async () => (await import("../mesh/config-entries-page.tsx")).ConfigEntriesPage,
+);
+const ConfigEntryPage = lazy(
+  "Config entry",
+  async () => (await import("../mesh/config-entry-page.tsx")).ConfigEntryPage,
+);
+
+const NodesPage = lazy("Nodes", async () => (await import("../nodes/nodes-page.tsx")).NodesPage);
+const NodePage = lazy("Node", async () => (await import("../nodes/node-page.tsx")).NodePage);
+
+const KvPage = lazy("Key/Value", async () => (await import("../kv/kv-page.tsx")).KvPage);
+const CreateKeyPage = lazy(
+  "New key",
+  async () => (await import("../kv/create-key-page.tsx")).CreateKeyPage,
+);
+const ChangesPage = lazy(
+  "Changes",
+  async () => (await import("../changes/changes-page.tsx")).ChangesPage,
+);
+const AccessPage = lazy(
+  "Access",
+  async () => (await import("../access/access-page.tsx")).AccessPage,
+);
+
+const ServersPage = lazy(
+  "Servers",
+  async () => (await import("../cluster/servers-page.tsx")).ServersPage,
+);
+const DatacentersPage = lazy(
+  "Datacenters",
+  async () => (await import("../cluster/datacenters-page.tsx")).DatacentersPage,
+);
+const StatusPage = lazy(
+  "Status",
+  async () => (await import("../cluster/status-page.tsx")).StatusPage,
+);
+const PeeringsPage = lazy(
+  "Peerings",
+  async () => (await import("../cluster/peerings-page.tsx")).PeeringsPage,
+);
+const SettingsPage = lazy(
+  "Preferences",
+  async () => (await import("./preferences-page.tsx")).SettingsPage,
+);
+
+export function contentOf(current: Page) {
+  // A new cluster has no data before its first leader.
+  const hasNoData = connection.value === "no-leader" && catalog.value.value === undefined;
+  if (hasNoData && current.name !== "status" && current.name !== "datacenters") {
+    return <ServersPage />;
+  }
+
+  switch (current.name) {
+    case "overview":
+      return <ServicesPage />;
+
+    case "services":
+      return <ServicesPage />;
+    case "service":
+      return <ServicePage key={`${current.dc}/${current.service}`} page={current} />;
+    case "lookup":
+      return <LookupPage page={current} />;
+    case "troubleshoot":
+      return <TroubleshootPage page={current} />;
+    case "nodes":
+      return <NodesPage />;
+    case "node":
+      return <NodePage key={`${current.dc}/${current.node}`} page={current} />;
+    case "kv":
+      return <KvPage page={current} />;
+    case "create-key":
+      return <CreateKeyPage page={current} />;
+    case "changes":
+      return <ChangesPage key={current.dc} dc={current.dc} />;
+    case "access":
+    case "access-record":
+      return <AccessPage page={current} />;
+    case "intentions":
+      return <IntentionsPage page={current} />;
+    case "config-entries":
+      return <ConfigEntriesPage dc={current.dc} />;
+    case "config-entry":
+      return <ConfigEntryPage key={hrefOf(current)} page={current} />;
+    case "peerings":
+      return <PeeringsPage page={current} />;
+    case "cluster":
+    case "servers":
+      return <ServersPage />;
+    case "datacenters":
+      return <DatacentersPage />;
+    case "status":
+      return <StatusPage dc={current.dc} />;
+    case "settings":
+      return <SettingsPage />;
+    case "missing":
+      return (
+        <Notice
+          title="There is no such page"
+          text={current.note || `Nothing is at ${current.path}.`}
+        >
+          <a class="button" href={hrefOf({ name: "overview", dc: current.dc })}>
+            Open Overview
+          </a>
+        </Notice>
+      );
+  }
+}

@@ -1,0 +1,49 @@
+/** Switches between views: tabs link to pages, and a segmented control changes one in place. */
+export interface Tab {
+  readonly label: string;
+  readonly href: string;
+  readonly isCurrent: boolean;
+  readonly count?: number | string | undefined;
+}
+
+export function Tabs({ label, tabs }: Readonly<{ label: string; tabs: readonly Tab[] }>) {
+  return (
+    <nav class="tabs" aria-label={label}>
+      {tabs.map((tab) => (
+        <a key={tab.label} href={tab.href} aria-current={tab.isCurrent ? "page" : undefined}>
+          {tab.label}
+          {tab.count !== undefined && <small> {tab.count}</small>}
+        </a>
+      ))}
+    </nav>
+  );
+}
+
+export interface SegmentedProps<T> {
+  readonly label: string;
+  readonly value: T;
+  readonly options: readonly (readonly [value: T, text: string])[];
+  readonly onChange: (value: T) => void;
+}
+
+export function Segmented<T extends string | number>({
+  label,
+  value,
+  options,
+  onChange,
+}: SegmentedProps<T>) {
+  return (
+    <div class="segmented" role="group" aria-label={label}>
+      {options.map(([option, text]) => (
+        <button
+          key={option}
+          type="button"
+          aria-pressed={option === value}
+          onClick={() => onChange(option)}
+        >
+          {text}
+        </button>
+      ))}
+    </div>
+  );
+}

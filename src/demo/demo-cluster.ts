@@ -74,6 +74,10 @@ export class DemoCluster implements AsyncDisposable {
     this.#agents.set(node, agent);
   }
 
+  get uiUrl(): string {
+    return `${this.agent("client-1").httpAddress}/ui/`;
+  }
+
   agent(node: NodeName): EmbeddedAgent {
     const agent = this.#agents.get(node);
     if (agent === undefined) throw new Error(`The agent ${node} has not started`);

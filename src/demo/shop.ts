@@ -5,6 +5,7 @@ import { messageOf } from "../errors/index.ts";
 import { DisposableScope, hostPort, pause, type IpAddress } from "../platform/index.ts";
 import type { DemoCluster } from "./demo-cluster.ts";
 import { LOOPBACK, waitUntil, type DemoContext } from "./demo-context.ts";
+import { shopPage } from "./shop-page.ts";
 import { DISCOUNT_KEY, readResponse, SHOP_SERVICES, type Order } from "./shop-services.ts";
 
 const INSTANCES = {
@@ -22,7 +23,7 @@ export type InstanceId = keyof typeof INSTANCES;
 const ORDER_INTERVAL_MS = 500;
 
 export class Shop implements AsyncDisposable {
-  /** The URL of the storefront, at which each request places an order. */
+  /** The URL of the storefront. A browser gets a page, and any other request places an order. */
   url = "";
   /** The results of all calls of `order`. */
   readonly orders = { servedCount: 0, failedCount: 0, last: undefined as Order | undefined };
@@ -70,10 +71,12 @@ export class Shop implements AsyncDisposable {
       client.acl.token.self(),
     );
     const compute = await SHOP_SERVICES[service]({ platform, signal, scope, id, client });
-    const server = createServer(({ url }, response) => {
-      if (url === "/") void respond(response, compute());
-      else if (url === "/health") response.end("ok");
-      else response.writeHead(404).end();
+    const server = createServer(({ url, headers }, response) => {
+      const wantsPage = service === "storefront" && headers.accept?.includes("text/html");
+      if (url === "/health") response.end("ok");
+      else if (url !== "/") response.writeHead(404).end();
+      else if (wantsPage) send(response, 200, "text/html", shopPage(this.#cluster.uiUrl));
+      else void respond(response, compute());
     });
 
     const local =
@@ -151,12 +154,14 @@ export class Shop implements AsyncDisposable {
 }
 
 async function respond(response: ServerResponse, result: Promise<unknown>): Promise<void> {
-  // With these headers, a browser shows the text, and places a new order each second.
-  const headers = { "Content-Type": "text/plain; charset=utf-8", Refresh: "1" };
   try {
-    const text = JSON.stringify(await result, null, 2);
-    response.writeHead(200, headers).end(`${text}\n`);
+    send(response, 200, "application/json", `${JSON.stringify(await result, null, 2)}\n`);
   } catch (error) {
-    response.writeHead(503, headers).end(`${messageOf(error)}\n`);
+    send(response, 503, "text/plain", `${messageOf(error)}\n`);
   }
+}
+
+function send(response: ServerResponse, status: number, type: string, body: string): void {
+  const headers = { "Content-Type": `${type}; charset=utf-8`, "Cache-Control": "no-store" };
+  response.writeHead(status, headers).end(body);
 }

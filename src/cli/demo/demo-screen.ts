@@ -28,8 +28,6 @@ export function typedName({ program, platform: { host } }: CliHost): string {
   return name.includes(" ") ? `"${name}"` : name;
 }
 
-const uiAddressOf = ({ cluster }: Demo): string => `${cluster.agent("client-1").httpAddress}/ui/`;
-
 export class DemoScreen {
   readonly #cli: CliHost;
   readonly #paint: Paint;
@@ -54,7 +52,7 @@ export class DemoScreen {
   printAddresses(demo: Demo): void {
     this.print(
       "",
-      `  Web UI  ${this.#paint("cyan", uiAddressOf(demo))}`,
+      `  Web UI  ${this.#paint("cyan", demo.cluster.uiUrl)}`,
       `  Shop    ${this.#paint("cyan", demo.shop.url)}`,
       "",
       "For each order, storefront calls checkout, which calls products and payments.",
@@ -108,7 +106,7 @@ export class DemoScreen {
     if (!this.#canRedraw) return;
     const panel = [
       "",
-      `── ${uiAddressOf(demo)} `.padEnd(WIDTH, "─"),
+      `── ${demo.cluster.uiUrl} `.padEnd(WIDTH, "─"),
       `Servers   ${state ? this.#formatServers(state) : "unknown"}`,
       `Services  ${state ? this.#formatServices(state) : "unknown"}`,
       `Orders    ${this.#formatOrders(demo)}`,

@@ -42,7 +42,11 @@ export class Notifications implements Disposable {
     this.#notifier ??= new Notifier({
       platform,
       logger: logger.named("notify"),
-      origin: { datacenter: config().datacenter, server: config().nodeName },
+      origin: () => ({
+        datacenter: config().datacenter,
+        server: config().nodeName,
+        uiUrl: config().notify.uiUrl,
+      }),
       server: role.notifications,
       connect: this.#connect,
       announce: (readiness) => this.#announce(readiness),

@@ -211,6 +211,8 @@ export interface NotifyConfig {
   readonly expect: Readonly<Record<string, number>>;
   /** A secret URL; "" without a heartbeat. */
   readonly heartbeatUrl: string;
+  /** The address at which people open the web UI; "" if messages have no links. */
+  readonly uiUrl: string;
 }
 
 /** A webhook that gets notifications, and the selection of its problems. */

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { FORMATS, type Format } from "./formats.ts";
 import type { Line, Message } from "./next-message.ts";
 
-const ORIGIN = { datacenter: "dc1", server: "s1" };
+const ORIGIN = { datacenter: "dc1", server: "s1", uiUrl: "" };
 const formatOf = (name: string): Format => FORMATS.get(name)!;
 
 const lineOf = (text: string, fields: Partial<Line> = {}): Line => ({
@@ -19,8 +19,8 @@ const lineOf = (text: string, fields: Partial<Line> = {}): Line => ({
   ...fields,
 });
 const messageOf = (...lines: Line[]): Message => ({ kind: "change", lines, openCount: 1 });
-const weComText = (message: Message): string =>
-  (formatOf("wecom").wrap(message, ORIGIN) as { text: { content: string } }).text.content;
+const weComText = (message: Message, origin = ORIGIN): string =>
+  (formatOf("wecom").wrap(message, origin) as { text: { content: string } }).text.content;
 
 const TEXT = "Rollcall dc1: 1 new problem, 1 open (from s1)\nCRITICAL a&b\nSee a-runbook";
 
@@ -121,4 +121,22 @@ test("a text for WeCom has at most 2,048 bytes, and counts the problems that do 
   const text = weComText(messageOf(...Array.from({ length: 30 }, () => lineOf("店 ".repeat(500)))));
   expect(Buffer.byteLength(text)).toBeLessThanOrEqual(2048);
   expect(text).toMatch(/\nand 27 more: 27 CRITICAL$/);
+});
+
+const UI = "http://[::1]:8500/~ops/ui";
+
+test.for<[string, Partial<Line>, string]>([
+  ["a service", {}, "dc1/services/shop"],
+  ["a recovery", { state: "resolved", level: "ok" }, "dc1/services/shop"],
+  [
+    "a name with markup",
+    { service: "<@a>*/\n\ud800." },
+    "dc1/services/%3C%40a%3E%2A%2F%0A%EF%BF%BD%2E",
+  ],
+  ["a very long name", { service: "a".repeat(5000) }, "dc1"],
+  ["a deregistered service", { state: "gone", level: "ok" }, "dc1"],
+  ["a cluster problem", { service: "" }, "dc1"],
+])("a message about %s has one link to the web UI", ([, fields, path]) => {
+  const text = weComText(messageOf(lineOf("a", fields)), { ...ORIGIN, uiUrl: UI });
+  expect(text.match(/^Open .*/gm)).toEqual([`Open ${UI}/${path}`]);
 });

@@ -4,8 +4,9 @@
  * webhooks. None has been tested against the real program.
  */
 import { TOOL_LIMITS } from "../../limits/index.ts";
-import { messageText, NAMED_MAX, shorten, withoutMarkup, type Origin } from "./message-text.ts";
+import { messageText, NAMED_MAX, shorten } from "./message-text.ts";
 import type { Message } from "./next-message.ts";
+import { runbookUrl, serviceUrl, type Origin } from "./ui-links.ts";
 
 export interface Format {
   /** Returns the body of the request, which is sent as JSON. */
@@ -68,7 +69,7 @@ export const FORMATS: ReadonlyMap<string, Format> = new Map<string, Format>([
 /** Returns the text for a chat, which names as many problems as fit into `maxBytes`. */
 function chatText(message: Message, origin: Origin, maxBytes: number): string {
   for (let namedCount = NAMED_MAX; ; namedCount -= 1) {
-    const text = withoutMarkup(messageText(message, origin, namedCount));
+    const text = messageText(message, origin, namedCount);
     if (Buffer.byteLength(text) <= maxBytes || namedCount === 0) return text;
   }
 }
@@ -79,7 +80,7 @@ function jsonBody(message: Message, origin: Origin): object {
     Datacenter: origin.datacenter,
     Server: origin.server,
     Kind: kind,
-    Text: withoutMarkup(messageText(message, origin, NAMED_MAX)),
+    Text: messageText(message, origin, NAMED_MAX),
     OpenCount: openCount,
     OmittedCount: Math.max(0, lines.length - NAMED_MAX),
     Problems: lines.slice(0, NAMED_MAX).map((line) => ({
@@ -90,6 +91,8 @@ function jsonBody(message: Message, origin: Origin): object {
       Status: line.level,
       Text: shorten(line.text),
       Runbook: line.runbook,
+      RunbookURL: runbookUrl(origin, line) || undefined,
+      ServiceURL: serviceUrl(origin, line) || undefined,
       AgeSeconds: Math.round(line.ageMs / 1000),
     })),
   };

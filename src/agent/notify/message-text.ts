@@ -5,12 +5,7 @@
 import { groupBy } from "../../collections/index.ts";
 import { TOOL_LIMITS } from "../../limits/index.ts";
 import { VISIBLE_AGAIN, type Line, type Message } from "./next-message.ts";
-
-/** The server that sends a message. */
-export interface Origin {
-  readonly datacenter: string;
-  readonly server: string;
-}
+import { overviewUrl, runbookUrl, serviceUrl, type Origin } from "./ui-links.ts";
 
 /** The number of problems that a message names. It only counts the others. */
 export const NAMED_MAX: number = TOOL_LIMITS.notify_problems.value;
@@ -35,26 +30,36 @@ const FULL_WIDTH_OFFSET = 0xfe_e0;
  * Replaces markup with its full-width form, such as `＠`, which looks similar and has no effect.
  * Most chat programs have no way to escape these characters.
  */
-export const withoutMarkup = (text: string): string =>
+const withoutMarkup = (text: string): string =>
   text.replaceAll(MARKUP, (mark) => String.fromCodePoint(mark.charCodeAt(0) + FULL_WIDTH_OFFSET));
 
 /** Returns the text of a message that names its first `namedCount` problems. */
 export function messageText(message: Message, origin: Origin, namedCount: number): string {
   const named = joinTopics(message.lines.slice(0, namedCount));
   const runbooks = named.map(({ state, runbook }) => (isOpen(state) ? runbook : ""));
-  const lines = named.flatMap((line, at) =>
+  const lines = named.flatMap((line, at) => {
+    const url = serviceUrl(origin, line);
     // Problems that follow each other and have the same runbook name it once.
-    runbooks[at] === "" || runbooks[at] === runbooks[at + 1]
-      ? [lineText(line)]
-      : [lineText(line), `See ${line.runbook}`],
-  );
+    const hasRunbook = runbooks[at] !== "" && runbooks[at] !== runbooks[at + 1];
+    return [
+      withoutMarkup(lineText(line)),
+      ...(url === "" ? [] : [`Open ${url}`]),
+      ...(hasRunbook ? [`See ${runbookUrl(origin, line) || line.runbook}`] : []),
+    ];
+  });
 
   const others = message.lines.slice(namedCount);
   const counts = [...groupBy(others, labelOf)].map(([label, all]) => `${all.length} ${label}`);
+  const title = `Rollcall ${origin.datacenter}: ${titleOf(message)} (from ${origin.server})`;
+  const areAllLinked =
+    named.length > 0 &&
+    others.length === 0 &&
+    named.every((line) => serviceUrl(origin, line) !== "");
   return [
-    shorten(`Rollcall ${origin.datacenter}: ${titleOf(message)} (from ${origin.server})`),
+    withoutMarkup(shorten(title)),
     ...lines,
     ...(others.length > 0 ? [`and ${others.length} more: ${counts.join(", ")}`] : []),
+    ...(origin.uiUrl === "" || areAllLinked ? [] : [`Open ${overviewUrl(origin)}`]),
   ].join("\n");
 }
 

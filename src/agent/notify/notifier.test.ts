@@ -102,6 +102,24 @@ See docs/runbooks/bad-check.md#find-the-check`,
   ]);
 });
 
+test("links to the service and its runbook after a reload sets ui_url", async () => {
+  await using server = await startServer();
+  await server.configure(`${OPS} ui_url = "https://ops.example/ui/"`);
+  await server.register("shop", "critical");
+
+  const ServiceURL = "https://ops.example/ui/dc1/services/shop";
+  const RunbookURL = "https://ops.example/ui/manual/runbooks/bad-check.html#find-the-check";
+  expect(await server.pass(21)).toEqual([
+    `Rollcall dc1: 1 new problem, 1 open (from s1)
+CRITICAL shop: 0 of 1 healthy. Check: ready
+Open ${ServiceURL}
+See ${RunbookURL}`,
+  ]);
+  expect(JSON.parse(server.receiver.requests.at(-1)!.body)).toMatchObject({
+    Problems: [{ ServiceURL, RunbookURL }],
+  });
+});
+
 test("a reload keeps the state of an unchanged receiver, and stops a removed one", async () => {
   await using server = await startServer();
   await server.configure(`${OPS} ${receiverBlock("team")}`);

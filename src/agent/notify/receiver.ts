@@ -9,7 +9,7 @@ import { TOOL_LIMITS } from "../../limits/index.ts";
 import type { ReceiverState, TestDelivery } from "../../model/index.ts";
 import { backoffMs, pause, SerialQueue, type Logger } from "../../platform/index.ts";
 import { FORMATS, type Format } from "./formats.ts";
-import type { Origin } from "./message-text.ts";
+import type { Origin } from "./ui-links.ts";
 import { nextMessage, type Accepted, type Message } from "./next-message.ts";
 import { advanceStreaks, NO_STREAKS, type Observation, type Streaks } from "./open-problems.ts";
 import {
@@ -27,7 +27,8 @@ const OBSERVATION_MAX_AGE_MS = 15_000;
 export interface ReceiverOptions {
   readonly platform: WebhookPlatform;
   readonly logger: Logger;
-  readonly origin: Origin;
+  /** Returns the current settings, which a reload can change. */
+  readonly origin: () => Origin;
 }
 
 /** The state of a receiver for as long as this server is the sender. */
@@ -159,7 +160,7 @@ export class Receiver implements Disposable {
     const { platform, origin } = this.#options;
     const { wrap, errorOf } = this.#format;
     const { headers } = this.config;
-    const request = { url: this.#url, headers, json: wrap(message, origin), errorOf };
+    const request = { url: this.#url, headers, json: wrap(message, origin()), errorOf };
     const result = await callWebhook(platform, request, this.#closed.signal);
     this.#lastRequestEndedAtMs = platform.clock.now();
     return result;

@@ -9,12 +9,18 @@ import { parseWebhookUrl } from "./webhook.ts";
 const URL_RULE = "must be a valid URL that begins with https:// or http://";
 
 /** @throws {RollcallError} `config/invalid`, with all errors found */
-export function requireValidNotify({ receivers, heartbeatUrl }: NotifyConfig): void {
+export function requireValidNotify({ receivers, heartbeatUrl, uiUrl }: NotifyConfig): void {
   const errors = receivers.flatMap((receiver) =>
     validateReceiver(receiver).map((error) => `notify.receiver "${receiver.name}": ${error}`),
   );
   if (heartbeatUrl !== "" && parseWebhookUrl(heartbeatUrl) === undefined) {
     errors.push(`notify.heartbeat_url ${URL_RULE}`);
+  }
+  // Everyone in the chat sees this URL, so it must not carry a password or a token.
+  if (uiUrl !== "" && (parseWebhookUrl(uiUrl) === undefined || /[\s<>@?#]/.test(uiUrl))) {
+    errors.push(
+      "notify.ui_url must be the web UI's address, such as https://rollcall.example/ui/, without credentials, a query or a fragment",
+    );
   }
   if (errors.length > 0) throw invalidConfig(formatErrorList(errors));
 }

@@ -170,7 +170,10 @@ export const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
        intermediate_pki_namespace ca_file ca_path cert_file key_file tls_server_name tls_skip_verify`,
     ),
   ],
-  "src/agent/notify/notifier.test.ts": below("notify", "receiver token expect heartbeat_url"),
+  "src/agent/notify/notifier.test.ts": below(
+    "notify",
+    "receiver token expect heartbeat_url ui_url",
+  ),
   "src/agent/audit-log.test.ts": below(
     "audit",
     "enabled sink sink.*.path sink.*.rotate_bytes sink.*.rotate_duration sink.*.rotate_max_files",

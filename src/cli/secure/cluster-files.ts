@@ -331,6 +331,9 @@ acl {
 ${replication}${tokensConfig({ default: secrets.dnsToken, ...serverTokens })}
 }
 
+# The web UI, at http://localhost:8500/ui/ on this machine (docs/operate/web-ui.md).
+ui = true
+
 # Metrics for Prometheus, as the alerts and runbooks need them (docs/operate/monitoring.md).
 telemetry {
   prometheus_retention_time = "60s"

@@ -35,9 +35,9 @@ Usage: rollcall secure init [options] SERVER-ADDRESS...
   Writes everything that a new cluster needs to encrypt and verify all
   connections, and to require tokens: a certificate authority, a certificate
   and a configuration file for each server and for the clients, a gossip
-  encryption key, and ACL tokens. The files also enable backups, the audit log
-  and metrics. Pass the IP addresses or host names of the servers; three or five
-  are usual. The command never replaces files.
+  encryption key, and ACL tokens. The files also enable the web UI, backups, the
+  audit log and metrics. Pass the servers' IP addresses or host names; three or
+  five are usual. The command never replaces files.
 
       $ rollcall secure init 10.0.0.1 10.0.0.2 10.0.0.3
 

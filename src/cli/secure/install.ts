@@ -146,6 +146,6 @@ async function run({ processes }: Platform, argv: readonly [string, ...string[]]
   const reason =
     result.kind === "unstartable" ? result.message : Buffer.from(result.output).toString("utf8");
   throw new Failure(
-    `Error setting the owner and the mode: ${reason.trim()}\nNo file was replaced. Run the command as root. If the agent does not run with the group of Rollcall's packages, pass -owner.`,
+    `Error setting the owner and the mode: ${reason.trim()}\nNo file was replaced. Run the command as root. If you installed Rollcall without a package, create its user first (docs/deploy/installing.md#systemd-without-a-package), or pass -owner=root:GROUP with the agent's group.`,
   );
 }

@@ -80,6 +80,9 @@ ${installs.join("")}  2. Start the servers with their systemd unit, or with this
      ${backupAdvice} (docs/operate/backups.md).
   6. Let Prometheus read the metrics, and load the alerts (docs/operate/monitoring.md).
 
+To open the web UI, start this tunnel and go to http://localhost:8500/ui/:
+       ssh -N -L 8500:127.0.0.1:8500 ${servers[0]}
+
 Each agent writes an audit log to ${dataDir}/audit. While no server
 responds, it accepts the token agent_recovery of its configuration.
 

@@ -88,7 +88,6 @@ describe("web UI for administrators", () => {
       SECURE,
     ]);
     // The steps of docs/operate/web-ui.md, without the tunnel.
-    writeFileSync(join(directory, "secure/server-1/ui.hcl"), "ui = true");
     root = /CONSUL_HTTP_TOKEN='(.*)'/.exec(read("operator/environment.sh"))?.[1] ?? "";
     const backup = `backup { interval = "1h", path = "${directory}/backups" }`;
     const secure = new AgentProcess("server", {

@@ -607,6 +607,8 @@ export interface Settings {
     }>>[];
     /** The ACL token with which a server looks for problems. It needs the policy of `rollcall status`. Default: the agent's default token. */
     readonly token?: string;
+    /** The address at which your team opens the web UI, such as `https://rollcall.example/ui/`. Messages then link to the service and its runbook. */
+    readonly ui_url?: string;
   };
   readonly peering?: {
     /** Allows peerings with other clusters. If false, the servers keep their stored peerings, but do not connect to the peers. Default: true. */

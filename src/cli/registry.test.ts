@@ -121,6 +121,7 @@ const FLAGS: Readonly<Record<string, string>> = {
   "secure add-client": `${client} datacenter directory timeout`,
   "secure add-datacenter": `${client} authority backups days directory timeout`,
   "secure add-server": `${client} authority datacenter days directory node timeout`,
+  "secure add-service": `${client} calls config directory output rotate timeout`,
   "secure create-tokens": `${client} directory recreate timeout`,
   "secure enable-auto-config": "datacenter directory new-key",
   "secure export": "bootstrap directory",

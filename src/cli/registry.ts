@@ -453,6 +453,10 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     synopsis: "Creates the token and the files of one more server of a secure cluster",
     load: async () => (await import("./secure/add-server.ts")).secureAddServer,
   },
+  "secure add-service": {
+    synopsis: "Creates a service's policy and token file, or rotates its token",
+    load: async () => (await import("./secure/add-service.ts")).secureAddService,
+  },
   "secure create-tokens": {
     synopsis: "Creates the tokens that the files of the agents name",
     load: async () => (await import("./secure/create-tokens.ts")).secureCreateTokens,

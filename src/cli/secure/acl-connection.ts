@@ -3,7 +3,7 @@
  * cluster starts, and finds its settings in the cluster's directory.
  */
 import { messageOf, RollcallError } from "../../errors/index.ts";
-import { ZERO_POLICY, ZERO_TOKEN } from "../../model/index.ts";
+import { jsonDecoder, struct, text, ZERO_POLICY, ZERO_TOKEN } from "../../model/index.ts";
 import { deadlineSignal, pause, type Disk } from "../../platform/index.ts";
 import { policyKind, type Policy } from "../acl/policy-kind.ts";
 import { tokenKind, type Token } from "../acl/token-kind.ts";
@@ -30,6 +30,9 @@ const REQUEST_TIMEOUT_MS = 20_000;
 const RETRY_INTERVAL_MS = 1000;
 /** Errors that do not end by themselves. A new cluster answers `ACL not found` for a moment. */
 const LASTING_ERROR = /Permission denied|ACL support disabled|x509: |tls: /;
+
+const QUERY = struct("Query", { Service: struct("ServiceQuery", { Service: text() }) });
+const decodeExplained = jsonDecoder(struct("Explained", { Query: QUERY }), { unknown: "ignore" });
 
 /** The flags of each command that opens an `AclConnection`. */
 export const connectionFlags: readonly CommandFlag[] = [
@@ -195,6 +198,18 @@ export class AclConnection implements Disposable {
     const body = policyKind.encode({ ...ZERO_POLICY, ...policy });
     const created = await this.#send({ method: "PUT", path: policyKind.path, body });
     return policyKind.decode(bodyOf(created));
+  }
+
+  /** Replaces the policy that has the same ID, and returns it as stored. */
+  async updatePolicy(policy: Policy): Promise<Policy> {
+    const [path, body] = [`${policyKind.path}/${policy.ID}`, policyKind.encode(policy)];
+    return policyKind.decode(bodyOf(await this.#send({ method: "PUT", path, body })));
+  }
+
+  /** Returns the service that a prepared query looks up, or "" if there is no such query. */
+  async findQueryTarget(name: string): Promise<string> {
+    const found = await this.#read(`/v1/query/${name}/explain`);
+    return found.status === 404 ? "" : decodeExplained(bodyOf(found)).Query.Service.Service;
   }
 
   [Symbol.dispose](): void {

@@ -3,14 +3,15 @@ import type { Member, OperatorHealthReply } from "@rollcall/client";
 
 const count = (n: number): string => (n === 1 ? "1 server" : `${n} servers`);
 
-/** Returns the summary for the header and the page, such as `3 servers, 1 may fail`. */
+/** Returns the summary, such as `3 servers, tolerates 1 failure`. */
 export function serversTitle({ Servers, FailureTolerance }: OperatorHealthReply): string {
   const all = Servers ?? [];
   const unhealthy = all.filter(({ Healthy }) => !Healthy).length;
   if (unhealthy > 0) {
     return `${unhealthy} of ${count(all.length)} ${unhealthy === 1 ? "is" : "are"} unhealthy`;
   }
-  return `${count(all.length)}, ${FailureTolerance === 0 ? "none" : FailureTolerance} may fail`;
+  const failures = FailureTolerance === 1 ? "1 failure" : `${FailureTolerance || "no"} failures`;
+  return `${count(all.length)}, tolerates ${failures}`;
 }
 
 const ALIVE = 1;

@@ -52,7 +52,7 @@ test("follows a cluster from health to the loss of all servers", { tags: "ci" },
   expect(healthy.text).toMatchInlineSnapshot(`
     "Status: ok
 
-    Servers       ok        3 servers, 1 may fail
+    Servers       ok        3 servers, tolerates 1 failure
     Members       ok        4 alive, 0 failed
     Services      ok        The only service is healthy
     Backups       ok        The newest backup is 30 s old.
@@ -318,7 +318,7 @@ async function checkRandomPolicies(count: number): Promise<void> {
       ...nodes.filter((name) => !node.mayRead(name)),
       ...hiddenPairs.flatMap(([n, s]) => [s, outputOf(n, s)]),
       ...(node.mayRead("host-b1") ? [] : ["fan of the node"]),
-      ...(operator === "deny" ? ["in use", "may fail", "expires", "in memory", "scheduled"] : []),
+      ...(operator === "deny" ? ["in use", "tolerates", "expires", "in memory", "scheduled"] : []),
       ...(operator === "deny" && !node.mayRead("n1") ? ['"n1"', "127.0.0.1"] : []),
     ];
     expect(

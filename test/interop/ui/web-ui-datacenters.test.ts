@@ -1,5 +1,5 @@
 /**
- * The pages Datacenters and Status, with 1, 3 and 20 datacenters. All agents run in this process,
+ * The Cluster section, with 1, 3 and 20 datacenters. All agents run in this process,
  * so that 20 datacenters stay cheap.
  *
  * @module-tag chromium
@@ -164,24 +164,27 @@ describe("one datacenter", () => {
     const status = await eventually("status is critical", readStatus, ({ Topics }) =>
       Topics.every(({ Name, Status }) => Status === (Name === "Disks" ? "critical" : "ok")),
     );
-    await using opened = await visit("overview");
+    await using opened = await visit("nodes");
     const { page } = opened;
     await page.getByRole("alert").getByText("Disks: fra-2 has 80 MB free").waitFor();
+    await page.getByRole("link", { name: "Cluster 1 with problems" }).click();
     await page.getByRole("link", { name: "fra-2, critical" }).waitFor();
     await page.getByRole("link", { name: "fra-1, healthy" }).waitFor();
-    await inspect(opened, "full-disk-servers");
 
-    await page.getByRole("link", { name: "Status: critical" }).click();
-    await heading(page, "frankfurt is critical: disks");
-    const shown = await page.locator(".topics > li > :is(h2, .level)").allInnerTexts();
-    expect(shown).toEqual(status.Topics.flatMap(({ Name, Status }) => [Name, Status]));
-    const runbook = await page.getByRole("link", { name: "What to do" }).getAttribute("href");
+    await heading(page, "The frankfurt cluster has a problem");
+    const names = await page.locator(".topics h3").allInnerTexts();
+    const icons = await page.locator(".topics > li > .icon").all();
+    const shown = await Promise.all(
+      icons.map(async (icon, at) => [names[at], await icon.getAttribute("aria-label")]),
+    );
+    expect(shown).toEqual(status.Topics.map(({ Name, Status }) => [Name, Status]));
+    const runbook = await page.getByRole("link", { name: "Runbook" }).getAttribute("href");
     const manual = await (await fetch(`${ORIGIN}/ui/${runbook}`)).text();
     expect(manual).toContain(`id="${runbook?.split("#")[1]}"`);
     await inspect(opened, "full-disk-status");
 
     freeBytes.clear();
-    await heading(page, "frankfurt is healthy");
+    await heading(page, "The frankfurt cluster is healthy");
   });
 });
 
@@ -281,6 +284,7 @@ describe("twenty datacenters", () => {
     await page.route(/(?<!datacenters)\?.*dc=amsterdam/, () => {});
     await page.goto(`${ORIGIN}/ui/amsterdam/services`);
     await heading(page, "The datacenter amsterdam cannot be reached");
+    await page.getByRole("link", { name: /^Cluster/ }).click();
     await page.getByRole("navigation").getByRole("link", { name: "Datacenters" }).click();
     await heading(page, "amsterdam is unreachable");
   });
@@ -297,7 +301,7 @@ describe("twenty datacenters", () => {
     expect(await page.getByRole("region").first().getAttribute("aria-label")).toBe("sydney");
     await inspect(opened, "datacenters-20");
 
-    await page.getByRole("navigation").getByRole("link", { name: "Status" }).click();
+    await page.getByRole("navigation").getByRole("link", { name: "Summary" }).click();
     await page.getByText("19 of 20 available").waitFor();
     await inspect(opened, "status-20");
   });

@@ -54,7 +54,7 @@ test("the command of each empty page fills that page, with only the permission t
   const origin = `http://${agent.address}:8500`;
   await using opened = await openPage(browser, origin, { bypassCSP: true });
   const { page, faults } = opened;
-  await page.goto(`${origin}/ui/`);
+  await page.goto(`${origin}/ui/dc1/services`);
   await page.getByRole("main").getByRole("button", { name: "Log in" }).click();
   await page.getByLabel("Secret ID of your token").fill("root");
   await page.keyboard.press("Enter");
@@ -102,7 +102,7 @@ test("the agent serves the manual, and each of its links leads to a page and a h
   };
   const guide = await openLink("Read more in the manual");
   await guide.getByRole("heading", { name: "Register services", level: 1 }).waitFor();
-  const contents = await openLink("Manual");
+  const contents = await openLink("Docs");
   await contents.getByRole("heading", { level: 1 }).waitFor();
 
   const texts = new Map<string, string>();

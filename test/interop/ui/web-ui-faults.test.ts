@@ -70,7 +70,10 @@ test("shows an agent that cannot update the catalog, a pair of nodes, and the re
     await route.fulfill({ json: [...members, { Name: "s1", Tags: { indirect: "app-12" } }] });
   });
   await page.getByText(/^s1 gets no direct answer from app-12/).waitFor();
-  await page.getByRole("navigation", { name: "Path" }).getByRole("link", { name: "Nodes" }).click();
+  await page
+    .getByRole("navigation", { name: "Breadcrumbs" })
+    .getByRole("link", { name: "Nodes" })
+    .click();
   await heading(page, "2 nodes need attention");
   await page.getByText("cannot update the catalog: a rate limit refuses it").waitFor();
   await page.getByText("server, no direct answer from app-12").waitFor();

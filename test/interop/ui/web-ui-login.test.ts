@@ -239,7 +239,7 @@ test("refuses the callback of somebody else's login, and then completes its own"
   expect(await errorOf(second.page)).toBe("The login has failed: invalid ID token nonce");
 
   // A pasted token replaces that of the login, which is deleted. The pasted one is never deleted.
-  await page.goto(`${UI}dc1/overview`);
+  await page.goto(`${UI}dc1/cluster`);
   await click(page, "Use another token");
   await page.getByLabel("Secret ID").fill("root");
   await page.keyboard.press("Enter");

@@ -38,7 +38,7 @@ describe("web UI", () => {
     );
     await using opened = await openPage(browser, `http://${at}:8500`);
     const { page, faults } = opened;
-    await page.goto(`http://${at}:8500/ui/`);
+    await page.goto(`http://${at}:8500/ui/dc1/services`);
     await heading(page, "No services are visible");
     await screenshot(page, "no token");
     await page.getByRole("main").getByRole("button", { name: "Log in" }).click();
@@ -105,7 +105,7 @@ describe("web UI", () => {
     await send(at, "kv/large", "PUT", "x".repeat(80_000));
     await using opened = await openPage(browser, `http://${at}:8500`);
     const { page, faults } = opened;
-    await page.goto(`http://${at}:8500/ui/`);
+    await page.goto(`http://${at}:8500/ui/dc1/services`);
     const notice = page.getByRole("alert").getByText("Quota: The servers refuse new keys");
     await notice.waitFor();
     await screenshot(page, "storage nearly full");
@@ -127,12 +127,15 @@ describe("web UI", () => {
     await using opened = await openPage(browser, `http://${at}:8500`);
     const { page, faults } = opened;
     await page.route(/autopilot\/health/, (route) => route.fulfill({ json }));
-    await page.goto(`http://${at}:8500/ui/dc1/overview`);
+    await page.goto(`http://${at}:8500/ui/dc1/nodes`);
     const notice = page.getByRole("alert").getByText("s1 is stalled:");
     await notice.waitFor();
+    await page.getByRole("link", { name: "Details" }).click();
     await page.getByRole("cell", { name: "stalled", exact: true }).waitFor();
     await page.getByRole("cell", { name: "the heap is full" }).waitFor();
     await screenshot(page, "stalled server");
+    await page.goBack();
+    await notice.waitFor();
     await page.unrouteAll();
     await notice.waitFor({ state: "detached" });
     expect(faults).toEqual([]);
@@ -232,7 +235,7 @@ describe("web UI", () => {
     await heading(page, "web: the only instance is healthy");
 
     await page.goto(`http://${at}:8500/ui/dc1/nodes/n1`);
-    await page.getByRole("button", { name: "Maintenance..." }).click();
+    await page.getByRole("button", { name: "Maintenance…" }).click();
     await page.getByLabel("Reason").fill("kernel");
     await page.getByRole("button", { name: "Start maintenance" }).click();
     await heading(page, "n1 is in maintenance");
@@ -262,16 +265,19 @@ describe("web UI", () => {
     const at = cluster.agent("s1").address;
     await using opened = await openPage(browser, `http://${at}:8500`);
     const { page, faults } = opened;
-    await page.goto(`http://${at}:8500/ui/`);
+    await page.goto(`http://${at}:8500/ui/dc1/services`);
     await heading(page, "The only service is healthy");
     await Promise.all(cluster.servers.slice(1).map((server) => server.kill("SIGKILL")));
     await page.getByText(/^No leader since/).waitFor();
     await page.getByRole("heading", { name: /service/, level: 1 }).waitFor();
-    await page.getByRole("link", { name: "What to do" }).click();
+    await page.getByRole("link", { name: "Open Cluster" }).click();
     await heading(page, "No leader: 1 of 3 servers is reachable, 2 are needed");
     await screenshot(page, "no leader");
     cluster.agent("s2").start();
-    await heading(page, /^\d (of 3 servers|servers)/);
+    await page
+      .getByRole("region", { name: "Servers" })
+      .getByText(/^\d (of 3 servers|servers)/)
+      .waitFor();
     await page.getByText(/^No leader since/).waitFor({ state: "detached" });
     await page.getByRole("button", { name: "Transfer leadership..." }).click();
     const before = await send(at, "status/leader");

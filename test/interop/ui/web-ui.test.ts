@@ -33,12 +33,12 @@ const PAGES: Readonly<Record<string, readonly [path: string, heading: string]>> 
   "create a key": ["dc1/kv/app/create", "Create a key"],
   changes: ["dc1/changes?filter=web-17&kind=health", "1 change in the last hour"],
   "no access control": ["dc1/acls/tokens", "Everybody may read and change everything"],
-  servers: ["dc1/overview/server-status", "1 server, none may fail"],
+  cluster: ["dc1/cluster", "Storage"],
   datacenters: ["dc1/datacenters", "dc1 needs attention"],
-  status: ["dc1/status", "dc1 is critical: services"],
-  settings: ["setting", "Settings of this browser"],
+  peerings: ["dc1/peers", "No peerings yet"],
+  preferences: ["dc1/preferences", "Appearance"],
   intentions: ["dc1/intentions", "Every service may connect to every other, except as listed"],
-  "missing page": ["dc1/nothing", "There is no such page"],
+  "missing page": ["dc1/nothing", "Page not found"],
 };
 
 /** With the accessibility rules to check. Most do not depend on the size and the theme. */
@@ -337,7 +337,7 @@ describe("web UI", () => {
     const { page, faults } = opened;
     const [download] = await Promise.all([
       page.waitForEvent("download"),
-      page.getByRole("button", { name: "Save a snapshot" }).click(),
+      page.getByRole("button", { name: "Save snapshot" }).click(),
     ]);
     expect(download.suggestedFilename()).toMatch(/^dc1-[\dT-]+\.snap$/);
     const header = (await readFile(await download.path())).subarray(0, 2);

@@ -158,7 +158,7 @@ test("if no server sees, the sender reports the loss and the return in few lines
       "UNKNOWN Certificates, Disks: s2 gave no report: rpc error getting client: i/o deadline reached",
       "UNKNOWN Certificates, Disks: s3 gave no report: rpc error getting client: i/o timeout",
       "Rollcall dc1: 1 open problem (from s1)",
-      "RESOLVED Servers: 3 servers, 1 may fail, after 2 min",
+      "RESOLVED Servers: 3 servers, tolerates 1 failure, after 2 min",
       "RESOLVED Services, Backups, Certificates, Quota, Disks: visible again, after 2 min",
     ]
   `);

@@ -20,7 +20,7 @@ function needsBanner(topic: Topic): boolean {
 export function StatusBanners() {
   const { name, dc } = page.value;
   // These pages list the problems themselves.
-  if (name === "overview" || name === "cluster") return null;
+  if (name === "overview" || name === "cluster" || name === "datacenters") return null;
 
   return (
     <>

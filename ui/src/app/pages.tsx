@@ -52,32 +52,28 @@ const AccessPage = lazy(
   async () => (await import("../access/access-page.tsx")).AccessPage,
 );
 
-const ServersPage = lazy(
-  "Servers",
-  async () => (await import("../cluster/servers-page.tsx")).ServersPage,
+const ClusterPage = lazy(
+  "Cluster",
+  async () => (await import("../cluster/cluster-page.tsx")).ClusterPage,
 );
 const DatacentersPage = lazy(
   "Datacenters",
   async () => (await import("../cluster/datacenters-page.tsx")).DatacentersPage,
 );
-const StatusPage = lazy(
-  "Status",
-  async () => (await import("../cluster/status-page.tsx")).StatusPage,
-);
 const PeeringsPage = lazy(
   "Peerings",
   async () => (await import("../cluster/peerings-page.tsx")).PeeringsPage,
 );
-const SettingsPage = lazy(
+const PreferencesPage = lazy(
   "Preferences",
-  async () => (await import("./preferences-page.tsx")).SettingsPage,
+  async () => (await import("./preferences-page.tsx")).PreferencesPage,
 );
 
 export function contentOf(current: Page) {
   // A new cluster has no data before its first leader.
   const hasNoData = connection.value === "no-leader" && catalog.value.value === undefined;
-  if (hasNoData && current.name !== "status" && current.name !== "datacenters") {
-    return <ServersPage />;
+  if (hasNoData && current.name !== "preferences" && current.name !== "datacenters") {
+    return <ClusterPage key={current.dc} dc={current.dc} />;
   }
 
   switch (current.name) {
@@ -114,20 +110,14 @@ export function contentOf(current: Page) {
     case "peerings":
       return <PeeringsPage page={current} />;
     case "cluster":
-    case "servers":
-      return <ServersPage />;
+      return <ClusterPage key={current.dc} dc={current.dc} />;
     case "datacenters":
       return <DatacentersPage />;
-    case "status":
-      return <StatusPage dc={current.dc} />;
-    case "settings":
-      return <SettingsPage />;
+    case "preferences":
+      return <PreferencesPage />;
     case "missing":
       return (
-        <Notice
-          title="There is no such page"
-          text={current.note || `Nothing is at ${current.path}.`}
-        >
+        <Notice title="Page not found" text={current.note || `Nothing is at ${current.path}.`}>
           <a class="button" href={hrefOf({ name: "overview", dc: current.dc })}>
             Open Overview
           </a>

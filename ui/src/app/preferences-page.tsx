@@ -1,79 +1,81 @@
-/** Settings of this browser. */
-import { preferences, setPreferences, type Preferences } from "./preferences.ts";
+/** The preferences that this browser stores. */
+import { Card } from "../components/card.tsx";
+import { PageHeader } from "../components/page-header.tsx";
+import { Segmented, type SegmentedProps } from "../components/tabs.tsx";
+import { preferences, setPreferences } from "./preferences.ts";
+import "./preferences-page.css";
 
-export function SettingsPage() {
-  const { theme, density, hasLetterShortcuts, hidesValues } = preferences.value;
+const ON_OFF = [
+  [true, "On"],
+  [false, "Off"],
+] as const;
+const THEMES = [
+  ["system", "System"],
+  ["light", "Light"],
+  ["dark", "Dark"],
+] as const;
+const DENSITIES = [
+  ["comfortable", "Comfortable"],
+  ["compact", "Compact"],
+] as const;
+
+export function PreferencesPage() {
+  const current = preferences.value;
 
   return (
     <>
-      <h1>Settings of this browser</h1>
-      <form class="settings">
-        <Choices
-          legend="Theme"
-          name="theme"
-          value={theme}
-          options={{ system: "Same as the system", light: "Light", dark: "Dark" }}
-          choose={(value) => setPreferences({ theme: value })}
-        />
-        <Choices
-          legend="Rows"
-          name="density"
-          value={density}
-          options={{ comfortable: "Comfortable", compact: "Compact" }}
-          choose={(value) => setPreferences({ density: value })}
-        />
-        <fieldset>
-          <legend>Keyboard</legend>
-          <label class="check">
-            <input
-              type="checkbox"
-              checked={hasLetterShortcuts}
-              onChange={(event) =>
-                setPreferences({ hasLetterShortcuts: event.currentTarget.checked })
-              }
-            />
-            Shortcuts of a single letter
-          </label>
-        </fieldset>
-        <fieldset>
-          <legend>Shared screen</legend>
-          <label class="check">
-            <input
-              type="checkbox"
-              checked={hidesValues}
-              onChange={(event) => setPreferences({ hidesValues: event.currentTarget.checked })}
-            />
-            Show the values of keys only after a click
-          </label>
-        </fieldset>
-      </form>
+      <PageHeader title="Preferences" detail="Saved in this browser only." />
+      <Card title="Appearance" class="preferences">
+        <ul class="list">
+          <Preference
+            label="Theme"
+            hint="Follow your system, or pick one."
+            options={THEMES}
+            value={current.theme}
+            onChange={(theme) => setPreferences({ theme })}
+          />
+          <Preference
+            label="Density"
+            hint="Compact lists fit more rows."
+            options={DENSITIES}
+            value={current.density}
+            onChange={(density) => setPreferences({ density })}
+          />
+        </ul>
+      </Card>
+      <Card title="Behavior" class="preferences">
+        <ul class="list">
+          <Preference
+            label="Hide values"
+            hint="Show a key's value only after a click. Useful while you share your screen."
+            options={ON_OFF}
+            value={current.hidesValues}
+            onChange={(hidesValues) => setPreferences({ hidesValues })}
+          />
+          <Preference
+            label="Single-key shortcuts"
+            hint="Turn these off if they interfere with speech input."
+            options={ON_OFF}
+            value={current.hasLetterShortcuts}
+            onChange={(hasLetterShortcuts) => setPreferences({ hasLetterShortcuts })}
+          />
+        </ul>
+      </Card>
     </>
   );
 }
 
-interface ChoicesProps<K extends string> {
-  readonly legend: string;
-  readonly name: keyof Preferences;
-  readonly value: K;
-  readonly options: Readonly<Record<K, string>>;
-  readonly choose: (value: K) => void;
-}
-
-function Choices<K extends string>({ legend, name, value, options, choose }: ChoicesProps<K>) {
+function Preference<T extends string | boolean>({
+  hint,
+  ...control
+}: SegmentedProps<T> & { readonly hint: string }) {
   return (
-    <fieldset>
-      <legend>{legend}</legend>
-      {(Object.keys(options) as K[]).map((option) => (
-        <label key={option} class="check">
-          <input
-            type="radio"
-            name={name}
-            checked={option === value}
-            onChange={() => choose(option)}
-          />
-          {options[option]}
-        </label>
-      ))}
-    </fieldset>
+    <li>
+      <p>
+        <b>{control.label}</b>
+        <small>{hint}</small>
+      </p>
+      <Segmented {...control} />
+    </li>
   );
 }

@@ -31,8 +31,8 @@ test.each([
   ],
   ["dc1/peers", { name: "peerings", dc: "dc1", peer: "" }],
   ["dc1/peers/west", { name: "peerings", dc: "dc1", peer: "west" }],
-  ["dc1/overview/server-status", { name: "servers", dc: "dc1" }],
-  ["setting", { name: "settings", dc: "here" }],
+  ["dc1/cluster", { name: "cluster", dc: "dc1" }],
+  ["dc1/preferences", { name: "preferences", dc: "dc1" }],
 ])("%s is the page %o", (path, page) => {
   expect(pageOf(path, "here")).toEqual(page);
   if (path !== "") expect(pathOf(pageOf(path, "here"))).toBe(path);
@@ -40,6 +40,11 @@ test.each([
 
 test.each([
   ["dc1/services/web/instances", "dc1/services/web"],
+  ["dc1/overview/server-status", "dc1/cluster"],
+  ["dc1/status", "dc1/cluster"],
+  ["dc1/datacenters", "dc1/cluster/datacenters"],
+  ["setting", "dc1/preferences"],
+  ["settings", "dc1/preferences"],
   ["dc1/kv", "dc1/kv/"],
   ["dc1/nodes/n1/lock-sessions", "dc1/nodes/n1"],
   ["dc1", "dc1/overview"],

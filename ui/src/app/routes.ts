@@ -41,10 +41,8 @@ export type Page =
   /** The peering with `peer`, or all peerings if that is empty. */
   | Readonly<{ name: "peerings"; dc: string; peer: string }>
   | Readonly<{ name: "cluster"; dc: string }>
-  | Readonly<{ name: "servers"; dc: string }>
   | Readonly<{ name: "datacenters"; dc: string }>
-  | Readonly<{ name: "status"; dc: string }>
-  | Readonly<{ name: "settings"; dc: string }>
+  | Readonly<{ name: "preferences"; dc: string }>
   | Readonly<{ name: "missing"; dc: string; path: string; note: string }>;
 
 /** Our tab for each of Consul's. Those of its gateways are `upstreams` and `services`. */
@@ -66,7 +64,7 @@ export function pageOf(path: string, localDc: string): Page {
     .map(decodeSegment);
   const [dc = "", section = "", name = "", tab = "", ...rest] = segments;
   if (dc === "") return { name: "overview", dc: localDc };
-  if (dc === "setting") return { name: "settings", dc: localDc };
+  if (/^settings?$/.test(dc) && section === "") return { name: "preferences", dc: localDc };
   if (section === "" || (section === "overview" && name === "")) return { name: "overview", dc };
   if (section === "services" && name === "") return { name: "services", dc };
   if (section === "services") {
@@ -91,10 +89,14 @@ export function pageOf(path: string, localDc: string): Page {
     if (name === "") return { name: "config-entries", dc };
     return { name: "config-entry", dc, kind: name, entry: tab };
   }
+  if (section === "routing-config")
+    return pageOf(`${pathOf({ name: "service", dc, service: name })}/routing`, localDc);
   if (section === "peers") return { name: "peerings", dc, peer: name };
-  if (section === "cluster") return { name: "cluster", dc };
-  if (section === "overview") return { name: "servers", dc };
-  if (section === "datacenters" || section === "status") return { name: section, dc };
+  if (section === "datacenters" || (section === "cluster" && name === "datacenters"))
+    return { name: "datacenters", dc };
+  // Consul's UI lists the servers at `overview/server-status`.
+  if (["cluster", "status", "overview"].includes(section)) return { name: "cluster", dc };
+  if (section === "preferences") return { name: "preferences", dc };
   return { name: "missing", dc, path, note: "" };
 }
 
@@ -154,8 +156,7 @@ export function pathOf(page: Page): string {
     case "overview":
     case "changes":
     case "cluster":
-    case "datacenters":
-    case "status":
+    case "preferences":
       return `${dc}/${page.name}`;
     case "intentions":
       return page.service === ""
@@ -167,10 +168,8 @@ export function pathOf(page: Page): string {
       return `${dc}/config/${encodeURIComponent(page.kind)}/${encodeURIComponent(page.entry)}`;
     case "peerings":
       return page.peer === "" ? `${dc}/peers` : `${dc}/peers/${encodeURIComponent(page.peer)}`;
-    case "servers":
-      return `${dc}/overview/server-status`;
-    case "settings":
-      return "setting";
+    case "datacenters":
+      return `${dc}/cluster/datacenters`;
     case "missing":
       return page.path;
   }

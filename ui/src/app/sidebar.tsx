@@ -82,7 +82,7 @@ function Navigation() {
         <Icon of={BookOpen} />
         Docs
       </a>
-      <a href={hrefOf({ name: "settings", dc })} aria-current={markOf("Preferences")}>
+      <a href={hrefOf({ name: "preferences", dc })} aria-current={markOf("Preferences")}>
         <Icon of={Settings} />
         Preferences
       </a>

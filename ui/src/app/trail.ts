@@ -63,10 +63,9 @@ export function trailOf(page: Page): readonly Crumb[] {
       ];
 
     case "cluster":
-    case "servers":
-    case "datacenters":
-    case "status":
       return [section("Cluster")];
+    case "datacenters":
+      return [section("Cluster"), ["Datacenters"]];
     case "peerings":
       return [
         section("Cluster"),
@@ -74,7 +73,7 @@ export function trailOf(page: Page): readonly Crumb[] {
         ...(page.peer === "" ? [] : [[page.peer] as const]),
       ];
 
-    case "settings":
+    case "preferences":
       return [["Preferences"]];
     case "missing":
       return [["Page not found"]];

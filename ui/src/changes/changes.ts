@@ -299,7 +299,7 @@ function describe(change: StateChange, dc: string): Description {
         ...plain,
         group: "servers",
         text: "elected as leader",
-        page: { name: "servers", dc },
+        page: { name: "cluster", dc },
       };
     default:
       return {
@@ -307,7 +307,7 @@ function describe(change: StateChange, dc: string): Description {
         group: "servers",
         subject: "All data",
         text: "replaced by a snapshot",
-        page: { name: "servers", dc },
+        page: { name: "cluster", dc },
       };
   }
 }

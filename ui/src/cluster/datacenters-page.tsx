@@ -1,7 +1,7 @@
 /** All datacenters: a map, and a card for each with its servers, services and replication. */
 import { signal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
-import { serversOf, type Facts } from "../../../src/status/index.ts";
+import { serversOf, worstLevel, type Facts } from "../../../src/status/index.ts";
 import { agentSettings } from "../api/agent-settings.ts";
 import { ICONS } from "./cluster-status.ts";
 import { client, connection } from "../api/connection.ts";
@@ -28,6 +28,8 @@ import {
   repeat,
   whileActive,
 } from "./watch-status.ts";
+import { PageHeader } from "../components/page-header.tsx";
+import { ClusterTabs } from "./cluster-tabs.tsx";
 import "./datacenters-page.css";
 
 const SHOWN_PROBLEMS_MAX = 3;
@@ -92,14 +94,16 @@ export function DatacentersPage() {
 
   return (
     <>
-      <div class="heading">
-        <h1>{datacentersTitle(views)}</h1>
-      </div>
-      {others.length > 0 && (
-        <p class="detail">
-          As the servers of {own} see them. The times are estimated round trips from {own}.
-        </p>
-      )}
+      <PageHeader
+        status={ICONS[worstLevel(views.map(({ level }) => ({ Status: level })))]}
+        title={datacentersTitle(views)}
+        detail={
+          others.length > 0
+            ? `As seen from ${own}, with estimated round-trip times.`
+            : `${own} is not federated with other datacenters.`
+        }
+      />
+      <ClusterTabs />
       <Outages views={others} />
       <TokenNote />
       {ownView !== undefined && others.length > 0 && (
@@ -181,7 +185,7 @@ function Card({ view }: { readonly view: DatacenterView }) {
       <div class="card-heading">
         <StatusIcon status={ICONS[level]} label={level} />
         <h2>
-          <a href={hrefOf({ name: "status", dc: name })}>{name}</a>
+          <a href={hrefOf({ name: "cluster", dc: name })}>{name}</a>
         </h2>
         <span class="detail">{roles.join(", ")}</span>
         <span class={`distance ${state}`}>
@@ -257,10 +261,10 @@ function SecondDatacenter() {
     <div class="panel placeholder">
       <h2>No other datacenter</h2>
       <p class="detail">
-        Each datacenter has its own servers, and keeps working if another one fails. Programs can
-        look up the services of all of them.
+        Each datacenter has its own servers, and keeps working if another one fails. Apps can look
+        up the services of all of them.
       </p>
-      <a href={manualHref("docs/datacenters/federation.md")} target="_blank">
+      <a class="link" href={manualHref("docs/datacenters/federation.md")} target="_blank">
         Add a datacenter
       </a>
     </div>

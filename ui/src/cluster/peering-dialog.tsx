@@ -82,7 +82,6 @@ function PeeringDialog({
         <GeneratedToken token={token} />
       ) : (
         <form
-          class="peering-form"
           onSubmit={(event) => {
             event.preventDefault();
             void submit();

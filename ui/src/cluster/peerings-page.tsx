@@ -11,18 +11,23 @@ import { polled, useLive } from "../api/live-query.ts";
 import { hrefOf, open } from "../app/location.ts";
 import { ConfirmButton } from "../components/confirm-button.tsx";
 import { Fields } from "../components/fields.tsx";
-import { countText, matchesFilter, TextFilter } from "../components/filters.tsx";
+import { countText, matchesFilter, needsFilter, TextFilter } from "../components/filters.tsx";
 import { LocalFirstStep } from "../components/first-step.tsx";
-import { MeshTabs } from "../mesh/mesh-tabs.tsx";
 import { sayChanged } from "../components/messages.tsx";
 import { PeeringButton } from "./peering-dialog.tsx";
 import { Rows } from "../components/rows.tsx";
-import { Failure, Loading, Notice, PartialNote } from "../components/states.tsx";
+import { CardFailure, Empty, Notice, PartialNote } from "../components/states.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { useAllowed } from "../api/permission.ts";
 import type { Page } from "../app/routes.ts";
 import { compareStatus, STATUS_WORDS, type Status } from "../../../src/status/index.ts";
 import { duration } from "../components/time.ts";
+import { Card } from "../components/card.tsx";
+import { PageHeader } from "../components/page-header.tsx";
+import { ClusterTabs } from "./cluster-tabs.tsx";
+import "./peerings.css";
+
+const PURPOSE = "Peerings share selected services with independent clusters.";
 
 const STATES: Readonly<Record<string, readonly [Status, meaning: string]>> = {
   ACTIVE: ["passing", "The leaders of both clusters are connected."],
@@ -62,8 +67,17 @@ export function PeeringsPage({
   };
 
   if (value === undefined) {
-    if (error === undefined) return <Loading title="Peerings" />;
-    return <Failure title="Peerings cannot be shown" error={error} needs="`peering:read`" />;
+    return (
+      <>
+        <PageHeader status="none" title="Peerings" detail={PURPOSE} />
+        <ClusterTabs />
+        {error !== undefined && (
+          <div class="card">
+            <CardFailure error={error} needs="`peering:read`" />
+          </div>
+        )}
+      </>
+    );
   }
   const peering = value?.find(({ Name }) => Name === peer);
   // Consul's UI has its form at `create`.
@@ -71,21 +85,14 @@ export function PeeringsPage({
     return <List {...common} peerings={value ?? []} />;
   }
 
-  return (
-    <>
-      <nav class="crumbs" aria-label="Path">
-        <a href={hrefOf({ name: "peerings", dc, peer: "" })}>Peerings</a>
-      </nav>
-      {peering === undefined ? (
-        <Notice
-          title={`No peering "${peer}" in ${dc}`}
-          text="It was deleted, or the link is wrong."
-        />
-      ) : (
-        <Details {...common} peering={peering} />
-      )}
-    </>
-  );
+  if (peering === undefined)
+    return (
+      <Notice
+        title={`No peering "${peer}" in ${dc}`}
+        text="It was deleted, or the link is wrong."
+      />
+    );
+  return <Details {...common} peering={peering} />;
 }
 
 function titleOf(peerings: readonly Peering[]): string {
@@ -109,16 +116,24 @@ function List({
 
   return (
     <>
-      <div class="heading">
-        <h1>{titleOf(peerings)}</h1>
+      <PageHeader
+        title={titleOf(peerings)}
+        detail={PURPOSE}
+        status={peerings.map((one) => stateOf(one)[0]).toSorted(compareStatus)[0] ?? "none"}
+      >
         {isWritable && <PeeringButton step="generate" onChanged={reload} />}
         {isWritable && <PeeringButton step="establish" onChanged={reload} />}
-      </div>
-      <MeshTabs />
+      </PageHeader>
+      <ClusterTabs />
+      {needsFilter(peerings.length) && (
+        <div class="filters">
+          <TextFilter label="Filter by name" />
+        </div>
+      )}{" "}
       {peerings.length === 0 ? (
         <FirstPeering />
       ) : shown.length === 0 ? (
-        <p class="empty">None matches.</p>
+        <p class="empty">No peering matches.</p>
       ) : (
         <Rows
           label="Peerings"
@@ -126,7 +141,7 @@ function List({
           items={shown}
           keyOf={({ Name }) => Name}
           stateOf={({ State }) => State}
-          class="mesh-list"
+          class="peer-list"
           widths={columnWidths(peerings, { name: ({ Name }) => Name })}
         >
           {(peering) => {
@@ -157,7 +172,7 @@ function FirstPeering() {
   return (
     <LocalFirstStep
       title="Connect another cluster"
-      text="A peering lets two clusters call chosen services of each other. Generate a token in one cluster, and establish the peering with that token in the other. This command generates the token."
+      text="Generate a token in one cluster, and establish the peering with that token in the other. This command generates the token."
       command="peering generate-token"
       words={["-name=other-cluster"]}
       needs="peering:write"
@@ -178,6 +193,8 @@ function Details({
   const { Name, Remote, StreamStatus, Meta } = peering;
   const addresses = peering.PeerServerAddresses ?? [];
   const isDialer = addresses.length > 0;
+  const serviceCount =
+    (StreamStatus.ImportedServices?.length ?? 0) + (StreamStatus.ExportedServices?.length ?? 0);
 
   const remove = async (): Promise<void> => {
     await client.peek().peering.delete(Name);
@@ -188,10 +205,17 @@ function Details({
 
   return (
     <>
-      <div class="heading">
-        <h1>
-          The peering with {Name} is {wordOf(peering)}
-        </h1>
+      <PageHeader
+        title={`The peering with ${Name} is ${wordOf(peering)}`}
+        status={stateOf(peering)[0]}
+        detail={stateOf(peering)[1]}
+      >
+        <a
+          class="button"
+          href={hrefOf({ name: "config-entry", dc, kind: "exported-services", entry: "default" })}
+        >
+          Edit exports
+        </a>
         {isWritable && (
           <PeeringButton
             step={isDialer ? "establish" : "generate"}
@@ -207,35 +231,32 @@ function Details({
             </p>
           </ConfirmButton>
         )}
-      </div>
-      <p class="detail">{stateOf(peering)[1]}</p>
-      <div class="panel details-fields peering-facts">
-        <Fields
-          title="Connection"
-          fields={[
-            ["Direction", isDialer ? `${dc} dials ${Name}` : `${Name} dials ${dc}`],
-            ["Addresses", addresses.join(", ")],
-            ["Its datacenter", Remote.Datacenter],
-            ["Last heartbeat", agoText(StreamStatus.LastHeartbeat)],
-            ["Last received", agoText(StreamStatus.LastReceive)],
-            ["Last sent", agoText(StreamStatus.LastSend)],
-          ]}
-        />
-        <Fields title="Metadata" fields={Object.entries(Meta ?? {})} />
-      </div>
-      <div class="filters" role="search">
-        <TextFilter label="Filter the services" />
-      </div>
-      <Services dc={dc} peer={Name} direction="Imported" />
-      <Services dc={dc} peer={Name} direction="Exported" />
-      <p class="actions">
-        <a
-          class="button"
-          href={hrefOf({ name: "config-entry", dc, kind: "exported-services", entry: "default" })}
-        >
-          Change the exports
-        </a>
-      </p>
+      </PageHeader>
+      {needsFilter(serviceCount) && (
+        <div class="filters" role="search">
+          <TextFilter label="Filter services" />
+        </div>
+      )}
+      <div class="with-aside">
+        <div class="stack">
+          <Services dc={dc} peer={Name} direction="Imported" />
+          <Services dc={dc} peer={Name} direction="Exported" />
+        </div>
+        <div class="panel stack">
+          <Fields
+            title="Connection"
+            fields={[
+              ["Direction", isDialer ? `${dc} dials ${Name}` : `${Name} dials ${dc}`],
+              ["Addresses", addresses.join(", ")],
+              ["Its datacenter", Remote.Datacenter],
+              ["Last heartbeat", agoText(StreamStatus.LastHeartbeat)],
+              ["Last received", agoText(StreamStatus.LastReceive)],
+              ["Last sent", agoText(StreamStatus.LastSend)],
+            ]}
+          />
+          <Fields title="Metadata" fields={Object.entries(Meta ?? {})} />
+        </div>
+      </div>{" "}
     </>
   );
 }
@@ -270,18 +291,21 @@ function Services({ dc, peer, direction }: ServicesProps) {
   const label = `${direction} services`;
 
   return (
-    <section>
-      <h2>
-        {label} {value !== undefined && <small>{countText(shown, services)}</small>}
-      </h2>
-      <PartialNote isPartial={isPartial} />
-      {error !== undefined && <p class="finding">They cannot be listed: {error.message}</p>}
+    <Card title={label} note={value === undefined ? undefined : countText(shown, services)}>
+      {isPartial && (
+        <div class="pad">
+          <PartialNote isPartial />
+        </div>
+      )}
+      {error !== undefined && <CardFailure error={error} needs="`service:read`" />}
       {value !== undefined && services.length === 0 && !isPartial && (
-        <p class="detail">
-          {isImported
-            ? `${peer} exports no instances to ${dc}.`
-            : `${dc} exports no services to ${peer}.`}
-        </p>
+        <Empty
+          title={
+            isImported
+              ? `${peer} exports no instances to ${dc}`
+              : `${dc} exports no services to ${peer}`
+          }
+        />
       )}
       {shown.length > 0 && (
         <Rows
@@ -289,7 +313,7 @@ function Services({ dc, peer, direction }: ServicesProps) {
           columns={isImported ? ["", "Service", "Health", "DNS name"] : ["", "Service"]}
           items={shown}
           keyOf={({ Name }) => Name}
-          class="mesh-list"
+          class="peer-list"
           widths={columnWidths(services, { name: ({ Name }) => Name })}
         >
           {(service) =>
@@ -303,7 +327,7 @@ function Services({ dc, peer, direction }: ServicesProps) {
           }
         </Rows>
       )}
-    </section>
+    </Card>
   );
 }
 

@@ -19,7 +19,7 @@ export function ProblemList({ problems, dc, shownMax }: ProblemListProps) {
   if (problems.length === 0) return null;
   const shown = isOpen ? problems : problems.slice(0, shownMax);
   return (
-    <ul class="problems">
+    <ul class="status-problems">
       {shown.map(({ ID, Status, Text, Runbook, Service }) => (
         <li key={ID}>
           <StatusIcon status={ICONS[Status]} label={Status} />
@@ -32,7 +32,7 @@ export function ProblemList({ problems, dc, shownMax }: ProblemListProps) {
             <p>
               {Text}{" "}
               <a class="runbook" href={manualHref(Runbook)} target="_blank">
-                What to do
+                Runbook
               </a>
             </p>
           )}

@@ -1,16 +1,16 @@
-/**
- * The sections of the page Servers about a migration from Consul, the backups and the storage
- * quota.
- */
+/** The side cards of the Cluster page: migration from Consul, storage, backups and replication. */
 import type { BackupStatus, Member } from "@rollcall/client";
-import { backupVerdict, quotaVerdict } from "../../../src/status/index.ts";
+import { backupVerdict, quotaVerdict, replicationVerdict } from "../../../src/status/index.ts";
 import { clusterStatus, ICONS } from "./cluster-status.ts";
 import { client, datacenter } from "../api/connection.ts";
 import { polled, useLive } from "../api/live-query.ts";
 import { migrationProgress } from "./programs.ts";
 import { Command, PartialNote } from "../components/states.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
-import "./server-sections.css";
+import { Card } from "../components/card.tsx";
+import { manualHref } from "../components/first-step.tsx";
+import { hrefOf } from "../app/location.ts";
+import { wallMs } from "../browser.ts";
 
 /** The largest number of names that are listed. Further ones are only counted. */
 const NAMES_MAX = 8;
@@ -27,23 +27,20 @@ export function Migration({ members, isPartial }: MigrationProps) {
   const progress = migrationProgress(members);
   if (progress.length === 0) return null;
   return (
-    <section class="migration">
-      <h2>Migration from Consul</h2>
-      <div class="panel">
-        {progress.map(({ role, count, remaining }) => (
-          <div key={role}>
-            <p>{`Rollcall runs on ${count - remaining.length} of ${count} ${count === 1 ? role.slice(0, -1) : role}.`}</p>
-            <Bar share={1 - remaining.length / count} />
-            {remaining.length > 0 && <p class="detail">Still on Consul: {listOf(remaining)}</p>}
-          </div>
-        ))}
-        <PartialNote isPartial={isPartial} />
-        <div>
-          <p>Before you stop an agent, check what blocks the move, and which server is next:</p>
-          <Command text="rollcall migrate check" />
+    <Card title="Migration from Consul">
+      {progress.map(({ role, count, remaining }) => (
+        <div key={role} class="pad">
+          <p>{`Rollcall runs on ${count - remaining.length} of ${count} ${count === 1 ? role.slice(0, -1) : role}.`}</p>
+          <Bar share={1 - remaining.length / count} />
+          {remaining.length > 0 && <p class="detail">Still on Consul: {listOf(remaining)}</p>}
         </div>
+      ))}
+      <div class="pad">
+        <PartialNote isPartial={isPartial} />
+        <p>Before you stop an agent, check what blocks the move, and which server is next:</p>
+        <Command text="rollcall migrate check" />
       </div>
-    </section>
+    </Card>
   );
 }
 
@@ -52,7 +49,7 @@ export function Migration({ members, isPartial }: MigrationProps) {
  */
 function Bar({ share, class: name = "" }: { readonly share: number; readonly class?: string }) {
   return (
-    <div class={`bar ${name}`} aria-hidden="true">
+    <div class={`share-bar ${name}`} aria-hidden="true">
       <i style={{ width: `${Math.min(100, 100 * share)}%` }} />
     </div>
   );
@@ -60,23 +57,20 @@ function Bar({ share, class: name = "" }: { readonly share: number; readonly cla
 
 export function Backups({ status }: { readonly status: BackupStatus | null | undefined }) {
   return (
-    <section>
-      <h2>Backups</h2>
-      <div class="panel">
-        {status ? (
-          <BackupState status={status} />
-        ) : (
-          <div>
-            <p>
-              The leader makes no scheduled backups. To begin, add this to all Rollcall servers:
-            </p>
-            <Command
-              text={'backup { interval = "1h", retain = 24, path = "/var/backups/rollcall" }'}
-            />
-          </div>
-        )}
-      </div>
-    </section>
+    <Card title="Backups">
+      {status ? (
+        <BackupState status={status} />
+      ) : (
+        <div class="pad">
+          <p>No backups are scheduled.</p>
+          <small>
+            <a href={manualHref("docs/operate/backups.md")} target="_blank">
+              Set up backups
+            </a>
+          </small>
+        </div>
+      )}
+    </Card>
   );
 }
 
@@ -85,8 +79,8 @@ function BackupState({ status }: { readonly status: BackupStatus }) {
   const { text } = backupVerdict(status);
   const topic = clusterStatus.value?.topics.find(({ Name }) => Name === "Backups");
   return (
-    <div>
-      <p class="state">
+    <div class="pad">
+      <p class="inline">
         <StatusIcon status={ICONS[topic?.Status ?? "unknown"]} label="" />
         {text}
       </p>
@@ -105,18 +99,51 @@ export function Storage() {
   if (!value?.QuotaBytes) return null;
   const { share, isNearlyFull, text } = quotaVerdict(value);
   return (
-    <section>
-      <h2>Storage quota</h2>
-      <div class="panel">
-        <div>
-          <p>{text}</p>
-          <Bar share={share} class={isNearlyFull ? "warning" : ""} />
-          <p class="detail">
-            At 90%, the servers refuse new keys, and at 100% all new data.{" "}
-            <code>limits.storage_max_bytes</code> sets the quota.
-          </p>
-        </div>
+    <Card title="Storage">
+      <div class="pad">
+        <p>{text}</p>
+        <Bar share={share} class={isNearlyFull ? "warning" : ""} />
+        <small>
+          The servers refuse new keys at 90%, and all new data at 100%.{" "}
+          <code>limits.storage_max_bytes</code> sets the quota.
+        </small>
       </div>
-    </section>
+    </Card>
+  );
+}
+
+export function Replication({ dc }: { readonly dc: string }) {
+  // Consul's servers do not have this endpoint, and the section is then missing.
+  const { value } = useLive(
+    "replication",
+    polled((options) => client.peek().call("GET /v1/operator/replication", options)),
+  );
+  const all = (value ?? []).flatMap((state) => {
+    const verdict = replicationVerdict(dc, state, wallMs());
+    return verdict === undefined ? [] : { ...state, level: verdict.level };
+  });
+  if (all.length === 0) return null;
+
+  return (
+    <Card title="Replication">
+      {all.map(({ Type, Prefix, From, Lag, LastError, level }) => (
+        <div key={Type + Prefix} class="pad">
+          <div class="inline">
+            <StatusIcon status={ICONS[level]} label={level} />
+            <b class="grow">
+              {Type === "keys" ? (
+                <a href={hrefOf({ name: "kv", dc, path: Prefix })}>{Prefix}</a>
+              ) : (
+                Type
+              )}
+            </b>
+            <small>
+              from {From}, lag {Lag}
+            </small>
+          </div>
+          {LastError !== "" && <small>Last error: {LastError}</small>}
+        </div>
+      ))}
+    </Card>
   );
 }

@@ -1,11 +1,8 @@
-/**
- * The section of the page Servers with the callers that cause the most load. Only two recordings
- * run at a time, so it waits for a click.
- */
+/** The callers that cause the most load. Only two recordings run at a time, so it waits for a click. */
 import type { Top, TopCounts } from "@rollcall/client";
 import { useState } from "preact/hooks";
 import { client } from "../api/connection.ts";
-import "./top-callers.css";
+import { Card } from "../components/card.tsx";
 
 const GROUPS = { source: "Source", token: "Token", method: "Method", subject: "Subject" };
 type Group = keyof typeof GROUPS;
@@ -27,32 +24,36 @@ export function TopCallers() {
   };
 
   return (
-    <section class="top-callers">
-      <div class="heading">
-        <h2>Heaviest callers</h2>
-        <select
-          aria-label="Group callers by"
-          value={by}
-          onChange={({ currentTarget }) => setBy(currentTarget.value as Group)}
-        >
-          {Object.keys(GROUPS).map((group) => (
-            <option key={group} value={group}>{`By ${group}`}</option>
-          ))}
-        </select>
-        <button type="button" disabled={isBusy} onClick={() => void record()}>
-          {isBusy ? "Recording" : "Record for 5 seconds"}
-        </button>
-      </div>
+    <Card
+      title="Heaviest callers"
+      class="top-callers"
+      action={
+        <>
+          <select
+            aria-label="Group callers by"
+            value={by}
+            onChange={({ currentTarget }) => setBy(currentTarget.value as Group)}
+          >
+            {Object.keys(GROUPS).map((group) => (
+              <option key={group} value={group}>{`By ${group}`}</option>
+            ))}
+          </select>
+          <button type="button" disabled={isBusy} onClick={() => void record()}>
+            {isBusy ? "Recording" : "Record for 5 seconds"}
+          </button>
+        </>
+      }
+    >
       {result === undefined && (
-        <p class="detail">If the servers are slow, record who calls them.</p>
+        <p class="detail pad">If the servers are slow, record who calls them.</p>
       )}
       {result?.error && (
-        <p class="field-error" role="alert">
+        <p class="field-error pad" role="alert">
           {result.error.message}
         </p>
       )}
       {result?.top && <CallerTable by={result.by} top={result.top} />}
-    </section>
+    </Card>
   );
 }
 
@@ -75,29 +76,27 @@ function CallerTable({ by, top }: { readonly by: Group; readonly top: Top }) {
 
   return (
     <>
-      <div class="panel">
-        <table aria-label="Heaviest callers">
-          <thead>
-            <tr>
-              <th scope="col">{GROUPS[by]}</th>
-              {COLUMNS.map((column) => (
-                <th key={column} scope="col">{`${column}/s`}</th>
-              ))}
-            </tr>
-          </thead>
-          <tbody>{top.Rows?.map((one) => row(one.Name, one, one.Description))}</tbody>
-          <tfoot>
-            {row("Total", top.Total)}
-            {top.BetweenServers.Calls > 0 && row("Between servers", top.BetweenServers)}
-          </tfoot>
-        </table>
-      </div>
-      <p class="detail">
+      <table aria-label="Heaviest callers">
+        <thead>
+          <tr>
+            <th scope="col">{GROUPS[by]}</th>
+            {COLUMNS.map((column) => (
+              <th key={column} scope="col">{`${column}/s`}</th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>{top.Rows?.map((one) => row(one.Name, one, one.Description))}</tbody>
+        <tfoot>
+          {row("Total", top.Total)}
+          {top.BetweenServers.Calls > 0 && row("Between servers", top.BetweenServers)}
+        </tfoot>
+      </table>
+      <p class="detail pad">
         {`Recorded on ${top.Agents?.join(", ")}.`}
         {top.MaxMissedCalls > 0 && ` A row can lack up to ${rate(top.MaxMissedCalls)} calls/s.`}
       </p>
       {Object.entries(top.Missing ?? {}).map(([name, reason]) => (
-        <p key={name} class="finding">{`${name} is missing: ${reason}`}</p>
+        <p key={name} class="warning pad">{`${name} is missing: ${reason}`}</p>
       ))}
     </>
   );

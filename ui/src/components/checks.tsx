@@ -12,7 +12,7 @@ export interface ChecksProps {
 }
 
 export function Checks({ checks, isMixed = false }: ChecksProps) {
-  if (checks.length === 0) return <p class="detail">It has no checks, so clients always get it.</p>;
+  if (checks.length === 0) return <p class="detail">No checks are registered.</p>;
   const sorted = checks.toSorted((a, b) => compareStatus(statusOfCheck(a), statusOfCheck(b)));
   return (
     <ul class="checks">
@@ -36,9 +36,7 @@ function CheckItem({ check, isMixed }: CheckItemProps) {
     <li class={status}>
       <StatusIcon status={status} />
       <strong>{check.Name}</strong>
-      <span class="detail">
-        {ServiceID === "" ? "of the node" : isMixed ? `of ${ServiceID}` : Type}
-      </span>
+      <span class="detail">{ServiceID === "" ? "Node check" : isMixed ? ServiceID : Type}</span>
       {output !== "" && status !== "passing" && (
         <button type="button" class="plain" onClick={() => void copy(output, "Output")}>
           Copy output

@@ -17,6 +17,12 @@ export const matchesStatus = (status: Status): boolean =>
 export const countText = (shown: readonly unknown[], all: readonly unknown[]): string =>
   shown.length === all.length ? String(all.length) : `${shown.length} of ${all.length}`;
 
+const FILTERED_ROWS_MIN = 10;
+
+/** Returns whether a list is long enough for filters, or a link has already set one. */
+export const needsFilter = (rowCount: number): boolean =>
+  rowCount >= FILTERED_ROWS_MIN || queryValue("filter") !== "" || queryValue("status") !== "";
+
 export function TextFilter({ label }: { readonly label: string }) {
   return (
     <input

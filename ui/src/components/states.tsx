@@ -124,7 +124,7 @@ export function NothingVisible({ title, needs }: Pick<FailureProps, "title" | "n
       title={title}
       text={
         token.value === ""
-          ? `You are not logged in, and without a token you may not see all. Use one that has ${needs}.`
+          ? `You are not logged in, so entries may be hidden. Log in with a token that has ${needs}.`
           : `Either there are none, or your token lacks ${needs}.`
       }
     >
@@ -182,7 +182,11 @@ export function Empty({
 /** Fills a card whose data was denied or failed to load. */
 export function CardFailure({ error, needs }: Omit<FailureProps, "title">) {
   return error instanceof ApiError && error.status === 403 ? (
-    <Empty icon={Lock} title="No access" text={deniedText(needs)} />
+    <Empty icon={Lock} title="No access" text={deniedText(needs)}>
+      <button type="button" class="small" onClick={() => (isLoginOpen.value = true)}>
+        {token.value === "" ? "Log in" : "Use another token"}
+      </button>
+    </Empty>
   ) : (
     <Empty icon={CircleAlert} title="Failed to load" text={error.message} />
   );

@@ -26,7 +26,7 @@ export interface SegmentedProps<T> {
   readonly onChange: (value: T) => void;
 }
 
-export function Segmented<T extends string | number>({
+export function Segmented<T extends string | number | boolean>({
   label,
   value,
   options,
@@ -36,7 +36,7 @@ export function Segmented<T extends string | number>({
     <div class="segmented" role="group" aria-label={label}>
       {options.map(([option, text]) => (
         <button
-          key={option}
+          key={text}
           type="button"
           aria-pressed={option === value}
           onClick={() => onChange(option)}

@@ -47,7 +47,7 @@ function LoginDialog() {
     <Dialog title="Log in" onClose={close}>
       <form onSubmit={submit}>
         <h2>Log in</h2>
-        {wasRejected.value && <p>The agent no longer knows your token. It was deleted here.</p>}
+        {wasRejected.value && <p>The agent no longer knows your token. Log in again.</p>}
         {loginError.value !== "" && (
           <p class="field-error" role="alert">
             {loginError.value}
@@ -73,7 +73,7 @@ function LoginDialog() {
           <input name="token" type="password" autocomplete="off" required autofocus />
         </label>
         <label class="check">
-          <input ref={keep} type="checkbox" /> Keep for 12 hours on this computer
+          <input ref={keep} type="checkbox" /> Stay logged in for 12 hours
         </label>
         <p class="actions">
           <button type="submit" class={providers.length > 0 ? "" : "primary"}>

@@ -1,4 +1,5 @@
 /** A node: its checks, instances, sessions, distances and metadata, on one page. */
+import { History, Lock, Wrench } from "lucide-static";
 import type { NodeInfo, Session } from "@rollcall/client";
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
@@ -6,10 +7,11 @@ import { faults, faultsNote } from "../api/catalog.ts";
 import { columnWidths } from "../components/column-widths.ts";
 import { client } from "../api/connection.ts";
 import { polled, useLive } from "../api/live-query.ts";
-import { hrefOf } from "../app/location.ts";
+import { hrefOf, queryValue, setQueryValue } from "../app/location.ts";
 import {
   clockTexts,
   dnsTexts,
+  faultReason,
   conflictTexts,
   indirectTexts,
   isMaintenanceCheck,
@@ -30,67 +32,67 @@ import {
   countText,
   matchesFilter,
   matchesStatus,
+  needsFilter,
   StatusFilter,
   TextFilter,
 } from "../components/filters.tsx";
-import { Basis, Findings } from "../components/findings.tsx";
+import { Findings } from "../components/findings.tsx";
 import { sayChanged } from "../components/messages.tsx";
 import { Headings } from "../components/rows.tsx";
-import { Failure, Loading, Notice } from "../components/states.tsx";
+import { Empty, Failure, Loading, Notice, PartialNote } from "../components/states.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { distancesFrom, roundTripText, type Distance } from "./round-trip.ts";
 import type { Page } from "../app/routes.ts";
+import { Card } from "../components/card.tsx";
+import { PageHeader } from "../components/page-header.tsx";
+import { Icon } from "../components/icon.tsx";
+import { useAllowed } from "../api/permission.ts";
 import "./nodes.css";
 
 export function NodePage({ page }: { readonly page: Extract<Page, { name: "node" }> }) {
   const { dc, node } = page;
-  const { value, error } = useLive(`${dc} ${node}`, async (options) => {
+  const { value, error, isPartial } = useLive(`${dc} ${node}`, async (options) => {
     const answer = await client
       .peek()
       .call("GET /v1/internal/ui/node/:node", { ...options, path: node });
     return answer;
   });
 
-  const crumbs = (
-    <nav class="crumbs" aria-label="Path">
-      <a href={hrefOf({ name: "nodes", dc })}>Nodes</a>
-    </nav>
-  );
-  if (value === undefined || faults.value === undefined) {
-    if (error === undefined) return <Loading title={node} />;
-    const isUnknown = "status" in error && error.status === 404;
+  if (error !== undefined && "status" in error && error.status === 404) {
     return (
-      <>
-        {crumbs}
-        {isUnknown ? (
-          <Notice
-            title={`No node "${node}" in ${dc}`}
-            text="It was removed, it never joined, or your token has no `node:read` on it."
-          />
-        ) : (
-          <Failure
-            title={`${node} cannot be shown`}
-            error={error}
-            needs={`\`node:read\` on \`${node}\``}
-          />
-        )}
-      </>
+      <Notice
+        title={`No node "${node}" in ${dc}`}
+        text="It was removed, it never joined, or your token lacks `node:read` on it."
+      />
     );
   }
-
-  return (
-    <>
-      {crumbs}
-      <NodeSections dc={dc} info={value} />
-    </>
-  );
+  if (value === undefined || faults.value === undefined) {
+    if (error === undefined) return <Loading title={node} />;
+    return (
+      <Failure
+        title={`${node} cannot be shown`}
+        error={error}
+        needs={`\`node:read\` on \`${node}\``}
+      />
+    );
+  }
+  return <NodeSections dc={dc} info={value} isPartial={isPartial} />;
 }
 
-function NodeSections({ dc, info }: { readonly dc: string; readonly info: NodeInfo }) {
+function NodeSections({
+  dc,
+  info,
+  isPartial,
+}: Readonly<{ dc: string; info: NodeInfo; isPartial: boolean }>) {
   const { Node: name, Address, Meta, TaggedAddresses, ID } = info;
   const checks = info.Checks ?? [];
   const isDown = checks.some(isUnreachable);
   const reported = faults.value ?? NO_FAULTS;
+  const worst = worstOf([
+    statusOfChecks(checks),
+    ...(faultReason(reported, name) === "" ? [] : ["warning" as const]),
+  ]);
+
   const instances = (info.Services ?? []).map(({ ID: id, Service, Port, Address: own, Tags }) => {
     const last = statusOfChecks(checks.filter(({ ServiceID }) => ["", id].includes(ServiceID)));
     return {
@@ -118,10 +120,14 @@ function NodeSections({ dc, info }: { readonly dc: string; readonly info: NodeIn
 
   return (
     <>
-      <div class="heading">
-        <h1>{titleOf(info, reported)}</h1>
+      <PageHeader
+        title={titleOf(info, reported)}
+        status={isPartial && worst === "passing" ? "none" : worst}
+        detail={`${Address} in ${dc}. ${faultsNote.value}`}
+      >
         <a class="button" href={hrefOf({ name: "changes", dc }, { filter: name })}>
-          Changes
+          <Icon of={History} />
+          Changes{" "}
         </a>
         {isDown ? (
           <RemoveNode name={name} />
@@ -130,8 +136,8 @@ function NodeSections({ dc, info }: { readonly dc: string; readonly info: NodeIn
             <MaintenanceButton info={info} />
           )
         )}
-      </div>
-      <Basis texts={[faultsNote.value]} />
+      </PageHeader>
+      <PartialNote isPartial={isPartial} />{" "}
       <Findings
         texts={[
           ...conflictTexts(reported, name),
@@ -141,63 +147,79 @@ function NodeSections({ dc, info }: { readonly dc: string; readonly info: NodeIn
           ...dnsTexts(reported, name),
         ]}
       />
-      <div class="filters" role="search">
-        <TextFilter label="Filter checks, instances and sessions" />
-        <StatusFilter />
-      </div>
-      <Section tab="health-checks" title="Checks" count={countText(shownChecks, checks)}>
-        <div class="panel" hidden={shownChecks.length === 0 && checks.length > 0}>
-          <Checks checks={shownChecks} isMixed />
+      {needsFilter(checks.length + instances.length) && (
+        <div class="filters" role="search">
+          <TextFilter label="Filter checks, instances and sessions" />
+          <StatusFilter />
         </div>
-      </Section>
-      {instances.length > 0 && (
-        <Section
-          tab="service-instances"
-          title="Instances"
-          count={countText(shownInstances, instances)}
-        >
-          <div
-            class="rows nodes of-node"
-            role="table"
-            aria-label="Instances"
-            hidden={shownInstances.length === 0}
-            style={widths}
-          >
-            <Headings columns={["", "Instance", "Address", "Tags"]} />
-            {shownInstances.map(({ id, service, address, tags, status }) => (
-              <div key={id} class="row" role="row">
-                <StatusIcon status={status} label="" />
-                <span role="cell" class="name">
-                  <a href={hrefOf({ name: "service", dc, service, instance: { node: name, id } })}>
-                    {id}
-                  </a>
-                </span>
-                <span role="cell" class="address">
-                  {address}
-                </span>
-                <span role="cell" class="reason">
-                  {tags}
-                </span>
-              </div>
-            ))}
-          </div>
-        </Section>
       )}
-      <Sessions node={name} />
-      <Distances node={name} />
-      <Section tab="metadata" title="Metadata">
-        <div class="panel details-fields">
-          <Fields
-            title="Node"
-            fields={[
-              ["ID", ID],
-              ["Address", Address],
-            ]}
-          />
-          <Fields title="Addresses" fields={Object.entries(TaggedAddresses ?? {})} />
-          <Fields title="Metadata" fields={Object.entries(Meta ?? {})} />
+      <div class="with-aside">
+        <div class="stack">
+          <Section tab="health-checks" title="Checks" count={countText(shownChecks, checks)}>
+            <div class="pad" hidden={shownChecks.length === 0 && checks.length > 0}>
+              <Checks checks={shownChecks} isMixed />
+            </div>
+          </Section>
+          {instances.length > 0 && (
+            <Section
+              tab="service-instances"
+              title="Instances"
+              count={countText(shownInstances, instances)}
+            >
+              <div
+                class="rows nodes node-instances"
+                role="table"
+                aria-label="Instances"
+                hidden={shownInstances.length === 0}
+                style={widths}
+              >
+                <Headings columns={["", "Instance", "Address", "Tags"]} />
+                {shownInstances.map(({ id, service, address, tags, status }) => (
+                  <div key={id} class="row" role="row">
+                    <StatusIcon status={status} label="" />
+                    <span role="cell" class="name">
+                      <a
+                        href={hrefOf({
+                          name: "service",
+                          dc,
+                          service,
+                          instance: { node: name, id },
+                        })}
+                      >
+                        {id}
+                      </a>
+                    </span>
+                    <span role="cell" class="address">
+                      {address}
+                    </span>
+                    <span role="cell" class="reason">
+                      {tags}
+                    </span>
+                  </div>
+                ))}
+              </div>
+            </Section>
+          )}
         </div>
-      </Section>
+        <div class="stack node-facts">
+          <Section tab="metadata" title="Details">
+            <div class="pad stack">
+              {" "}
+              <Fields
+                title="Node"
+                fields={[
+                  ["ID", ID],
+                  ["Address", Address],
+                ]}
+              />
+              <Fields title="Addresses" fields={Object.entries(TaggedAddresses ?? {})} />
+              <Fields title="Metadata" fields={Object.entries(Meta ?? {})} />
+            </div>
+          </Section>
+          <Sessions node={name} />
+          <Distances node={name} />
+        </div>
+      </div>
     </>
   );
 }
@@ -211,17 +233,16 @@ interface SectionProps {
 }
 
 function Section({ tab, title, count, children }: SectionProps) {
-  const section = useRef<HTMLElement>(null);
+  const section = useRef<HTMLDivElement>(null);
   useEffect(() => {
     if (location.pathname.endsWith(`/${tab}`)) section.current?.scrollIntoView();
   }, []);
   return (
-    <section ref={section}>
-      <h2>
-        {title} {count !== undefined && <small>{count}</small>}
-      </h2>
-      {children}
-    </section>
+    <div ref={section}>
+      <Card title={title} note={count}>
+        {children}
+      </Card>
+    </div>
   );
 }
 
@@ -259,13 +280,15 @@ function RemoveNode({ name }: { readonly name: string }) {
 }
 
 function MaintenanceButton({ info }: { readonly info: NodeInfo }) {
-  const [isOpen, setOpen] = useState(false);
-  const close = (): void => setOpen(false);
+  // In the address, so that the search can open the dialog.
+  const isOpen = queryValue("action") === "maintenance";
+  const close = (): void => setQueryValue("action", "");
   const { Node: node, Checks } = info;
   return (
     <>
-      <button type="button" onClick={() => setOpen(true)}>
-        Maintenance...
+      <button type="button" onClick={() => setQueryValue("action", "maintenance")}>
+        <Icon of={Wrench} />
+        Maintenance…
       </button>
       {isOpen && (
         <Dialog title={`Maintenance of ${node}`} onClose={close}>
@@ -287,23 +310,23 @@ function Sessions({ node }: { readonly node: string }) {
       return { ...answer, value: answer.value ?? [] };
     }),
   );
+  const isAllowed = useAllowed("session", node, "read");
+  if (!isAllowed)
+    return (
+      <Section tab="lock-sessions" title="Sessions">
+        <Empty icon={Lock} title="No access" text="Your token needs `session:read`." />
+      </Section>
+    );
   if (value === undefined || value.length === 0) return null;
+
   const shown = value.filter(({ Name, ID }) => matchesFilter(Name, ID));
-  const widths = columnWidths(value, { name: ({ Name, ID }) => Name || ID });
   return (
     <Section tab="lock-sessions" title="Sessions" count={countText(shown, value)}>
-      <div
-        class="rows sessions"
-        role="table"
-        aria-label="Sessions"
-        hidden={shown.length === 0}
-        style={widths}
-      >
-        <Headings columns={["Session", "Lifetime", "Actions"]} />
+      <ul class="list">
         {shown.map((session) => (
           <SessionRow key={session.ID} session={session} />
         ))}
-      </div>
+      </ul>
     </Section>
   );
 }
@@ -317,19 +340,17 @@ function SessionRow({ session }: { readonly session: Session }) {
     sayChanged(`Destroyed session ${Name || ID}`);
   };
   return (
-    <div class="row" role="row">
-      <span role="cell" class="name">
-        {Name || ID}
-      </span>
-      <span role="cell" class="reason">
-        {TTL === "" ? "no TTL" : `TTL ${TTL}`}, {atEnd} at its end
-      </span>
-      <span role="cell" class="row-actions">
-        <ConfirmButton action="Destroy" object={`session ${Name || ID}`} isPlain run={destroy}>
-          <p>This {atEnd}. The program that created it must create another one.</p>
-        </ConfirmButton>
-      </span>
-    </div>
+    <li>
+      <p class="grow">
+        <b>{Name || ID}</b>
+        <small>
+          {TTL === "" ? "No TTL" : `TTL ${TTL}`}, {atEnd} when it ends
+        </small>
+      </p>
+      <ConfirmButton action="Destroy" object={`session ${Name || ID}`} isPlain run={destroy}>
+        <p>This {atEnd}. The app that created it must create another one.</p>
+      </ConfirmButton>
+    </li>
   );
 }
 
@@ -350,25 +371,21 @@ function Distances({ node }: { readonly node: string }) {
   const median = distances[Math.floor(distances.length / 2)];
   const farthest = distances.at(-1);
   if (nearest === undefined || median === undefined || farthest === undefined) return null;
-  const text = ({ ms }: Distance): string => roundTripText(ms);
+
+  const row = (label: string, { node: other, ms }: Distance) => (
+    <li>
+      <span class="detail">{label}</span>
+      <span class="grow">{other}</span>
+      <b>{roundTripText(ms)}</b>
+    </li>
+  );
   return (
-    <Section tab="round-trip-time" title="Distance">
-      <div class="panel distances">
-        <span>
-          {text(nearest)} {nearest.node} (nearest)
-        </span>
-        {distances.length > 2 && <span>{text(median)} median</span>}
-        {distances.length > 1 && (
-          <span>
-            {text(farthest)} {farthest.node} (farthest)
-          </span>
-        )}
-        <svg viewBox="0 0 400 16" aria-hidden="true">
-          {distances.map(({ node: other, ms }) => (
-            <circle key={other} cx={8 + (ms / farthest.ms) * 384} cy="8" r="4" />
-          ))}
-        </svg>
-      </div>
+    <Section tab="round-trip-time" title="Round-trip time">
+      <ul class="list">
+        {row("Nearest", nearest)}
+        {distances.length > 2 && row("Median", median)}
+        {distances.length > 1 && row("Farthest", farthest)}
+      </ul>
     </Section>
   );
 }

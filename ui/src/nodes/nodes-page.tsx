@@ -5,13 +5,16 @@ import { columnWidths } from "../components/column-widths.ts";
 import { datacenter } from "../api/connection.ts";
 import { hrefOf, queryValue } from "../app/location.ts";
 import { nodeHealths, nodesTitle, type NodeHealth } from "./nodes.ts";
-import { Choice, TextFilter } from "../components/filters.tsx";
+import { Choice, needsFilter, TextFilter } from "../components/filters.tsx";
 import { useHeldOrder } from "../components/held-order.ts";
 import { Rows, type Column } from "../components/rows.tsx";
 import { Failure, Loading, NothingVisible, PartialNote } from "../components/states.tsx";
 import { Since } from "../components/since.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { STATUS_WORDS } from "../../../src/status/index.ts";
+import { PageHeader } from "../components/page-header.tsx";
+import { agentSettings } from "../api/agent-settings.ts";
+import { token } from "../api/token.ts";
 import "./nodes.css";
 
 export function NodesPage() {
@@ -44,24 +47,35 @@ export function NodesPage() {
     return <NothingVisible title="No nodes are visible" needs="`node:read`" />;
   }
 
+  const worst = nodes[0]?.status;
+  // The agent tells only callers with a token that it has hidden some nodes.
+  const mayBePartial = isPartial || (agentSettings.hasAcls && token.value === "");
+  const isUnsure = mayBePartial && worst === "passing";
+
   return (
     <>
-      <h1>{nodesTitle(nodes)}</h1>
+      <PageHeader
+        title={isUnsure ? "No problems on the nodes you can see" : nodesTitle(nodes)}
+        status={isUnsure ? "none" : worst}
+        detail={`${countsText(nodes)} in ${dc}. ${faultsNote.value}`}
+      />
       <PartialNote isPartial={isPartial} />
-      {faultsNote.value !== "" && <p class="detail">{faultsNote.value}</p>}
-      <div class="filters">
-        <TextFilter label="Filter by name or address" />
-        <Choice
-          name="status"
-          label="Status"
-          options={[
-            ["problems", "with problems"],
-            ["passing", "healthy"],
-          ]}
-        />
-      </div>
+      {needsFilter(nodes.length) && (
+        <div class="filters">
+          {" "}
+          <TextFilter label="Filter by name or address" />
+          <Choice
+            name="status"
+            label="Status"
+            options={[
+              ["problems", "with problems"],
+              ["passing", "healthy"],
+            ]}
+          />
+        </div>
+      )}
       {shown.length === 0 && <p class="empty">No node matches.</p>}
-      <div class="table" {...held.handlers}>
+      <div {...held.handlers}>
         {held.movedCount > 0 && (
           <button type="button" class="moved" onClick={held.sortAgain}>
             {held.movedCount} rows moved: sort again
@@ -83,6 +97,12 @@ export function NodesPage() {
       </div>
     </>
   );
+}
+
+function countsText(nodes: readonly NodeHealth[]): string {
+  const servers = nodes.filter(({ isServer }) => isServer).length;
+  const others = nodes.length - servers;
+  return `${servers} ${servers === 1 ? "server" : "servers"} and ${others} other ${others === 1 ? "node" : "nodes"}`;
 }
 
 const columnsOf = (nodes: readonly NodeHealth[]): readonly Column[] => [

@@ -68,6 +68,9 @@ export function nodesTitle(nodes: readonly NodeHealth[]): string {
     return `${subject(unreachable)} ${unreachable === 1 ? "is" : "are"} unreachable`;
   }
   if (failing > 0) return `${subject(failing)} ${failing === 1 ? "needs" : "need"} attention`;
+
+  const paused = nodes.filter(({ status }) => status === "maintenance").length;
+  if (paused > 0) return `${subject(paused)} ${paused === 1 ? "is" : "are"} in maintenance`;
   return nodes.length === 1
     ? "The only node is healthy"
     : `All ${subject(nodes.length)} are healthy`;

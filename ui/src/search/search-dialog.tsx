@@ -1,23 +1,21 @@
-/** One search for all objects and commands. Names come from memory. */
+/** One search for all objects and actions. Names come from memory. */
+import { FileText, Stethoscope, Tag } from "lucide-static";
 import type { ACLToken, Session } from "@rollcall/client";
 import { computed } from "@preact/signals";
 import { useEffect, useState } from "preact/hooks";
 import { tokenName } from "../access/access.ts";
 import { agentSettings } from "../api/agent-settings.ts";
 import { after } from "../browser.ts";
-import { brokenNodes, catalog, datacenters, overview } from "../api/catalog.ts";
+import { brokenNodes, catalog, overview } from "../api/catalog.ts";
 import { client, datacenter } from "../api/connection.ts";
-import { hrefOf, localHref, open, page, urlOf } from "../app/location.ts";
-import { preferences, setPreferences } from "../app/preferences.ts";
-import { inDatacenter } from "../app/routes.ts";
-import { dnsService, searchNames } from "./search.ts";
-import type { ServiceHealth, Status } from "../../../src/status/index.ts";
+import { hrefOf, localHref, open } from "../app/location.ts";
+import { dnsService, searchNames, type Result } from "./search.ts";
+import type { ServiceHealth } from "../../../src/status/index.ts";
 import { isSearchOpen } from "../app/shortcuts.ts";
-import { logOut } from "../login/login.ts";
-import { token } from "../api/token.ts";
 import { Dialog } from "../components/dialog.tsx";
-import { copy } from "../components/messages.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
+import { Icon } from "../components/icon.tsx";
+import { generalActions, objectActions } from "./actions.ts";
 import "./search.css";
 
 const RESULTS_MAX = 5;
@@ -27,14 +25,6 @@ const RESULTS_MAX = 5;
  * `<datalist>`.
  */
 const COMBOBOX: object = { type: "search", role: "combobox" };
-
-interface Result {
-  readonly group: string;
-  readonly name: string;
-  readonly detail: string;
-  readonly status?: Status;
-  readonly run: () => void;
-}
 
 export function SearchDialog() {
   if (!isSearchOpen.value) return null;
@@ -48,8 +38,11 @@ function OpenSearch() {
   const byId = useFoundById(text.trim());
   // Prepares the lists of names before the first letter.
   useEffect(() => void resultsOf("a", [], {}), []);
-  const results = text.trim() === "" ? commands("") : resultsOf(text.trim(), keys, byId);
+  const results = text.trim() === "" ? generalActions("") : resultsOf(text.trim(), keys, byId);
   const at = Math.min(selected, results.length - 1);
+  useEffect(() => {
+    document.querySelector(`#result-${at}`)?.scrollIntoView({ block: "nearest" });
+  }, [at]);
 
   const close = (): void => void (isSearchOpen.value = false);
   const run = (result: Result | undefined): void => {
@@ -61,6 +54,8 @@ function OpenSearch() {
     const step = event.key === "ArrowDown" ? 1 : event.key === "ArrowUp" ? -1 : 0;
     if (step !== 0) setSelected((at + step + results.length) % Math.max(results.length, 1));
     else if (event.key === "Enter") run(results[at]);
+    // A search field would only clear its text.
+    else if (event.key === "Escape") close();
     else return;
     event.preventDefault();
   };
@@ -73,7 +68,7 @@ function OpenSearch() {
         aria-controls="results"
         aria-activedescendant={results.length === 0 ? undefined : `result-${at}`}
         aria-label="Search"
-        placeholder="Search services, nodes, keys, addresses, DNS names, links"
+        placeholder="Search, or type an action such as “maintenance web”"
         autocomplete="off"
         spellcheck={false}
         autofocus
@@ -85,23 +80,30 @@ function OpenSearch() {
         onKeyDown={onKeyDown}
       />
       <div id="results" role="listbox" aria-label="Results">
-        {results.map((result, i) => (
-          <div
-            key={`${result.group}${result.name}${result.detail}`}
-            id={`result-${i}`}
-            role="option"
-            aria-selected={i === at}
-            onPointerMove={() => setSelected(i)}
-            onClick={() => run(result)}
-          >
-            <span class="group">{result.group === results[i - 1]?.group ? "" : result.group}</span>
-            {result.status === undefined ? (
-              <span class="icon" />
-            ) : (
-              <StatusIcon status={result.status} />
+        {[...new Set(results.map(({ group }) => group))].map((group) => (
+          <div key={group} role="group" aria-label={group}>
+            <small aria-hidden="true">{group}</small>
+            {results.map(
+              (result, i) =>
+                result.group === group && (
+                  <div
+                    key={i}
+                    id={`result-${i}`}
+                    role="option"
+                    aria-selected={i === at}
+                    onPointerMove={() => setSelected(i)}
+                    onClick={() => run(result)}
+                  >
+                    {result.status === undefined ? (
+                      <Icon of={result.icon ?? FileText} class="detail" />
+                    ) : (
+                      <StatusIcon status={result.status} />
+                    )}
+                    <span class="grow">{result.name}</span>
+                    <small>{result.detail}</small>
+                  </div>
+                ),
             )}
-            <span class="name">{result.name}</span>
-            <span class="detail">{result.detail}</span>
           </div>
         ))}
       </div>
@@ -190,11 +192,12 @@ function resultsOf(
   if (dns !== undefined) {
     const to = { name: "lookup", dc: dns.dc || dc, service: dns.service } as const;
     const search = { as: "dns", ...(dns.tag === "" ? {} : { tag: dns.tag }) };
-    return [lookup(`What does DNS return for ${text}?`, hrefOf(to, search))];
+    return [lookup(`Look up ${text} in DNS`, hrefOf(to, search))];
   }
   const found = searchNames(services.value, text, RESULTS_MAX).map(({ service }) =>
     serviceResult(service, dc),
   );
+  const nodes = (catalog.value.value?.Nodes ?? []).map(({ Node }) => ({ name: Node }));
   return [
     ...(session === undefined ? [] : [sessionResult(session, dc)]),
     ...(tokenById === undefined ? [] : [tokenResult(tokenById, dc)]),
@@ -208,13 +211,15 @@ function resultsOf(
     })),
     ...(text.includes("/") && keys.length === 0 ? [newKeyResult(text, dc)] : []),
     ...tagResults(text, dc),
-    lookup(`Why is "${text}" not found?`, hrefOf({ name: "lookup", dc, service: text })),
-    ...commands(text),
+    ...generalActions(text),
+    ...objectActions(text, services.value, nodes),
+    lookup(`Look up "${text}"`, hrefOf({ name: "lookup", dc, service: text })),
   ];
 }
 
 const lookup = (name: string, href: string): Result => ({
-  group: "Lookup",
+  group: "Diagnose",
+  icon: Stethoscope,
   name,
   detail: "",
   run: () => open(href),
@@ -282,35 +287,9 @@ const tags = computed(() => {
 function tagResults(text: string, dc: string): readonly Result[] {
   return searchNames(tags.value, text, RESULTS_MAX).map(({ name, count }) => ({
     group: "Tags",
+    icon: Tag,
     name,
     detail: count === 1 ? "1 service" : `${count} services`,
     run: () => open(hrefOf({ name: "services", dc }, { filter: name })),
   }));
-}
-
-/** Returns the commands that match the text. An empty text matches all. */
-function commands(text: string): readonly Result[] {
-  const isDark = preferences.value.theme === "dark";
-  const all: readonly Omit<Result, "group" | "detail">[] = [
-    ...datacenters.value
-      .filter((dc) => dc !== datacenter.value)
-      .map((dc) => ({
-        name: `Switch to datacenter ${dc}`,
-        run: () => open(hrefOf(inDatacenter(page.value, dc))),
-      })),
-    {
-      name: "Intentions: which services may connect?",
-      run: () => open(hrefOf({ name: "intentions", dc: datacenter.value, service: "" })),
-    },
-    { name: "Copy the link to this page", run: () => void copy(urlOf(location.href), "Link") },
-    {
-      name: isDark ? "Use the light theme" : "Use the dark theme",
-      run: () => setPreferences({ theme: isDark ? "light" : "dark" }),
-    },
-    ...(token.value === "" ? [] : [{ name: "Log out", run: logOut }]),
-  ];
-  return all
-    .filter(({ name }) => name.toLowerCase().includes(text.toLowerCase()))
-    .slice(0, RESULTS_MAX)
-    .map((command) => ({ ...command, group: "Commands", detail: "" }));
 }

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { dnsService, searchNames } from "./search.ts";
+import { dnsService, objectOf, searchNames } from "./search.ts";
 
 test("orders exact names, prefixes, starts of words and other matches, and broken objects first among equals", () => {
   const names = ["precheck", "my-check", "check", "checkout", "check-b", "other"];
@@ -28,4 +28,15 @@ test.each([
   ["web.node.consul", undefined],
 ])("%s is the DNS name of %o", (text, expected) => {
   expect(dnsService(text)).toEqual(expected);
+});
+
+test.each([
+  ["maintenance payments", "maintenance", "payments"],
+  ["pay maint", "maintenance", "pay"],
+  ["Fail over payments", "failover", "payments"],
+  ["diagnose", "diagnose", ""],
+  ["mai", "maintenance", undefined],
+  ["main-db", "maintenance", undefined],
+])("finds the object of an action in %s", (text, verb, object) => {
+  expect(objectOf(text, verb)).toBe(object);
 });

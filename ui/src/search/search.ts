@@ -2,6 +2,18 @@
  * Search over names: exact matches first, then prefixes, starts of words, and other parts; broken
  * objects first among equals.
  */
+import type { Status } from "../../../src/status/index.ts";
+
+/** A row of the search dialog. */
+export interface Result {
+  readonly group: string;
+  readonly name: string;
+  readonly detail: string;
+  readonly status?: Status;
+  readonly icon?: string;
+  readonly run: () => void;
+}
+
 export interface Searchable {
   readonly name: string;
   readonly isBroken?: boolean;
@@ -51,4 +63,25 @@ export function dnsService(
   if (found === null) return undefined;
   const [, tag = "", service = "", dc = ""] = found;
   return { service, tag, dc };
+}
+
+const wordsOf = (text: string): readonly string[] => text.toLowerCase().match(/\S+/g) ?? [];
+
+/** Returns whether each typed word starts a word of the name. */
+export const matchesWords = (name: string, text: string): boolean =>
+  wordsOf(text).every((typed) => wordsOf(name).some((word) => word.startsWith(typed)));
+
+/** The fewest letters that count as the start of a verb. */
+const VERB_MIN = 4;
+
+/**
+ * Returns the text without the verb, which may be shortened: `pay` for `maint pay`. Returns
+ * undefined if the text lacks the verb.
+ */
+export function objectOf(text: string, verb: string): string | undefined {
+  const words = wordsOf(text.replace(/\bfail over\b/i, "failover")).filter(
+    (word) => word !== "for",
+  );
+  const at = words.findIndex((word) => word.length >= VERB_MIN && verb.startsWith(word));
+  return at === -1 ? undefined : words.toSpliced(at, 1).join(" ");
 }

@@ -1,0 +1,49 @@
+/** The buttons of the Cluster page that act on the servers. */
+import type { OperatorHealthReply } from "@rollcall/client";
+import { Download } from "lucide-static";
+import { useState } from "preact/hooks";
+import { client } from "../api/connection.ts";
+import { download, formatTimeMs, wallMs } from "../browser.ts";
+import { ConfirmButton } from "../components/confirm-button.tsx";
+import { Icon } from "../components/icon.tsx";
+import { say, sayChanged } from "../components/messages.tsx";
+
+export function TransferLeadership({ health }: { readonly health: OperatorHealthReply }) {
+  const healthy = (health.Servers ?? []).filter(({ Healthy, Voter }) => Healthy && Voter);
+  const leader = healthy.find(({ Leader }) => Leader);
+  if (leader === undefined || healthy.length < 2) return null;
+  const transfer = async (): Promise<void> => {
+    await client.peek().operator.transferLeader();
+    sayChanged(`Transferred leadership from ${leader.Name}`);
+  };
+  return (
+    <ConfirmButton
+      action="Transfer leadership"
+      object={`from ${leader.Name}`}
+      isPlain
+      run={transfer}
+    >
+      <p>Another server becomes the leader. Writes wait meanwhile, and do not fail.</p>
+    </ConfirmButton>
+  );
+}
+
+export function SaveSnapshot({ dc }: { readonly dc: string }) {
+  const [isBusy, setBusy] = useState(false);
+  const save = async (): Promise<void> => {
+    setBusy(true);
+    try {
+      const archive = await new Response(await client.peek().snapshot.save()).blob();
+      download(`${dc}-${formatTimeMs(wallMs()).slice(0, 16).replace(":", "")}.snap`, archive);
+    } catch (error) {
+      say(`No snapshot was saved: ${(error as Error).message}`, { isError: true });
+    }
+    setBusy(false);
+  };
+  return (
+    <button type="button" disabled={isBusy} onClick={() => void save()}>
+      <Icon of={Download} />
+      Save snapshot
+    </button>
+  );
+}

@@ -91,7 +91,9 @@ export async function accessibilityFaults(
   rules?: readonly string[],
 ): Promise<readonly string[]> {
   if (await page.evaluate("!globalThis.axe")) await page.addScriptTag({ content: axe.source });
-  const options = { resultTypes: ["violations"], ...(rules ? { runOnly: rules } : {}) };
+  // WCAG 2.2 AA requires a minimum target size, which axe does not check by default.
+  const chosen = rules ? { runOnly: rules } : { rules: { "target-size": { enabled: true } } };
+  const options = { resultTypes: ["violations"], ...chosen };
   const result = await page.evaluate<AxeResult>(`axe.run(${JSON.stringify(options)})`);
   return result.violations.map(
     ({ id, nodes }) => `${id}: ${nodes.map(({ target }) => target.join(" ")).join(", ")}`,

@@ -121,9 +121,14 @@ function PeeringDialog({
               {error}
             </p>
           )}
-          <button type="submit" class="primary" disabled={isBusy}>
-            {isGenerating ? "Generate" : "Establish"}
-          </button>
+          <p class="actions">
+            <button type="submit" class="primary" disabled={isBusy}>
+              {isGenerating ? "Generate" : "Establish"}
+            </button>
+            <button type="button" onClick={close}>
+              Cancel
+            </button>
+          </p>
         </form>
       )}
     </Dialog>

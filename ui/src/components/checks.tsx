@@ -43,7 +43,7 @@ function CheckItem({ check, isMixed }: CheckItemProps) {
         </button>
       )}
       {check.Notes !== "" && <p>{check.Notes}</p>}
-      {output !== "" && <pre>{output}</pre>}
+      {output !== "" && <pre tabIndex={status === "passing" ? undefined : 0}>{output}</pre>}
     </li>
   );
 }

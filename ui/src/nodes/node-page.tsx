@@ -47,6 +47,7 @@ import { Card } from "../components/card.tsx";
 import { PageHeader } from "../components/page-header.tsx";
 import { Icon } from "../components/icon.tsx";
 import { useAllowed } from "../api/permission.ts";
+import { mayBePartial } from "./may-be-partial.ts";
 import "./nodes.css";
 
 export function NodePage({ page }: { readonly page: Extract<Page, { name: "node" }> }) {
@@ -76,7 +77,7 @@ export function NodePage({ page }: { readonly page: Extract<Page, { name: "node"
       />
     );
   }
-  return <NodeSections dc={dc} info={value} isPartial={isPartial} />;
+  return <NodeSections dc={dc} info={value} isPartial={mayBePartial(isPartial)} />;
 }
 
 function NodeSections({

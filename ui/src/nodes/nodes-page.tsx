@@ -13,8 +13,7 @@ import { Since } from "../components/since.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { STATUS_WORDS } from "../../../src/status/index.ts";
 import { PageHeader } from "../components/page-header.tsx";
-import { agentSettings } from "../api/agent-settings.ts";
-import { token } from "../api/token.ts";
+import { mayBePartial } from "./may-be-partial.ts";
 import "./nodes.css";
 
 export function NodesPage() {
@@ -48,9 +47,7 @@ export function NodesPage() {
   }
 
   const worst = nodes[0]?.status;
-  // The agent tells only callers with a token that it has hidden some nodes.
-  const mayBePartial = isPartial || (agentSettings.hasAcls && token.value === "");
-  const isUnsure = mayBePartial && worst === "passing";
+  const isUnsure = mayBePartial(isPartial) && worst === "passing";
 
   return (
     <>

@@ -68,7 +68,7 @@ function OpenSearch() {
         aria-controls="results"
         aria-activedescendant={results.length === 0 ? undefined : `result-${at}`}
         aria-label="Search"
-        placeholder="Search, or type an action such as “maintenance web”"
+        placeholder="Search, or try “maintenance web”"
         autocomplete="off"
         spellcheck={false}
         autofocus

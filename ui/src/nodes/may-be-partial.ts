@@ -1,0 +1,10 @@
+/** Tells whether ACLs may have removed entries from a response about nodes. */
+import { agentSettings } from "../api/agent-settings.ts";
+import { token } from "../api/token.ts";
+import { clusterStatus } from "../cluster/cluster-status.ts";
+
+/** The agent marks filtered lists only for callers with a token, so the status decides for others. */
+export function mayBePartial(isMarked: boolean): boolean {
+  if (isMarked || !agentSettings.hasAcls || token.value !== "") return isMarked;
+  return clusterStatus.value?.topics.find(({ Name }) => Name === "Services")?.IsUnknown === true;
+}

@@ -21,7 +21,8 @@ const GENERATED_FILES = ["client/src/endpoints.ts", "src/embed/settings.ts"];
  * Writes the pages as Markdown.
  *
  * @param {string} root The directory of the repository.
- * @returns {Promise<import("./contents.ts").Section>} Their section of the table of contents.
+ * @returns {Promise<import("../scripts/build/contents.ts").Section>} Their section of the table of
+ *   contents.
  * @throws {Error} if an export has no comment, or a comment has a broken link
  */
 export async function generateNodeApi(root) {

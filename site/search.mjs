@@ -4,12 +4,13 @@
  * page before its sections, and guides before the reference.
  */
 import { relative } from "node:path";
+import { stem } from "../ui/src/manual/stem.ts";
 
 export function searchOptions({ srcDir, pages }) {
   return {
     disableDetailedView: true,
     miniSearch: {
-      options: { processTerm },
+      options: { processTerm: stem },
       searchOptions: {
         boost: { title: 4, titles: 1.5, text: 1 },
         boostDocument,
@@ -26,28 +27,9 @@ export function searchOptions({ srcDir, pages }) {
   };
 }
 
-// VitePress sends the source text of the next two functions to the browser, so they cannot use
-// other names of this file.
-
 /**
- * Returns the stem of a word, so that "keys" finds "key" and "upgrading" finds "upgrade"; null for
- * a word without meaning.
- */
-function processTerm(term) {
-  const word = term.toLowerCase();
-  if (
-    /^(an?|and|are|by|can|do|for|how|i|in|is|it|my|of|on|or|the|to|what|with|your?)$/.test(word)
-  ) {
-    return null;
-  }
-  return word
-    .replace(/(?<=..)ies$/, "y")
-    .replace(/(?<=..[^s])s$/, "")
-    .replace(/(?<=.{4})(ing|ed|ion|e)$/, "");
-}
-
-/**
- * Returns the factor for the score of a result.
+ * Returns the factor for the score of a result. VitePress sends this function's source text to the
+ * browser, so it cannot use other names.
  *
  * @param id the path and anchor of the result
  */

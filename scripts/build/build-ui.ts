@@ -14,8 +14,47 @@ const FIRST_PAGE_MAX_BYTES = 90_000;
 const HOME_MODULES = /\/(overview-page\.tsx|watch-status\.ts)$/;
 const root = fileURLToPath(new URL("../../ui", import.meta.url));
 
+const contentOf = (file: Rolldown.OutputChunk | Rolldown.OutputAsset) =>
+  file.type === "chunk" ? file.code : file.source;
+
 /** @throws {Error} if the first page is larger than its limit */
 export async function buildUi() {
+  const output = await bundle("index.html");
+  const first = filesOfFirstPage(output);
+  const compressed = output.map((file) => {
+    const bytes = gzipSync(contentOf(file), { level: 9 });
+    return { name: file.fileName, bytes, isFirst: first.has(file.fileName) };
+  });
+  const firstBytes = compressed
+    .filter(({ isFirst }) => isFirst)
+    .reduce((sum, { bytes }) => sum + bytes.length, 0);
+  if (firstBytes > FIRST_PAGE_MAX_BYTES) {
+    throw new Error(`the first page of the web UI has ${firstBytes} bytes, more than the limit`);
+  }
+
+  // A build of its own keeps the manual from splitting the chunks of the first page.
+  const manualOutput = await bundle("src/manual/main.tsx");
+  const manual = [
+    ...manualOutput.map((file) => [file.fileName, contentOf(file)] as const),
+    ...buildManual(manualOutput.map(({ fileName }) => fileName)),
+  ].map(([name, content]) => ({ name, bytes: gzipSync(content) }));
+
+  const files = Object.fromEntries(
+    [...compressed, ...manual].map(({ name, bytes }) => [name, bytes.toString("base64")]),
+  );
+  return {
+    files: JSON.stringify(files),
+    // Assets are included, because the font has a license too.
+    moduleIds: [...output, ...manualOutput].flatMap((file) =>
+      file.type === "chunk"
+        ? file.moduleIds
+        : file.originalFileNames.map((name) => join(root, name)),
+    ),
+  };
+}
+
+/** Returns the scripts, styles and fonts that a file in ui/ needs. */
+async function bundle(entry: string) {
   // With another value, such as Vitest's `test`, Vite would make a larger development build.
   process.env["NODE_ENV"] = "production";
   const result = await build({
@@ -31,36 +70,13 @@ export async function buildUi() {
       modulePreload: { polyfill: false },
       // The first page imports a few rules through their index, and must not load the others.
       rolldownOptions: {
+        input: join(root, entry),
         treeshake: { moduleSideEffects: (id) => (id.includes("/src/status/") ? false : undefined) },
       },
     },
   });
   if (!("output" in result)) throw new Error("the build of the web UI has not returned one output");
-  const { output } = result;
-  const first = filesOfFirstPage(output);
-  const compressed = output.map((file) => {
-    const bytes = gzipSync(file.type === "chunk" ? file.code : file.source, { level: 9 });
-    return { name: file.fileName, bytes, isFirst: first.has(file.fileName) };
-  });
-  const firstBytes = compressed
-    .filter(({ isFirst }) => isFirst)
-    .reduce((sum, { bytes }) => sum + bytes.length, 0);
-  if (firstBytes > FIRST_PAGE_MAX_BYTES) {
-    throw new Error(`the first page of the web UI has ${firstBytes} bytes, more than the limit`);
-  }
-  const manual = [...buildManual()].map(([name, content]) => ({ name, bytes: gzipSync(content) }));
-  const files = Object.fromEntries(
-    [...compressed, ...manual].map(({ name, bytes }) => [name, bytes.toString("base64")]),
-  );
-  return {
-    files: JSON.stringify(files),
-    // Assets are included, because the font has a license too.
-    moduleIds: output.flatMap((file) =>
-      file.type === "chunk"
-        ? file.moduleIds
-        : file.originalFileNames.map((name) => join(root, name)),
-    ),
-  };
+  return result.output;
 }
 
 /**

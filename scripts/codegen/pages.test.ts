@@ -13,7 +13,7 @@ import {
   readMarkedCode,
   withoutGenerated,
 } from "../../test/interop/docs/page-blocks.ts";
-import { CONTENTS, readContents, slugOf } from "../../site/contents.ts";
+import { CONTENTS, readContents, slugOf } from "../build/contents.ts";
 import { ENVOY_VERSIONS, VERSION } from "../../src/model/index.ts";
 
 const SOURCE_FOLDERS = "bench client docs examples packaging scripts site src test ui";

@@ -9,7 +9,7 @@ import { cpSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join, posix, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { codeBlocks } from "../code-blocks.mjs";
-import { CONTENTS, readContents, routeOf, slugOf } from "../contents.ts";
+import { CONTENTS, readContents, routeOf, slugOf } from "../../scripts/build/contents.ts";
 import { githubMarkdown } from "../github-markdown.mjs";
 import { findBrokenLinks, repositoryLinks } from "../links.mjs";
 import { generateNodeApi } from "../node-api.mjs";

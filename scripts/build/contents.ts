@@ -2,8 +2,7 @@
  * The table of contents, from docs/README.md. Each heading `## ` is a section, and each list item
  * below it a page: `- [Title](file.md): description`. Pages can be outside docs/.
  *
- * This file imports no packages, because scripts/codegen/pages.test.ts uses it without the packages
- * of the site.
+ * Both the website (site/) and the manual that agents serve use it.
  */
 import { posix } from "node:path";
 

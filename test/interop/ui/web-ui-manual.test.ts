@@ -25,6 +25,21 @@ const waitForResults = (page: Page) =>
     .getByText(/\d results?/)
     .waitFor();
 
+test("the UI's search leads to the manual's results", async () => {
+  await using opened = await openPage(browser, origin);
+  const { page } = opened;
+  await page.goto(`${origin}/a/b/dc1/nodes/s1`);
+  await page.getByRole("heading", { level: 1 }).waitFor();
+  await page.keyboard.press("Control+k");
+  await page.getByRole("combobox", { name: "Search" }).fill("backup");
+
+  const option = page.getByRole("option", { name: 'Search the docs for "backup"' });
+  const [docs] = await Promise.all([page.context().waitForEvent("page"), option.click()]);
+  await docs.locator('.results [href="operate/backups.html"]').click();
+  await docs.getByRole("article").getByText("rollcall backup list").first().waitFor();
+  expect(opened.faults).toEqual([]);
+});
+
 test("the search ranks the page for a task among its first three results", async () => {
   await using opened = await openPage(browser, origin);
   const { page } = opened;

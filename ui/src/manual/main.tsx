@@ -6,9 +6,11 @@
 import { computed, signal } from "@preact/signals";
 import { render } from "preact";
 import { applyPreferences, preferences } from "../app/preferences.ts";
+import { fetchText } from "../browser.ts";
 import { createSearch, type Search, type SearchEntry } from "./search-index.ts";
 import "./manual.css";
 
+const LOAD_LIMIT_MS = 60_000;
 /** The relative URL of the manual's folder. */
 const top = document.documentElement.dataset["top"] ?? "";
 
@@ -23,16 +25,17 @@ let loading = Promise.resolve();
 function loadSearch(): Promise<void> {
   if (search.value !== "unused" && search.value !== "failed") return loading;
   search.value = "loading";
-  loading = fetch(`${top}search.json`)
-    .then(async (response) => createSearch((await response.json()) as SearchEntry[]))
+  loading = fetchText(`${top}search.json`, "", LOAD_LIMIT_MS)
+    .then((response) => createSearch(JSON.parse(response?.body ?? "") as SearchEntry[]))
     .catch(() => "failed" as const)
     .then((result) => void (search.value = result));
   return loading;
 }
 
 function statusText(): string {
-  if (search.value === "failed")
+  if (search.value === "failed") {
     return "Can't load the search index. Check that the agent is running, and press Enter to retry.";
+  }
   if (found.value === undefined) return "Searching…";
 
   const { hits, count } = found.value;

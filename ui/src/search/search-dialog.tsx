@@ -1,5 +1,5 @@
 /** One search for all objects and actions. Names come from memory. */
-import { FileText, Stethoscope, Tag } from "lucide-static";
+import { BookOpen, FileText, Stethoscope, Tag } from "lucide-static";
 import type { ACLToken, Session } from "@rollcall/client";
 import { computed } from "@preact/signals";
 import { useEffect, useState } from "preact/hooks";
@@ -13,6 +13,7 @@ import { dnsService, searchNames, type Result } from "./search.ts";
 import type { ServiceHealth } from "../../../src/status/index.ts";
 import { isSearchOpen } from "../app/shortcuts.ts";
 import { Dialog } from "../components/dialog.tsx";
+import { manualHref } from "../components/first-step.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { Icon } from "../components/icon.tsx";
 import { generalActions, objectActions } from "./actions.ts";
@@ -214,8 +215,20 @@ function resultsOf(
     ...generalActions(text),
     ...objectActions(text, services.value, nodes),
     lookup(`Look up "${text}"`, hrefOf({ name: "lookup", dc, service: text })),
+    docsResult(text),
   ];
 }
+
+const docsResult = (text: string): Result => ({
+  group: "Docs",
+  icon: BookOpen,
+  name: `Search the docs for "${text}"`,
+  detail: "",
+  run: () => {
+    const href = `${manualHref("docs/README.md")}?q=${encodeURIComponent(text)}`;
+    window.open(href, "_blank", "noopener");
+  },
+});
 
 const lookup = (name: string, href: string): Result => ({
   group: "Diagnose",

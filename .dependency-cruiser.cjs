@@ -294,9 +294,11 @@ const MODULES = {
   ],
   embed: ["agent", "config", ...BASE],
   "embed/testing": ["embed", "agent", "config", "model", "encoding/go", ...BASE],
-  demo: ["embed", "status", "model", ...BASE],
+  run: ["status", "http-client", "model", "encoding/go", ...BASE],
+  demo: ["run", "embed", "status", "model", ...BASE],
   cli: [
     "demo",
+    "run",
     "encoding/syntax",
     "status",
     "http-client",

@@ -169,7 +169,7 @@ async function startChild({ argv, env, stdin, isSupervised }: ChildRequest): Pro
   const { pid = 0 } = child;
   watchdog?.watch(hasGroup ? -pid : pid);
   // Ctrl-Z would suspend only this process, and not the group.
-  if (hasGroup) process.on("SIGTSTP", () => {});
+  if (hasGroup && process.listenerCount("SIGTSTP") === 0) process.on("SIGTSTP", () => {});
 
   let isTerminating = false;
   const exited = new Promise<ChildEnd>((resolve) =>
@@ -186,9 +186,9 @@ async function startChild({ argv, env, stdin, isSupervised }: ChildRequest): Pro
 
   return {
     pid,
-    kill: (signal) => {
+    kill: (signal, target = "group") => {
       isTerminating ||= signal === "SIGTERM";
-      if (hasGroup) signalGroup(pid, signal);
+      if (hasGroup && target === "group") signalGroup(pid, signal);
       else child.kill(signal);
     },
     ended,

@@ -46,7 +46,8 @@ const START_ERRORS: Readonly<Record<string, string>> = {
   ENOEXEC: "exec format error",
 };
 
-function describeStartError(program: string, error: unknown): string {
+/** Describes why `startChild` has failed, with Go's text. */
+export function describeStartError(program: string, error: unknown): string {
   const code = error instanceof Error && "code" in error ? String(error.code) : "";
   if (code === "ENOENT" && !program.includes("/")) {
     return `exec: "${program}": executable file not found in $PATH`;

@@ -81,7 +81,7 @@ interface UndoPlan extends Record<"warnings" | "skipped", readonly string[]> {
 }
 export type OutputName = "stdout" | "stderr";
 export type TerminalSize = Readonly<{ columns: number; rows: number }>;
-export type SignalName = "SIGINT" | "SIGTERM" | "SIGHUP" | "SIGQUIT" | "SIGUSR1";
+export type SignalName = "SIGINT" | "SIGTERM" | "SIGHUP" | "SIGQUIT" | "SIGUSR1" | "SIGUSR2";
 
 /** A program that a command runs. It inherits stdout and stderr. */
 export interface ChildRequest {
@@ -102,8 +102,11 @@ export interface ChildRequest {
 }
 export interface Child {
   readonly pid: number;
-  /** Sends a signal to the child. Has no effect after the child has exited. */
-  kill(signal: SignalName | "SIGKILL"): void;
+  /**
+   * Sends a signal to the child, unless it has exited. For a supervised child, the default target
+   * is its whole process group, which can outlive it.
+   */
+  kill(signal: SignalName | "SIGKILL", target?: "group" | "process"): void;
   /** Resolves when the child has ended. It never rejects. */
   readonly ended: Promise<ChildEnd>;
   /** Writes to an "open" standard input. Text is dropped if the child reads too slowly. */

@@ -117,6 +117,7 @@ const FLAGS: Readonly<Record<string, string>> = {
   "peering list": `${client} format partition`,
   "peering read": `${client} format name partition`,
   reload: client,
+  run: `${client} address check config config-dir drain id name port settle tag timeout weight`,
   rtt: `${client} wan`,
   "secure add-client": `${client} datacenter directory timeout`,
   "secure add-datacenter": `${client} authority backups days directory timeout`,

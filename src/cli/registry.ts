@@ -441,6 +441,10 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     synopsis: "Estimates the round-trip time between nodes",
     load: async () => (await import("./rtt.ts")).rtt,
   },
+  run: {
+    synopsis: "Runs an app as a service, with a health check and settings",
+    load: async () => (await import("./run/run.ts")).run,
+  },
   "secure add-client": {
     synopsis: "Creates the token and the file of one more client of a secure cluster",
     load: async () => (await import("./secure/add-client.ts")).secureAddClient,

@@ -1,2 +1,2 @@
-export { RunError, type AgentRequest, type App, type AppEnd } from "./run-options.ts";
+export { RunError, type AgentRequest, type App, type AppEnd, type AppProcess } from "./run-options.ts";
 export { runService } from "./run-service.ts";

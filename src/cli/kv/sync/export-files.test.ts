@@ -21,17 +21,17 @@ test("writes files whose sync changes nothing", async () => {
 });
 
 test.each([
-  ["linux", ["app/../evil"], "app/../evil is no valid path"],
-  ["linux", ["app/x//y"], "app/x//y is no valid path"],
-  ["linux", ["app/x/"], "app/x/ is no valid path"],
-  ["linux", ["app/x\0"], String.raw`app/x\u{0} is no valid path`],
-  ["linux", [`app/${"x".repeat(256)}`], "x is no valid path"],
+  ["linux", ["app/../evil"], "app/../evil is not a valid path"],
+  ["linux", ["app/x//y"], "app/x//y is not a valid path"],
+  ["linux", ["app/x/"], "app/x/ is not a valid path"],
+  ["linux", ["app/x\0"], String.raw`app/x\u{0} is not a valid path`],
+  ["linux", [`app/${"x".repeat(256)}`], "x is not a valid path"],
   ["linux", ["app/x", "app/x/y/z"], "app/x and app/x/y/z need the same path"],
   ["darwin", ["app/X", "app/x"], "app/X and app/x need the same path"],
   ["darwin", ["app/X/a", "app/x/b"], "app/X/a and app/x/b need the same path"],
-  ["windows", [String.raw`app/x\..\..\evil`], "evil is no valid path"],
-  ["windows", ["app/nul.txt"], "app/nul.txt is no valid path"],
-  ["windows", ["app/GIT~1/config"], "app/GIT~1/config is no valid path"],
+  ["windows", [String.raw`app/x\..\..\evil`], "evil is not a valid path"],
+  ["windows", ["app/nul.txt"], "app/nul.txt is not a valid path"],
+  ["windows", ["app/GIT~1/config"], "app/GIT~1/config is not a valid path"],
 ])("on %s, names the keys %j and writes nothing", async (os, names, text) => {
   const keys = Object.fromEntries(["app/a", ...names].map((name) => [name, "1"]));
   await using lab = await startSyncLab({ keys });

@@ -1,6 +1,5 @@
 /** `rollcall kv export -dir`: writes the keys under a prefix as files, for `rollcall kv sync`. */
 import { dirname, join } from "node:path";
-import { TOOL_LIMITS } from "../../../limits/index.ts";
 import {
   ANONYMOUS_ACCESSOR_ID,
   GLOBAL_MANAGEMENT_ID,
@@ -10,17 +9,16 @@ import type { Disk } from "../../../platform/index.ts";
 import { tokenKind } from "../../acl/token-kind.ts";
 import { unexpectedStatus, type ApiClient } from "../../api/api-client.ts";
 import { prefixErrors, type CommandContext } from "../../command.ts";
+import { hasDotSegment, validateFileNames } from "./file-names.ts";
 import {
   formatCount,
   hasDotName,
-  hasReplacedBytes,
   isEmptyFolder,
   parseFolderPrefix,
   readFolder,
   refusal,
 } from "./key-folder.ts";
 
-const NAME_MAX_BYTES = TOOL_LIMITS.export_name_size.value;
 const FILE_MODE = 0o644;
 const INCOMPLETE = "Error! The export is incomplete, so delete its files before you try again";
 
@@ -49,11 +47,7 @@ export async function exportFiles(context: CommandContext, api: ApiClient): Prom
   const files = named.filter(({ name }) => !hasDotName(name) || hasDotSegment(name));
   if (files.length === 0) throw refusal([`no key that the token may read is under "${prefix}"`]);
 
-  const { os } = platform.host;
-  const problems = [
-    ...files.filter(({ name }) => !isPath(name, os)).map(({ Key }) => `${Key} is no valid path`),
-    ...findCollisions(files, os),
-  ];
+  const problems = validateFileNames(files, platform.host.os);
   if (problems.length > 0) throw refusal(problems);
 
   await prefixErrors(INCOMPLETE, writeFiles(platform.disk, directory, files));
@@ -98,49 +92,6 @@ async function requireEmptyDirectory(disk: Disk, directory: string): Promise<voi
   if (entries.some(({ name }) => !hasDotName(name))) {
     throw refusal([`the directory ${directory} is not empty. Name an empty or a new one`]);
   }
-}
-
-/** Returns whether a part of a path is `.` or `..`, with which it could leave the directory. */
-const hasDotSegment = (path: string): boolean => /(?:^|\/)\.\.?(?:\/|$)/.test(path);
-
-/** Matches the names that Windows refuses, changes, or takes for a path or a device. */
-const NO_WINDOWS_NAME = /[\\:*?"<>|\p{Cc}]|[. ]$|^(?:con|prn|aux|nul|com\d|lpt\d)(?:\.|$)/iu;
-/** Matches a short name such as `GIT~1`, which Windows takes for a second name of `.git`. */
-const WINDOWS_SHORT_NAME = /^[^.]{1,6}~\d+(?:\.[^.]{1,3})?$/;
-
-/** Returns whether a file can have exactly this path below the directory. */
-function isPath(path: string, os: string): boolean {
-  const isName = (name: string): boolean =>
-    name !== "" &&
-    Buffer.byteLength(name) <= NAME_MAX_BYTES &&
-    !(os === "windows" && (NO_WINDOWS_NAME.test(name) || WINDOWS_SHORT_NAME.test(name)));
-  const hasValidBytes = !path.includes("\0") && !hasReplacedBytes(path);
-  return hasValidBytes && !hasDotSegment(path) && path.split("/").every(isName);
-}
-
-/**
- * Returns a problem for each key that needs a path of an earlier key. Keys may share only a
- * directory, and only if they spell it equally, because macOS and Windows ignore the case of names.
- */
-function findCollisions(files: readonly ExportedFile[], os: string): readonly string[] {
-  const users = new Map<string, Readonly<{ key: string; spelling: string }>>();
-  const problems: string[] = [];
-
-  for (const { Key: key, name } of files) {
-    const parts = name.split("/");
-    for (let count = 1; count <= parts.length; count += 1) {
-      const path = parts.slice(0, count).join("/");
-      const spelling = count < parts.length ? `${path}/` : path;
-      const id = os === "darwin" || os === "windows" ? path.normalize().toLowerCase() : path;
-
-      const user = users.get(id) ?? { key, spelling };
-      users.set(id, user);
-      if (user.spelling === spelling) continue;
-      problems.push(`${user.key} and ${key} need the same path`);
-      break;
-    }
-  }
-  return problems;
 }
 
 async function writeFiles(

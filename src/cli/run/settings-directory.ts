@@ -1,0 +1,86 @@
+/**
+ * Writes settings as files for `rollcall run -config-dir`. A manifest lists the files, so that those
+ * of deleted keys are removed even after a restart, and no other file ever is.
+ */
+import { dirname, join, posix } from "node:path";
+import { messageOf } from "../../errors/index.ts";
+import type { Platform } from "../../platform/index.ts";
+import { RunError } from "../../run/index.ts";
+import type { Settings } from "../../status/index.ts";
+import { validateFileNames } from "../kv/sync/file-names.ts";
+
+/** No setting can have this name, because settings exclude dot names. */
+const MANIFEST = ".rollcall-run";
+const PRIVATE_DIRECTORY = { mode: 0o700 };
+
+type Manifest = Readonly<{ Instance: string; Files: readonly string[] }>;
+
+export class SettingsDirectory {
+  readonly #platform: Platform;
+  readonly #path: string;
+  readonly #instanceId: string;
+
+  constructor(platform: Platform, { path, instanceId }: { path: string; instanceId: string }) {
+    this.#platform = platform;
+    this.#path = path;
+    this.#instanceId = instanceId;
+  }
+
+  /** Returns a problem if a name is not a path of its own inside the directory. */
+  validate(names: Iterable<string>): string | undefined {
+    const files = [...names].map((name) => ({ Key: name, name }));
+    return validateFileNames(files, this.#platform.host.os)[0];
+  }
+
+  /**
+   * Replaces the files. That is not atomic, so the app must not be running.
+   *
+   * @throws {RunError}
+   */
+  async write({ values }: Settings): Promise<void> {
+    const { disk } = this.#platform;
+    try {
+      for (const name of await this.#readOwnFiles()) await this.#remove(name);
+
+      const manifest: Manifest = { Instance: this.#instanceId, Files: [...values.keys()] };
+      for (const [name, value] of [[MANIFEST, Buffer.from(JSON.stringify(manifest))] as const, ...values]) {
+        const path = join(this.#path, name);
+        await disk.makeDirectory(dirname(path), PRIVATE_DIRECTORY);
+        await disk.replace(path, value, { mode: 0o600 });
+      }
+    } catch (error) {
+      throw new RunError(`cannot write the settings to ${this.#path}: ${messageOf(error)}`);
+    }
+  }
+
+  /**
+   * Refuses a directory with other content, because a key could overwrite the app's code there, and
+   * that of another instance, which would get new settings outside its turn.
+   */
+  async #readOwnFiles(): Promise<readonly string[]> {
+    const { disk } = this.#platform;
+    const bytes = await disk.read(join(this.#path, MANIFEST));
+    if (bytes === undefined) {
+      const entries = (await disk.list(this.#path)) ?? [];
+      if (entries.every(({ name }) => name.startsWith("."))) return [];
+      throw new Error("it has other files. Use an empty or new directory for -config-dir");
+    }
+
+    const { Instance, Files } = JSON.parse(Buffer.from(bytes).toString("utf8")) as Manifest;
+    if (Instance !== this.#instanceId) {
+      throw new Error(`it belongs to ${Instance}. Give each instance its own -config-dir`);
+    }
+    return Files.filter((name) => this.validate([name]) === undefined);
+  }
+
+  /** Also removes the folders that become empty, because a later file may need their names. */
+  async #remove(name: string): Promise<void> {
+    const { disk } = this.#platform;
+    await disk.remove(join(this.#path, name));
+
+    for (let folder = posix.dirname(name); folder !== "."; folder = posix.dirname(folder)) {
+      const path = join(this.#path, folder);
+      if ((await disk.list(path))?.length === 0) await disk.removeDirectory(path);
+    }
+  }
+}

@@ -155,7 +155,8 @@ export class Registration {
   /** Adopts a new token only once it has worked, so that a bad file takes no instance down. */
   async #rotateToken(): Promise<void> {
     const token = await this.#options.readToken();
-    if (token === this.#api.token) return;
+    // A file that is overwritten in place is empty for a moment.
+    if (token === this.#api.token || token === "") return;
 
     await this.#register(token);
     this.#api.token = token;

@@ -8,8 +8,9 @@
  *        └────────── the settings change, or an operator deletes the key ───────────────┘
  *
  * A turn is a lease. Its holder counts from before it creates the key, and its peers count from
- * when they first see the key, so the holder is done before they give up, whatever the network does.
- * It is not a session, because a token that can create sessions can destroy those of other teams.
+ * when they first see the key, so the holder is done before they give up, whatever the network
+ * does. It is not a session, because a token that can create sessions can destroy those of other
+ * teams.
  */
 import type { CheckServiceNode } from "@rollcall/client";
 import { deadlineSignal, pause } from "../platform/index.ts";

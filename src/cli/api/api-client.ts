@@ -29,6 +29,8 @@ export interface ApiRequest {
   readonly body?: Uint8Array | string | AsyncIterable<Uint8Array>;
   /** Replaces the ACL token of the command line and the environment. */
   readonly token?: string;
+  /** Whether the request only looks at a service or key, and so does not count as its use. */
+  readonly isVisit?: boolean;
   /** Aborts the request with `request/aborted`. */
   readonly signal?: AbortSignal;
 }
@@ -170,7 +172,7 @@ export class ApiClient implements Disposable {
   }
 
   async #open(
-    { method, body = "", token, signal }: Pick<ApiRequest, "method" | "body" | "token" | "signal">,
+    { method, body = "", token, isVisit, signal }: ApiRequest,
     target: string,
   ): Promise<HttpResponse> {
     const proxy = await (this.#proxy ??= findApiProxy(this.#config, this.#platform));
@@ -181,6 +183,7 @@ export class ApiClient implements Disposable {
       ...this.#config.headers,
       ...proxy?.headers,
       ...(token === undefined ? {} : { "X-Consul-Token": token }),
+      ...(isVisit === true && { "X-Rollcall-Visit": "true" }),
     };
     const isWrite = method === "PUT" || method === "POST";
     if (!(sent instanceof Uint8Array)) headers["Transfer-Encoding"] = "chunked";

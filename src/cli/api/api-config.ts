@@ -107,11 +107,16 @@ export function parseApiAddress(
 
 type Setting = (flag: string, variable: string) => string;
 
-async function readHeaders(
+/**
+ * Returns the ACL token that the flags and the environment select now, or "" for none.
+ *
+ * @throws {RollcallError} `config/invalid` if the token file cannot be read
+ */
+export async function readToken(
   { flags, platform: { disk, host } }: CommandContext,
-  setting: Setting,
-): Promise<Record<string, string>> {
-  const headers: Record<string, string> = {};
+  setting: Setting = (flag, variable) =>
+    flags.has(flag) ? flags.text(flag) : (host.env(variable) ?? ""),
+): Promise<string> {
   let token = setting("token", "CONSUL_HTTP_TOKEN") || (host.env("CONSUL_HTTP_TOKEN") ?? "");
   // Each of the flags `-token` and `-token-file` overrides both environment variables.
   const tokenFile =
@@ -123,6 +128,16 @@ async function readHeaders(
     const text = await prefixed(`Error loading token file ${tokenFile} : `, reading);
     token = Buffer.from(text).toString("utf8").trim() || token;
   }
+  return token;
+}
+
+async function readHeaders(
+  context: CommandContext,
+  setting: Setting,
+): Promise<Record<string, string>> {
+  const { host } = context.platform;
+  const headers: Record<string, string> = {};
+  const token = await readToken(context, setting);
   if (token !== "") headers["X-Consul-Token"] = token;
   const auth = host.env("CONSUL_HTTP_AUTH") ?? "";
   if (auth !== "") {

@@ -1,6 +1,6 @@
 /**
- * Writes settings as files for `rollcall run -config-dir`. A manifest lists the files, so that those
- * of deleted keys are removed even after a restart, and no other file ever is.
+ * Writes settings as files for `rollcall run -config-dir`. A manifest lists the files, so that
+ * those of deleted keys are removed even after a restart, and no other file ever is.
  */
 import { dirname, join, posix } from "node:path";
 import { messageOf } from "../../errors/index.ts";
@@ -43,7 +43,10 @@ export class SettingsDirectory {
       for (const name of await this.#readOwnFiles()) await this.#remove(name);
 
       const manifest: Manifest = { Instance: this.#instanceId, Files: [...values.keys()] };
-      for (const [name, value] of [[MANIFEST, Buffer.from(JSON.stringify(manifest))] as const, ...values]) {
+      for (const [name, value] of [
+        [MANIFEST, Buffer.from(JSON.stringify(manifest))] as const,
+        ...values,
+      ]) {
         const path = join(this.#path, name);
         await disk.makeDirectory(dirname(path), PRIVATE_DIRECTORY);
         await disk.replace(path, value, { mode: 0o600 });

@@ -33,7 +33,7 @@ export type TokenState = keyof typeof POLICIES | "deleted";
  * Makes a run cheaper. The heartbeats of Raft are most of the work of an idle cluster, so their
  * timers take five times as long. That is still less than the lease of the leader, 2 s.
  */
-const STRETCH = {
+export const STRETCH = {
   raftMultiplier: 4,
   clockOf: (clock: Clock): Clock => ({
     now: () => clock.now(),

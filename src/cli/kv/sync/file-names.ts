@@ -55,4 +55,3 @@ function findCollisions(files: readonly NamedKey[], os: string): readonly string
   }
   return problems;
 }
-

@@ -84,10 +84,15 @@ export class DemoCluster implements AsyncDisposable {
     return agent;
   }
 
-  /** Returns a client of an agent's API. It repeats no request, because `waitUntil` does that. */
+  /**
+   * Returns a client of an agent's API. It repeats no request, because `waitUntil` does that.
+   *
+   * @param token without one, the client only observes, and doesn't count as a service's caller
+   */
   connect(node: NodeName, token = ""): Client {
+    const address = this.agent(node).httpAddress;
     const runtime = platformRuntime(this.#context.platform);
-    return new Client({ address: this.agent(node).httpAddress, token, runtime, attempts: 1 });
+    return new Client({ address, token, runtime, attempts: 1, isVisit: token === "" });
   }
 
   /** Asks each server of dc1 for its role. */

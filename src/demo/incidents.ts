@@ -1,7 +1,8 @@
 /** The failures that the demo can cause and repair. Each step reports only what it has observed. */
+import { rolloutKeysOf, rolloutOf } from "../status/index.ts";
 import { SERVERS, type DemoCluster, type NodeName } from "./demo-cluster.ts";
 import { waitUntil, type DemoContext } from "./demo-context.ts";
-import { DISCOUNT_KEY, type Order } from "./shop-services.ts";
+import { CURRENCY, DISCOUNT_KEY, keyOf, type Order } from "./shop-services.ts";
 import type { Shop } from "./shop.ts";
 
 export interface Incident {
@@ -26,7 +27,9 @@ const ELECTED_KEY = "demo/last-elected";
 type Parts = DemoContext & Readonly<{ cluster: DemoCluster; shop: Shop }>;
 
 export const createIncidents = (parts: Parts): readonly Incident[] =>
-  [instanceCrash, leaderCrash, serviceOutage, wrongSetting].map((create) => create(parts));
+  [instanceCrash, leaderCrash, serviceOutage, wrongSetting, rejectedRollout].map((create) =>
+    create(parts),
+  );
 
 /** Places orders until one matches. */
 function waitForOrder(
@@ -56,9 +59,9 @@ function instanceCrash(parts: Parts): Incident {
     label: "Restart products-2",
     async *run() {
       yield "Restarting products-2 on another port";
-      const port = await shop.startInstance("products-2");
+      await shop.restartInstance("products-2");
       await waitForOrder(parts, "uses products-2", ({ products }) => products === "products-2");
-      yield `Its check passes, and checkout has found it on port ${port}.`;
+      yield "Its check passes, and checkout has found its new port.";
     },
   };
   return { nextStep: () => (shop.isRunning("products-2") ? cause : repair) };
@@ -128,7 +131,7 @@ function serviceOutage(parts: Parts): Incident {
     label: "Restart payments in dc1",
     async *run() {
       yield "Restarting payments in dc1";
-      for (const id of instances) await shop.startInstance(id);
+      for (const id of instances) await shop.restartInstance(id);
       for (const id of instances) await shop.waitForCheck(id, "passing");
       await waitForOrder(parts, "is paid in dc1", ({ payments }) => payments !== "payments-dc2");
       yield "Orders are paid in dc1 again.";
@@ -164,4 +167,60 @@ function wrongSetting(parts: Parts): Incident {
   };
   // The last order decides, because users can also undo the mistake themselves.
   return { nextStep: () => (isFree(parts.shop.orders.last) ? repair : cause) };
+}
+
+function rejectedRollout(parts: Parts): Incident {
+  const { kv, health } = parts.cluster.connect("client-1");
+  const [key, { prefix }, service] = [keyOf(CURRENCY), CURRENCY, "checkout"];
+  const readRollout = async () => {
+    const keys = rolloutKeysOf({ prefix, service }, await kv.list(prefix));
+    return { ...rolloutOf(prefix, await health.service(service), keys), turn: keys.turn };
+  };
+  /** The currency that was meant, from the typo until its fix. */
+  let intended: string | undefined;
+
+  const cause: Step = {
+    label: "Roll out a bad setting",
+    async *run() {
+      const isInEuros = (await kv.get(key))?.text() === "EUR";
+      const typo = isInEuros ? "UDS" : "EURO";
+      intended = isInEuros ? "USD" : "EUR";
+      yield `Setting ${key} to ${typo} instead of ${intended}`;
+      await kv.put(key, typo);
+
+      const { Instance, Reason } = await waitUntil(parts, "an instance rejects it", async () => {
+        const { state, turn } = await readRollout();
+        return state === "rejected" && turn;
+      });
+      yield `${Instance} tried it and rolled back: ${Reason}.`;
+
+      const { total } = await waitForOrder(
+        parts,
+        `uses ${Instance}`,
+        ({ checkout }) => checkout === Instance,
+      );
+      yield `The rollout has stopped, and a teapot still costs ${total}.`;
+    },
+  };
+  const repair = (currency: string): Step => ({
+    label: "Roll out the fix",
+    async *run() {
+      yield `Setting ${key} to ${currency}`;
+      await kv.put(key, currency);
+      intended = undefined;
+
+      const { id } = await waitUntil(parts, "an instance applies it", async () =>
+        (await readRollout()).instances.find(({ isCurrent }) => isCurrent),
+      );
+      yield `${id} has restarted with it, and stays healthy.`;
+
+      const { text } = await waitUntil(parts, "all instances apply it", async () => {
+        const rollout = await readRollout();
+        return rollout.state === "applied" && rollout;
+      });
+      const { total } = await waitForOrder(parts, "is served", () => true);
+      yield `The setting is ${text}, and a teapot costs ${total}.`;
+    },
+  });
+  return { nextStep: () => (intended === undefined ? cause : repair(intended)) };
 }

@@ -6,7 +6,7 @@
  */
 import type { Client } from "@rollcall/client";
 import { platformRuntime } from "../embed/index.ts";
-import { hostPort } from "../platform/index.ts";
+import { hostPort, pause } from "../platform/index.ts";
 import { waitUntil, type DemoContext } from "./demo-context.ts";
 
 /** The key with the discount, in percent. */
@@ -15,6 +15,34 @@ export const DISCOUNT_KEY = "shop/discount";
  * For how long a failed call is repeated. A health check notices a failed instance much earlier.
  */
 const RETRY_MS = 10_000;
+
+/** A key that an app reads only at its start, so a change needs a rollout. */
+export interface ShopSetting {
+  readonly prefix: string;
+  readonly name: string;
+  readonly initial: string;
+  /** Matches the values with which the app can start. `rule` describes them. */
+  readonly pattern: RegExp;
+  readonly rule: string;
+}
+
+export const CURRENCY: ShopSetting = {
+  prefix: "config/checkout/",
+  name: "currency",
+  initial: "USD",
+  pattern: /^(USD|EUR)$/,
+  rule: "USD or EUR",
+};
+
+export const PAYMENT_DELAY: ShopSetting = {
+  prefix: "config/payments/",
+  name: "delay-ms",
+  initial: "5",
+  pattern: /^\d{1,3}$/,
+  rule: "from 0 to 999",
+};
+
+export const keyOf = ({ prefix, name }: ShopSetting): string => prefix + name;
 
 /** The response of the storefront. The last three fields name the instances that took part. */
 export interface Order {
@@ -33,8 +61,8 @@ interface InstanceContext extends Pick<DemoContext, "platform" | "scope" | "sign
   readonly client: Client;
 }
 
-/** Starts a program, and returns the function that computes each of its responses. */
-type Program = (context: InstanceContext) => Promise<() => Promise<unknown>>;
+/** Starts an app, and returns the function that computes a response from its setting's value. */
+type Program = (context: InstanceContext) => Promise<(value: string) => Promise<unknown>>;
 
 export const SHOP_SERVICES = {
   async storefront(context) {
@@ -47,15 +75,16 @@ export const SHOP_SERVICES = {
     const fetchService = scope.use(client.serviceFetch());
     const discount = scope.use(await client.liveConfig("shop/", DISCOUNT_SCHEMA));
 
-    return async (): Promise<Order> => {
+    return async (currency): Promise<Order> => {
       const product = await call<Product>(context, "products", () =>
         fetchService("http://products/"),
       );
       const payments = await call<string>(context, "payments", () => fetchPayments(context));
+      const price = product.price * (1 - discount.value / 100);
       return {
         item: product.item,
         discount: `${discount.value}%`,
-        total: `$${(product.price * (1 - discount.value / 100)).toFixed(2)}`,
+        total: (currency === "EUR" ? "€" : "$") + price.toFixed(2),
         checkout: id,
         products: product.instance,
         payments,
@@ -67,8 +96,11 @@ export const SHOP_SERVICES = {
     return async (): Promise<Product> => ({ item: "teapot", price: 20, instance: id });
   },
 
-  async payments({ id }) {
-    return async () => id;
+  async payments({ id, platform, signal }) {
+    return async (delayMs) => {
+      await pause(platform.clock, Number(delayMs), signal);
+      return id;
+    };
   },
 } satisfies Record<string, Program>;
 

@@ -6,7 +6,16 @@ import { DisposableScope, hostPort, pause, type IpAddress } from "../platform/in
 import type { DemoCluster } from "./demo-cluster.ts";
 import { LOOPBACK, waitUntil, type DemoContext } from "./demo-context.ts";
 import { shopPage } from "./shop-page.ts";
-import { DISCOUNT_KEY, readResponse, SHOP_SERVICES, type Order } from "./shop-services.ts";
+import {
+  CURRENCY,
+  DISCOUNT_KEY,
+  keyOf,
+  PAYMENT_DELAY,
+  readResponse,
+  SHOP_SERVICES,
+  type Order,
+} from "./shop-services.ts";
+import { WrappedApp } from "./wrapped-app.ts";
 
 const INSTANCES = {
   "products-1": { service: "products", node: "client-1" },
@@ -20,6 +29,12 @@ const INSTANCES = {
 } as const;
 export type InstanceId = keyof typeof INSTANCES;
 
+/** The services that run as under `rollcall run`. The others register themselves. */
+const SETTINGS = new Map([
+  ["checkout", CURRENCY],
+  ["payments", PAYMENT_DELAY],
+]);
+
 const ORDER_INTERVAL_MS = 500;
 
 export class Shop implements AsyncDisposable {
@@ -31,7 +46,9 @@ export class Shop implements AsyncDisposable {
   readonly #cluster: DemoCluster;
   /** The secrets of the tokens, by the name of their service. */
   readonly #tokens = new Map<string, string>();
-  readonly #running = new Map<InstanceId, DisposableScope>();
+  readonly #scopes = new Map<InstanceId, DisposableScope>();
+  readonly #wrapped = new Map<InstanceId, WrappedApp>();
+  readonly #crashed = new Set<InstanceId>();
 
   constructor(context: DemoContext, cluster: DemoCluster) {
     this.#context = context;
@@ -43,7 +60,7 @@ export class Shop implements AsyncDisposable {
     await this.#configure();
 
     const ids = Object.keys(INSTANCES) as InstanceId[];
-    for (const id of ids) await this.startInstance(id);
+    for (const id of ids) await this.#startInstance(id);
     for (const id of ids) await this.waitForCheck(id, "passing");
 
     await this.order();
@@ -51,60 +68,27 @@ export class Shop implements AsyncDisposable {
   }
 
   isRunning(id: InstanceId): boolean {
-    return this.#running.has(id);
-  }
-
-  /**
-   * Starts an instance on a free port, and registers it with its agent.
-   *
-   * @returns the port
-   */
-  async startInstance(id: InstanceId): Promise<number> {
-    const { platform, signal, host, ports } = this.#context;
-    const { service, node } = INSTANCES[id];
-    const client = this.#cluster.connect(node, this.#tokens.get(service));
-    const scope = new DisposableScope();
-    this.#running.set(id, scope);
-
-    // The token is new, so a server may not have it yet.
-    await waitUntil(this.#context, `${node} knows the token of ${id}`, () =>
-      client.acl.token.self(),
-    );
-    const compute = await SHOP_SERVICES[service]({ platform, signal, scope, id, client });
-    const server = createServer(({ url, headers }, response) => {
-      const wantsPage = service === "storefront" && headers.accept?.includes("text/html");
-      if (url === "/health") response.end("ok");
-      else if (url !== "/") response.writeHead(404).end();
-      else if (wantsPage) send(response, 200, "text/html", shopPage(this.#cluster.uiUrl));
-      else void respond(response, compute());
-    });
-
-    const local =
-      service === "storefront" ? { host, port: ports.shop } : { host: LOOPBACK, port: 0 };
-    const listener = await platform.network.listen(local, (stream) =>
-      server.emit("connection", stream),
-    );
-    const { port } = scope.use(listener).address as IpAddress;
-    const Address = ["0.0.0.0", "::"].includes(local.host) ? LOOPBACK : local.host;
-    const url = `http://${hostPort({ host: Address, port })}/`;
-    if (service === "storefront") this.url = url;
-
-    const Check = { Name: "HTTP check", HTTP: `${url}health`, Interval: "1s" };
-    await client.agent.register({ ID: id, Name: service, Address, Port: port, Check });
-    return port;
+    return !this.#crashed.has(id);
   }
 
   /** Closes the port of an instance. It stays registered, so only its health check can tell. */
   async crashInstance(id: InstanceId): Promise<void> {
-    await this.#running.get(id)?.[Symbol.asyncDispose]();
-    this.#running.delete(id);
+    const wrapped = this.#wrapped.get(id);
+    await (wrapped ? wrapped.setCrashed(true) : this.#scopes.get(id)?.[Symbol.asyncDispose]());
+    this.#crashed.add(id);
+  }
+
+  /** Restarts a crashed instance. One that registers itself gets another port. */
+  async restartInstance(id: InstanceId): Promise<void> {
+    const wrapped = this.#wrapped.get(id);
+    await (wrapped ? wrapped.setCrashed(false) : this.#startInstance(id));
+    this.#crashed.delete(id);
   }
 
   /** Waits until the catalog has this status for the health check of an instance. */
   async waitForCheck(id: InstanceId, status: "passing" | "critical"): Promise<void> {
     const { node } = INSTANCES[id];
     const { health } = this.#cluster.connect(node);
-    // A lookup of the service would appear in the graph of usage, and that of its node does not.
     await waitUntil(this.#context, `the check of ${id} is ${status}`, async () =>
       (await health.node(node)).some((check) => check.ServiceID === id && check.Status === status),
     );
@@ -129,7 +113,7 @@ export class Shop implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    for (const id of this.#running.keys()) await this.crashInstance(id);
+    await Promise.all([...this.#scopes.values()].map((scope) => scope[Symbol.asyncDispose]()));
   }
 
   async #configure(): Promise<void> {
@@ -140,8 +124,62 @@ export class Shop implements AsyncDisposable {
     }
 
     await kv.put(DISCOUNT_KEY, "10");
+    for (const setting of SETTINGS.values()) await kv.put(keyOf(setting), setting.initial);
+    await kv.put(keyOf(PAYMENT_DELAY), PAYMENT_DELAY.initial, { dc: "dc2" });
+
     const Service = { Service: "payments", Failover: { Datacenters: ["dc2"] } };
     await query.create({ Name: "payments", Service });
+  }
+
+  /** Starts an instance on a free port, and registers it with its agent. */
+  async #startInstance(id: InstanceId): Promise<void> {
+    const { platform, signal, host, ports } = this.#context;
+    const { service, node } = INSTANCES[id];
+    const token = this.#tokens.get(service) ?? "";
+    const client = this.#cluster.connect(node, token);
+    const scope = new DisposableScope();
+    this.#scopes.set(id, scope);
+
+    // The token is new, so a server may not have it yet.
+    await waitUntil(this.#context, `${node} knows the token of ${id}`, () =>
+      client.acl.token.self(),
+    );
+    const compute = await SHOP_SERVICES[service]({ platform, signal, scope, id, client });
+
+    const setting = SETTINGS.get(service);
+    if (setting !== undefined) {
+      const port = await findFreePort(this.#context);
+      const agentUrl = this.#cluster.agent(node).httpAddress;
+      const listen = (value: string) =>
+        this.#listen(service, { host: LOOPBACK, port }, () => compute(value));
+      const options = { id, service, port, agentUrl, token, setting, listen };
+      this.#wrapped.set(id, scope.use(new WrappedApp(this.#context, options)));
+      return;
+    }
+
+    const local =
+      service === "storefront" ? { host, port: ports.shop } : { host: LOOPBACK, port: 0 };
+    const listener = scope.use(await this.#listen(service, local, () => compute("")));
+    const { port } = listener.address as IpAddress;
+    const Address = ["0.0.0.0", "::"].includes(local.host) ? LOOPBACK : local.host;
+    const url = `http://${hostPort({ host: Address, port })}/`;
+    if (service === "storefront") this.url = url;
+
+    const Check = { Name: "HTTP check", HTTP: `${url}health`, Interval: "1s" };
+    await client.agent.register({ ID: id, Name: service, Address, Port: port, Check });
+  }
+
+  #listen(service: string, address: IpAddress, compute: () => Promise<unknown>) {
+    const server = createServer(({ url, headers }, response) => {
+      const wantsPage = service === "storefront" && headers.accept?.includes("text/html");
+      if (url === "/health") response.end("ok");
+      else if (url !== "/") response.writeHead(404).end();
+      else if (wantsPage) send(response, 200, "text/html", shopPage(this.#cluster.uiUrl));
+      else void respond(response, compute());
+    });
+    return this.#context.platform.network.listen(address, (stream) =>
+      server.emit("connection", stream),
+    );
   }
 
   async #keepOrdering(): Promise<void> {
@@ -151,6 +189,13 @@ export class Shop implements AsyncDisposable {
       await pause(platform.clock, ORDER_INTERVAL_MS, signal);
     }
   }
+}
+
+async function findFreePort({ platform: { network } }: DemoContext): Promise<number> {
+  await using listener = await network.listen({ host: LOOPBACK, port: 0 }, (stream) =>
+    stream.destroy(),
+  );
+  return (listener.address as IpAddress).port;
 }
 
 async function respond(response: ServerResponse, result: Promise<unknown>): Promise<void> {

@@ -10,7 +10,7 @@ import { printable } from "../output/table.ts";
 import { painterFor, styledTerminal, type Paint } from "../output/terminal.ts";
 
 const WIDTH = 78;
-const MENU_COLUMN_WIDTH = 22;
+const MENU_COLUMN_WIDTH = 29;
 /**
  * The escape sequences that turn the wrapping of lines off and on. The panel is erased by its
  * number of lines, so a narrow terminal must cut long lines instead of wrapping them.
@@ -144,12 +144,13 @@ export class DemoScreen {
   #formatMenu({ incidents }: Demo): readonly string[] {
     const entry = (key: string, label: string): string =>
       `${this.#paint("cyan", `[${key}]`)} ${label}`;
-    const [first, second, third, fourth] = incidents.map((incident, at) =>
+    const [first, second, third, fourth, fifth] = incidents.map((incident, at) =>
       entry(`${at + 1}`, incident.nextStep().label.padEnd(MENU_COLUMN_WIDTH)),
     );
     return [
-      `Press     ${first}${third}`.trimEnd(),
-      `          ${second}${fourth}${entry("q", "Quit")}`,
+      `Press     ${first}${fourth}`.trimEnd(),
+      `          ${second}${fifth}`.trimEnd(),
+      `          ${third}${entry("q", "Quit")}`,
     ];
   }
 

@@ -103,6 +103,32 @@ describe("a running demo", { tags: "ci" }, () => {
     expect(demo.screen()).not.toContain("Quit");
   });
 
+  test("stops a bad setting at the first instance, and rolls out its fix during other failures", async () => {
+    const demo = startDemo([]);
+    await demo.waitFor("[q] Quit");
+    // Neither an invalid discount nor a crash may keep checkout from restarting.
+    await demo.command("kv put shop/discount 101");
+    demo.press("1", "2", "3");
+    await demo.waitFor("orders are paid in dc2");
+
+    demo.press("5");
+    await demo.waitFor("a teapot still costs $18.00");
+    expect(await demo.command("kv get config/checkout/.run/checkout/turn")).toContain(
+      "currency must be USD or EUR",
+    );
+
+    demo.press("5");
+    await demo.waitFor("applied by 2 of 2, and a teapot costs €18.00");
+    expect(demo.screen()).toContain(" 0 failed.");
+    expect(demo.screen()).not.toMatch(/.{81}|Failed:/);
+    expect((await demo.command("usage graph")).match(/^.*  checkout  /gm)).toEqual([
+      "service storefront  checkout  ",
+    ]);
+
+    demo.press("q");
+    expect(await demo.end()).toBe(0);
+  });
+
   test("fails its tour if a result does not occur", async () => {
     const demo = startDemo(["-tour"]);
     await demo.waitFor("Crashing products-2");

@@ -6069,6 +6069,8 @@ export interface ServiceState {
   readonly Passing?: number;
   /** The number of instances that have no check, and whose node has none. */
   readonly Unchecked?: number;
+  /** Why the rollout of new settings is rejected or stuck, from the `run-problem` metadata of an instance whose wrapper and agent are running. */
+  readonly RolloutProblem?: string;
 }
 
 export interface ServiceSummary {

@@ -3,6 +3,7 @@
  * instance's metadata, and in two keys under `PREFIX/.run/SERVICE/`: `turn` and `good`.
  */
 import type { CheckServiceNode } from "@rollcall/client";
+import { isUnreachable } from "./status.ts";
 
 /** The names of the service metadata that `rollcall run -config` sets. */
 export const RUN_META = {
@@ -66,6 +67,16 @@ export const settingsPrefixesOf = (instances: readonly CheckServiceNode[]): read
   ...new Set(instances.flatMap(({ Service }) => Service.Meta?.[RUN_META.prefix] || [])),
 ];
 
+/** Whether an instance's wrapper or agent is down, so that its metadata may be outdated. */
+export const isWrapperLost = ({ Service, Checks }: CheckServiceNode): boolean =>
+  (Checks ?? []).some(
+    (check) =>
+      isUnreachable(check) ||
+      (check.CheckID === runCheckId(Service.ID) &&
+        check.Status === "critical" &&
+        check.Output.startsWith("TTL expired")),
+  );
+
 export interface RolloutInstance {
   readonly node: string;
   readonly id: string;
@@ -110,7 +121,9 @@ export function rolloutOf(
     const isCurrent = version === keys?.version;
     return { node: Node.Node, id: Service.ID, version, isCurrent, isFailing };
   });
-  const problems = readers.flatMap(({ Service }) => Service.Meta?.[RUN_META.problem] || []);
+  const problems = readers
+    .filter((record) => !isWrapperLost(record))
+    .flatMap(({ Service }) => Service.Meta?.[RUN_META.problem] || []);
   const isRejection = (text: string): boolean => text.startsWith("rejected");
 
   if (keys === undefined) {

@@ -21,6 +21,7 @@ import { judgeDatacenters, judgePeers, judgeReplication } from "./link-topics.ts
 import { judgeMembers } from "./members-topic.ts";
 import { judgeNotifications } from "./notifications-topic.ts";
 import { judgeBackups, judgeCertificates, judgeDisks, judgeQuota } from "./resource-topics.ts";
+import { judgeRollouts } from "./rollouts-topic.ts";
 import { judgeServers } from "./servers-topic.ts";
 import { judgeServices, type Expectations } from "./services-topic.ts";
 import { judgeTokens } from "./tokens-topic.ts";
@@ -54,6 +55,7 @@ const JUDGES: Readonly<
   Servers: judgeServers,
   Members: judgeMembers,
   Services: judgeServices,
+  Rollouts: judgeRollouts,
   Backups: judgeBackups,
   Certificates: judgeCertificates,
   Tokens: judgeTokens,

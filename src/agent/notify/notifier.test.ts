@@ -3,6 +3,7 @@ import { describe, expect, test } from "vitest";
 import { runCli } from "../../cli/run-cli.ts";
 import { createTestHost } from "../../cli/testkit.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
+import { RUN_META, runCheckId } from "../../status/index.ts";
 import { startTestAgent, writeFile } from "../testkit.ts";
 import { startReceiver } from "./testkit.ts";
 // Before the simulated clock starts: loading takes real time.
@@ -117,6 +118,56 @@ See ${RunbookURL}`,
   ]);
   expect(JSON.parse(server.receiver.requests.at(-1)!.body)).toMatchObject({
     Problems: [{ ServiceURL, RunbookURL }],
+  });
+});
+
+describe("a rejected rollout", () => {
+  const register = (problem?: string) => ({
+    Name: "orders",
+    Meta: { [RUN_META.problem]: problem },
+    Check: { CheckID: runCheckId("orders"), TTL: "10m", Status: "passing" },
+  });
+  const REJECTED = register("rejected by orders on s1: exit status 3\n\u001b[2J@all");
+
+  test("reaches a receiver whose token reads no keys, and is resolved later", async () => {
+    await using server = await startServer(receiverBlock("ops", 'level = "warning"'));
+    await server.write("PUT agent/service/register", REJECTED);
+    expect(await server.pass(25)).toEqual([
+      `Rollcall dc1: 1 new problem, 1 open (from s1)
+WARNING orders: rollout rejected by orders on s1
+See docs/runbooks/rollouts.md`,
+    ]);
+
+    const { text } = await server.run("status", `-token=${READER}`);
+    expect(text).toMatch(/Rollouts +warning +1 rollout needs attention\n.* s1: exit status 3 /);
+    expect(text).not.toContain("\u001b");
+
+    await server.write("PUT agent/service/register", register());
+    expect((await server.pass(70)).join()).toContain(
+      "RESOLVED orders: the rollout is no longer blocked",
+    );
+  });
+
+  test.for([
+    ["app", true, { CheckID: runCheckId("orders"), ServiceID: "orders", Output: "refused" }],
+    [
+      "wrapper",
+      false,
+      { CheckID: runCheckId("orders"), ServiceID: "orders", Output: "TTL expired" },
+    ],
+    ["agent", false, { CheckID: "serfHealth" }],
+  ] as const)("is reported by an instance whose %s is down: %s", async ([, isShown, check]) => {
+    await using server = await startServer();
+    await server.write("PUT catalog/register", {
+      Node: "a",
+      Address: "10.0.8.1",
+      Service: { Service: "orders", Meta: REJECTED.Meta },
+      Check: { Name: "check", Status: "critical", ...check },
+    });
+
+    const { text } = await server.run("status", AS_ROOT);
+    expect(text).toContain("orders: 0 of 1 healthy");
+    expect(text.includes("Rollouts")).toBe(isShown);
   });
 });
 

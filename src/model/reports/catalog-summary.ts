@@ -12,8 +12,10 @@ import {
   type NodeInfo,
   type NodeService,
 } from "../catalog/catalog.ts";
+import { rolloutProblems } from "../rollouts.ts";
 import {
   bool,
+  extension,
   int,
   list,
   nullableTime,
@@ -68,6 +70,14 @@ const ServiceState = struct("ServiceState", {
   Maintenance: instances("The number of instances that are in maintenance mode, or whose node is."),
   Passing: instances("The number of instances whose checks all pass."),
   Unchecked: instances("The number of instances that have no check, and whose node has none."),
+  RolloutProblem: extension(
+    omitEmpty(
+      text({
+        description:
+          "Why the rollout of new settings is rejected or stuck, from the `run-problem` metadata of an instance whose wrapper and agent are running.",
+      }),
+    ),
+  ),
 });
 type ServiceState = Static<typeof ServiceState>;
 
@@ -188,8 +198,10 @@ export class CatalogSummarizer {
     });
     const nodeStatus = statuses.get("") ?? "Unchecked";
     const ofSidecars = sidecarStatuses(node, statuses);
+    const rolloutProblemOf = rolloutProblems(failing);
     yield* forEachInSteps(node.Services ?? [], (instance) => {
       const service = this.#stateOf(instance);
+      service.RolloutProblem ||= rolloutProblemOf(instance);
       const sidecars = ofSidecars.get(instance.Service);
       const own = [
         statuses.get(instance.ID),
@@ -299,6 +311,7 @@ type MutableServiceState = Record<InstanceStatus | "ByNode", number> & {
   readonly Tags: Set<string>;
   readonly ProxyFor: Set<string>;
   readonly ExternalSources: Set<string>;
+  RolloutProblem: string;
 };
 const newService = (Name: string, Kind: string): MutableServiceState => ({
   Name,
@@ -312,6 +325,7 @@ const newService = (Name: string, Kind: string): MutableServiceState => ({
   Maintenance: 0,
   Passing: 0,
   Unchecked: 0,
+  RolloutProblem: "",
 });
 
 const nonEmpty = (texts: Iterable<string>): readonly string[] =>

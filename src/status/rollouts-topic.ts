@@ -1,0 +1,47 @@
+/**
+ * The `Rollouts` topic of `rollcall status`: the services whose new settings are rejected or stuck.
+ * It uses only the catalog, because a monitoring token can't read keys. Without a problem, it is
+ * omitted.
+ */
+import type { Facts } from "./facts.ts";
+import { gone, problem, resolved, UNKNOWN, type Findings, type Problem } from "./findings.ts";
+
+const RUNBOOK = "docs/runbooks/rollouts.md";
+
+export function judgeRollouts({ catalog, leader }: Facts): Findings {
+  const services = catalog.value?.Services ?? [];
+  const Problems = services.flatMap(({ Name, RolloutProblem }) =>
+    RolloutProblem ? problemOf(Name, RolloutProblem) : [],
+  );
+  // The `Services` topic already reports each of these causes.
+  const isBlind = catalog.error !== undefined || catalog.isPartial || !leader.value;
+
+  const { length } = Problems;
+  return {
+    Summary: length === 1 ? "1 rollout needs attention" : `${length} rollouts need attention`,
+    Problems,
+    isOmitted: length === 0,
+    outcomeOf(name) {
+      if (isBlind) return UNKNOWN;
+      const service = services.find(({ Name }) => Name === name);
+      if (service === undefined) return gone(`${name}: the rollout has no instances left`);
+
+      // If all instances are critical, there may be no wrapper left to report the problem.
+      if (!service.Passing && !service.Warning && !service.Unchecked) return UNKNOWN;
+      return resolved(`${name}: the rollout is no longer blocked`);
+    },
+  };
+}
+
+/** @param reported such as "rejected by orders-8080 on web-1: exit status 3", or any other text */
+function problemOf(Service: string, reported: string): Problem {
+  const line = reported.replaceAll(/\s+/g, " ");
+  const start = `${Service}: rollout`;
+  // The reason can quote a check's output, or the name of a key.
+  const [withoutReason = "blocked"] = /^(?:rejected by|stuck at) .*?(?=: )/.exec(line) ?? [];
+  return {
+    ...problem(`rollouts/${Service}`, "warning", `${start} ${line}`, RUNBOOK),
+    Service,
+    TextWithoutOutput: `${start} ${withoutReason}`,
+  };
+}

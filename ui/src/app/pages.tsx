@@ -6,6 +6,11 @@ import { Notice } from "../components/states.tsx";
 import { hrefOf } from "./location.ts";
 import type { Page } from "./routes.ts";
 
+const OverviewPage = lazy(
+  "Overview",
+  async () => (await import("../overview/overview-page.tsx")).OverviewPage,
+);
+
 const ServicesPage = lazy(
   "Services",
   async () => (await import("../services/services-page.tsx")).ServicesPage,
@@ -78,7 +83,7 @@ export function contentOf(current: Page) {
 
   switch (current.name) {
     case "overview":
-      return <ServicesPage />;
+      return <OverviewPage key={current.dc} dc={current.dc} />;
 
     case "services":
       return <ServicesPage />;

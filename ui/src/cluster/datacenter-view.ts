@@ -15,7 +15,7 @@ import {
   type Topic,
 } from "../../../src/status/index.ts";
 import { isKnownProblem, problemOfServer } from "./cluster-status.ts";
-import { roundTripMs } from "../nodes/round-trip.ts";
+import { coordinatesOf, medianMs } from "../nodes/round-trip.ts";
 
 export interface DatacenterSources {
   readonly name: string;
@@ -133,19 +133,6 @@ function serverViewsOf(
     const level = problemOfServer(topics, name)?.Status ?? (isCurrent ? "ok" : "unknown");
     return { name, isLeader: name === leader, level };
   });
-}
-
-const coordinatesOf = (all: readonly DatacenterMap[], dc: string) =>
-  all.find(({ Datacenter }) => Datacenter === dc)?.Coordinates ?? [];
-
-/** Returns the median over all pairs of servers of two datacenters. */
-function medianMs(all: readonly DatacenterMap[], from: string, to: string): number | undefined {
-  if (from === to) return undefined;
-  // A server that has measured nothing yet is at the origin, which would look like no distance.
-  const measured = (dc: string) =>
-    coordinatesOf(all, dc).flatMap(({ Coord }) => (Coord?.Vec?.some(Boolean) ? [Coord] : []));
-  const times = measured(from).flatMap((a) => measured(to).map((b) => roundTripMs(a, b)));
-  return times.toSorted((a, b) => a - b)[Math.floor(times.length / 2)];
 }
 
 function replicationText({ acls, replications }: DatacenterFacts): string {

@@ -30,7 +30,7 @@ export const NO_DATACENTERS: Facts["datacenters"] = { value: [], isPartial: fals
 export const datacenterNames = signal<Fact<readonly string[]> | undefined>(undefined);
 /** The leader and the replication of each datacenter that has responded or timed out, by name. */
 export const datacenterFacts = signal<ReadonlyMap<string, DatacenterFacts>>(new Map());
-const ownFacts = signal<Facts | undefined>(undefined);
+export const ownFacts = signal<Facts | undefined>(undefined);
 
 /**
  * Runs `work` while the tab is active and the agent responds. Starts it again after a change of the

@@ -1,5 +1,5 @@
 /** Round-trip times between nodes, estimated from their network coordinates. */
-import type { Coordinate, NodeCoordinate } from "@rollcall/client";
+import type { Coordinate, DatacenterMap, NodeCoordinate } from "@rollcall/client";
 
 /**
  * Estimates the round-trip time between two coordinates, as Serf does: their distance in space,
@@ -30,4 +30,21 @@ export function distancesFrom(node: string, all: readonly NodeCoordinate[]): rea
       Node === node || Coord === null ? [] : [{ node: Node, ms: roundTripMs(own, Coord) }],
     )
     .toSorted((a, b) => a.ms - b.ms);
+}
+
+export const coordinatesOf = (all: readonly DatacenterMap[], dc: string) =>
+  all.find(({ Datacenter }) => Datacenter === dc)?.Coordinates ?? [];
+
+/** Returns the median over all pairs of servers of two datacenters. */
+export function medianMs(
+  all: readonly DatacenterMap[],
+  from: string,
+  to: string,
+): number | undefined {
+  if (from === to) return undefined;
+  // A server that has measured nothing yet is at the origin, which would look like no distance.
+  const measured = (dc: string) =>
+    coordinatesOf(all, dc).flatMap(({ Coord }) => (Coord?.Vec?.some(Boolean) ? [Coord] : []));
+  const times = measured(from).flatMap((a) => measured(to).map((b) => roundTripMs(a, b)));
+  return times.toSorted((a, b) => a - b)[Math.floor(times.length / 2)];
 }

@@ -1,0 +1,148 @@
+/**
+ * The open problems of a datacenter, worst first. Those of services and nodes come from the live
+ * catalog summary, and all others from the rules of `rollcall status`, which are read less often.
+ */
+import type { FailingCheck } from "@rollcall/client";
+import {
+  effectText,
+  isMaintenanceCheck,
+  reasonOf,
+  sinceMsOf,
+  type NodeProblem,
+  type Overview,
+  type Problem,
+  type ServiceHealth,
+  type Topic,
+} from "../../../src/status/index.ts";
+import type { Page } from "../app/routes.ts";
+import { SERVERS_SERVICE } from "../map/calls.ts";
+import { stateOf, type ServiceState } from "../map/service-state.ts";
+
+export interface OpenProblem {
+  readonly id: string;
+  readonly status: "critical" | "warning" | "maintenance";
+  readonly title: string;
+  readonly detail: string;
+  /** The time at which it began, or 0 if that is unknown. */
+  readonly sinceMs: number;
+  readonly page: Page;
+  /** The service that has the problem, and its state. Both are absent for other problems. */
+  readonly service?: string;
+  readonly state?: ServiceState;
+  readonly runbook?: string;
+}
+
+export interface ProblemSources {
+  readonly dc: string;
+  readonly overview: Overview;
+  /** The services that are not healthy, worst first. */
+  readonly impaired: readonly ServiceHealth[];
+  readonly checks: readonly FailingCheck[];
+  readonly topics: readonly Topic[];
+}
+
+/** Among problems of the same level, causes come first: the cluster, then nodes, then services. */
+export function problemsOf(sources: ProblemSources): readonly OpenProblem[] {
+  const { dc, overview, impaired, topics } = sources;
+  const nodes = overview.nodes.flatMap((node) => nodeProblem(node, dc));
+  const explained = new Set(overview.onFailingNodes);
+  const services = impaired
+    .filter((health) => !explained.has(health) || stateOf(health) === "down")
+    .flatMap((health) => serviceProblem(health, sources));
+
+  const listed = new Set(["services:unsynced", ...nodes.map(({ id }) => id)]);
+  const isListed = ({ ID, Service = "" }: Problem): boolean =>
+    listed.has(ID) || (ID.startsWith("services/") && overview.all.has(Service));
+  const cluster = topics.flatMap((topic) =>
+    topic.Problems.filter((one) => !isListed(one)).flatMap((one) => clusterProblem(one, topic, dc)),
+  );
+
+  const all = [...cluster, ...nodes, ...services];
+  return ["critical", "warning", "maintenance"].flatMap((level) =>
+    all.filter(({ status }) => status === level),
+  );
+}
+
+function clusterProblem(problem: Problem, topic: Topic, dc: string): OpenProblem[] {
+  const { ID: id, Status: status, Text, Runbook: runbook, Service: service } = problem;
+  if (status !== "critical" && status !== "warning") return [];
+  const common = { id, status, runbook, sinceMs: 0 };
+
+  if (service !== undefined) {
+    const page = { name: "service", dc, service } as const;
+    const detail = capitalize(Text.replace(`${service}: `, ""));
+    return id.startsWith("services/")
+      ? [{ ...common, page, service, detail, state: "down", title: `${service} is down in ${dc}` }]
+      : [{ ...common, page, service, detail, title: `${service} needs attention` }];
+  }
+
+  const text = id === "servers:no-leader" ? `${topic.Summary}. ${Text}` : Text;
+  // The title is the first clause that is more than a name.
+  const [, title = text, rest = ""] = /^(\S+ .*?)[:.] (.*)$/s.exec(text) ?? [];
+  const detail = capitalize(rest) || (text.includes(topic.Summary) ? "" : topic.Summary);
+  return [{ ...common, title, detail, page: { name: "cluster", dc } }];
+}
+
+const capitalize = (text: string): string =>
+  text.replace(/^[a-z](?=[a-z]* )/, (one) => one.toUpperCase());
+
+function nodeProblem(problem: NodeProblem, dc: string): OpenProblem[] {
+  const { node, title, reason, sinceMs } = problem;
+  const [services = [], down = []] = [problem.services, problem.down].map((names) =>
+    names.filter((name) => name !== SERVERS_SERVICE),
+  );
+  // The cluster's problems already have an unreachable server.
+  if (services.length === 0 && reason === "") return [];
+
+  // The IDs are those under which `rollcall status` lists the same problem.
+  const kind = reason === "" ? "" : title.endsWith("the catalog") ? ":unsynced" : ":check";
+  const status = down.length > 0 ? "critical" : "warning";
+  const detail = effectText({ ...problem, services, down });
+  const page = { name: "node", dc, node } as const;
+  return [{ id: `members${kind}/${node}`, status, title, detail, sinceMs, page }];
+}
+
+function serviceProblem(health: ServiceHealth, { dc, checks }: ProblemSources): OpenProblem[] {
+  const { name: service, counts, total, reason } = health;
+  const state = stateOf(health);
+  const page = { name: "service", dc, service } as const;
+  const common = { id: `services/${service}`, service, state, page };
+  if (state === "maintenance") {
+    if (counts.maintenance < total) return [];
+    const title = `${service} is in maintenance in ${dc}`;
+    return [{ ...common, status: state, title, detail: reason, sinceMs: health.sinceMs }];
+  }
+
+  const failing = checks.filter(
+    (one) =>
+      one.ServiceName === service && one.Status === health.status && !isMaintenanceCheck(one),
+  );
+  const detail = reasonText(health, failing);
+  const starts = new Map<string, number>();
+  for (const check of failing) {
+    const instance = `${check.Node}/${check.ServiceID}`;
+    starts.set(instance, Math.min(starts.get(instance) ?? Infinity, sinceMsOf(check)));
+  }
+  // A service is degraded since its first instance failed, and down since its last one did.
+  const times = [...starts.values()];
+  if (state === "degraded") {
+    const sinceMs = Math.min(health.sinceMs, ...times);
+    return [{ ...common, status: "warning", title: `${service} is degraded`, detail, sinceMs }];
+  }
+  const sinceMs = starts.size === total ? Math.max(...times) : total === 1 ? health.sinceMs : 0;
+  return [{ ...common, status: "critical", title: `${service} is down in ${dc}`, detail, sinceMs }];
+}
+
+/** Returns the worst check's result and where it occurs: `HTTP: timeout on both instances`. */
+function reasonText({ reason, passing, total }: ServiceHealth, failing: readonly FailingCheck[]) {
+  // The result of an HTTP or TCP check ends with the address of its instance.
+  const shorten = (text: string): string => text.replace(/ \((\w+ )?\S*:\S+\)$|\.$/, "");
+  const same = failing.filter((check) => shorten(reasonOf(check)) === shorten(reason));
+  const count = new Set(same.map(({ Node, ServiceID }) => `${Node}/${ServiceID}`)).size;
+  if (count === 0) return reason || `${passing} of ${total} instances are healthy`;
+
+  const share = count < total ? `${count} of ${total}` : total === 2 ? "both" : `all ${total}`;
+  const { ServiceID, ServiceName, Node } = same[0] ?? {};
+  const only = ServiceID === ServiceName ? Node : ServiceID;
+  return `${shorten(reason)} on ${count === 1 ? only : `${share} instances`}`;
+}

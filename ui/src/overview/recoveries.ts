@@ -1,0 +1,85 @@
+/**
+ * The problems that have ended. The servers record only the changes of checks, so those of a
+ * service or node that is healthy now are undone one by one, until it is healthy again.
+ */
+import type { StateChange } from "@rollcall/client";
+import { isMaintenanceCheck } from "../../../src/status/index.ts";
+import { parseTimeMs } from "../browser.ts";
+
+export interface Recovery {
+  readonly kind: "service" | "node";
+  readonly name: string;
+  /** Whether all instances failed. The times are then those of that outage. */
+  readonly wasDown: boolean;
+  /** Undefined if the problem began before the loaded changes. */
+  readonly fromMs: number | undefined;
+  readonly toMs: number;
+  /** The time at which the last check recovered. */
+  readonly endMs: number;
+}
+type Subject = Pick<Recovery, "kind" | "name">;
+
+/** A new check is critical until it first passes. Within this time, that is not a problem. */
+const STARTUP_MS = 120_000;
+
+/**
+ * Returns the last problem of each service and node that is healthy now, latest first.
+ *
+ * @param changes those of checks and instances, latest first
+ * @param sizeOf returns a healthy service's number of instances, 1 for a healthy node, and else 0
+ */
+export function recoveriesOf(
+  changes: readonly StateChange[],
+  sizeOf: (subject: Subject) => number,
+): readonly Recovery[] {
+  const subjects = new Map<string, Subject & { own: StateChange[] }>();
+  for (const change of changes) {
+    const { Service, Node = "", CheckID = "", Time, Count } = change;
+    if (Time === null || Count || isMaintenanceCheck({ CheckID })) continue;
+    const [kind, name] = Service ? (["service", Service] as const) : (["node", Node] as const);
+    const subject = subjects.get(kind + name) ?? { kind, name, own: [] };
+    subjects.set(kind + name, subject);
+    subject.own.push(change);
+  }
+
+  return [...subjects.values()]
+    .flatMap(({ own, ...subject }) => {
+      const size = sizeOf(subject);
+      const times = size > 0 && lastProblem(own, size);
+      return times ? { ...subject, ...times } : [];
+    })
+    .toSorted((a, b) => b.endMs - a.endMs);
+}
+
+function lastProblem(changes: readonly StateChange[], size: number) {
+  let total = size;
+  let failing: readonly Readonly<{ instance: string; check: string; isCritical: boolean }>[] = [];
+  let found: Omit<Recovery, keyof Subject> | undefined;
+
+  for (const { Kind, Action, Node, ServiceID, CheckID: check = "", Before, Time } of changes) {
+    const atMs = parseTimeMs(Time ?? "");
+    const instance = `${Node}/${ServiceID}`;
+    if (Kind === "check") {
+      failing = failing.filter((one) => one.instance !== instance || one.check !== check);
+      const isCritical = Before === "critical";
+      if (isCritical || Before === "warning")
+        failing = [...failing, { instance, check, isCritical }];
+    } else if (Action === "created") {
+      total -= 1;
+      failing = failing.filter((one) => one.instance !== instance);
+    } else if (Action === "deleted") total += 1;
+
+    // From here on, the state is the one just before this change.
+    const critical = new Set(failing.filter((one) => one.isCritical).map((one) => one.instance));
+    const isDown = critical.size > 0 && critical.size >= total;
+    if (failing.length > 0)
+      found ??= { wasDown: false, fromMs: undefined, toMs: atMs, endMs: atMs };
+    if (found === undefined) continue;
+    if (isDown && !found.wasDown) found = { ...found, wasDown: true, toMs: atMs };
+    if (found.wasDown ? isDown : failing.length > 0) continue;
+
+    if (Action !== "created" || found.endMs - atMs > STARTUP_MS) return { ...found, fromMs: atMs };
+    found = undefined;
+  }
+  return found;
+}

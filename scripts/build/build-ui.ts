@@ -5,17 +5,32 @@
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
-import { build, type Rolldown } from "vite";
+import { build, type Plugin, type Rolldown } from "vite";
 import { buildManual } from "./build-manual.ts";
 
 /** Limit of the first page: scripts and styles, compressed. The font does not count. */
 const FIRST_PAGE_MAX_BYTES = 90_000;
-/** The modules that the home page loads on demand as soon as it opens. */
-const HOME_MODULES = /\/(overview-page\.tsx|watch-status\.ts)$/;
 const root = fileURLToPath(new URL("../../ui", import.meta.url));
 
 const contentOf = (file: Rolldown.OutputChunk | Rolldown.OutputAsset) =>
   file.type === "chunk" ? file.code : file.source;
+
+/**
+ * Leaves out the client's features for apps, such as locks and load balancing. They are methods of
+ * `Client`, so the bundler cannot tell that the UI never calls them.
+ */
+const omitAppFeatures: Plugin = {
+  name: "omit-app-features",
+  transform: {
+    filter: {
+      id: /client\/src\/(grpc-resolver|live-config|lock|registration|resolver?|service-fetch)\.ts$/,
+    },
+    handler: (code) =>
+      [...code.matchAll(/^export (?:async )?(?:class|const|function\*?) (\w+)/gm)]
+        .map(([, name]) => `export function ${name}() { throw Error("The UI omits ${name}"); }`)
+        .join("\n"),
+  },
+};
 
 /** @throws {Error} if the first page is larger than its limit */
 export async function buildUi() {
@@ -63,6 +78,7 @@ async function bundle(entry: string) {
     base: "./",
     configFile: false,
     resolve: { alias: { "@rollcall/client": join(root, "../client/src/index.ts") } },
+    plugins: [omitAppFeatures],
     logLevel: "warn",
     build: {
       write: false,
@@ -72,6 +88,8 @@ async function bundle(entry: string) {
       rolldownOptions: {
         input: join(root, entry),
         treeshake: { moduleSideEffects: (id) => (id.includes("/src/status/") ? false : undefined) },
+        // One chunk compresses much better than the two dozen that other pages would share.
+        output: { codeSplitting: { groups: [{ name: "first-page", tags: ["$initial"] }] } },
       },
     },
   });
@@ -80,7 +98,7 @@ async function bundle(entry: string) {
 }
 
 /**
- * Returns the names of the start page, the entry, the home page, the chunks that they import
+ * Returns the names of the start page, the entry, the chunks that it imports
  * statically, and their styles.
  */
 function filesOfFirstPage(output: Rolldown.RolldownOutput["output"]) {
@@ -88,8 +106,7 @@ function filesOfFirstPage(output: Rolldown.RolldownOutput["output"]) {
   const entries = output
     .filter(
       (file) =>
-        file.type === "chunk" &&
-        (file.isEntry || file.moduleIds.some((id) => HOME_MODULES.test(id))),
+        file.type === "chunk" && file.isEntry
     )
     .map((file) => file.fileName);
   const names = new Set(["index.html", ...entries]);

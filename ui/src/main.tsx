@@ -17,6 +17,7 @@ import { applyPreferences } from "./app/preferences.ts";
 import { observeChanges } from "./changes/recent-changes.ts";
 import { observeKeys } from "./app/shortcuts.ts";
 import { shareToken } from "./api/token.ts";
+import { watchStatus } from "./cluster/watch-status.ts";
 import { contentOf } from "./app/pages.tsx";
 import { titleOf } from "./app/trail.ts";
 
@@ -43,7 +44,7 @@ observeVisibility();
 observeKeys();
 observeCutCells();
 startCatalog();
-void import("./cluster/watch-status.ts").then(({ watchStatus }) => watchStatus());
+watchStatus();
 observeChanges();
 keepDrafts();
 effect(() => {

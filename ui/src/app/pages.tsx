@@ -1,15 +1,11 @@
-/** The component of each page. Its code loads when the page is first opened. */
+/** The component of each page. Except for Overview, its code loads when it is first opened. */
 import { catalog } from "../api/catalog.ts";
 import { connection } from "../api/connection.ts";
 import { lazy } from "../components/lazy.tsx";
 import { Notice } from "../components/states.tsx";
+import { OverviewPage } from "../overview/overview-page.tsx";
 import { hrefOf } from "./location.ts";
 import type { Page } from "./routes.ts";
-
-const OverviewPage = lazy(
-  "Overview",
-  async () => (await import("../overview/overview-page.tsx")).OverviewPage,
-);
 
 const ServicesPage = lazy(
   "Services",

@@ -1,6 +1,6 @@
 /**
  * The verdict of `rollcall status`, for the header, the banners and the pages. watch-status.ts
- * computes it. That file loads the rules, so it is not part of the first page.
+ * computes it.
  */
 import { signal } from "@preact/signals";
 import type { Level, Problem, Status, Topic } from "../../../src/status/index.ts";

@@ -37,8 +37,9 @@ const countText = ({ passing, total }: Health): string => `${passing} of ${total
 
 export function serviceSubject(service: string): Subject {
   const health = healthOf(service);
-  if (service === OTHER_CALLERS)
+  if (service === OTHER_CALLERS) {
     return { name: "Other callers", health, href: undefined, count: "" };
+  }
   const href = hrefOf({ name: "service", dc: datacenter.value, service });
   const missing = catalog.value.isPartial ? "Unknown" : "0 of 0";
   return { name: service, health, href, count: health ? countText(health) : missing };
@@ -93,7 +94,10 @@ export function MapCard({ box, subject, instances = [], rowCount = 0, isAnswerin
   const look = isAnswering ? "answering" : stateOf(subject.health);
   return (
     <Slot box={box}>
-      <a class={`map-card is-${look} ${rowCount > 0 ? "has-rows" : ""}`} {...linkProps(subject.href)}>
+      <a
+        class={`map-card is-${look} ${rowCount > 0 ? "has-rows" : ""}`}
+        {...linkProps(subject.href)}
+      >
         <span class="map-title">
           <SubjectLine {...subject} />
         </span>

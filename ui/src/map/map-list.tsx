@@ -52,7 +52,9 @@ interface MapListProps {
 
 export function MapList({ entries, isOffscreen }: MapListProps) {
   const linkTo = (href: string | undefined) => linkProps(isOffscreen ? undefined : href);
-  const indent = (depth: number) => ({ paddingLeft: `${Math.max(16, 24 * Math.min(depth, INDENTS_MAX) - 4)}px` });
+  const indent = (depth: number) => ({
+    paddingLeft: `${Math.max(16, 24 * Math.min(depth, INDENTS_MAX) - 4)}px`,
+  });
   return (
     <ul class={isOffscreen ? "offscreen" : "map-list"}>
       {entries.map(({ service, depth, relation, failover }) => {
@@ -66,7 +68,11 @@ export function MapList({ entries, isOffscreen }: MapListProps) {
               <span class="offscreen">{relation}</span>
             </a>
             {target && (
-              <a class={`map-failover is-${failover.state}`} style={indent(depth + 1)} {...linkTo(target.href)}>
+              <a
+                class={`map-failover is-${failover.state}`}
+                style={indent(depth + 1)}
+                {...linkTo(target.href)}
+              >
                 <Icon of={CornerDownRight} />
                 <b class="truncate">
                   {FAILOVER_WORDS[failover.state]} {target.name}

@@ -63,8 +63,9 @@ function unknownCell(title: string, fact: Fact<unknown> | undefined): Cell {
 }
 
 function serversCell(dc: string, facts: Facts | undefined): Cell {
-  if (facts?.leader.value === "")
+  if (facts?.leader.value === "") {
     return { level: "critical", title: `${dc}: no leader`, text: "Writes fail" };
+  }
   if (facts?.health.value === undefined) return unknownCell("Servers", facts?.health);
 
   const { Servers, FailureTolerance } = facts.health.value;
@@ -115,8 +116,9 @@ function datacentersCell(
 
   const level = levelOf("Datacenters", "Replication");
   const lostCount = links.filter(({ leader }) => !leader.value).length;
-  if (lostCount > 0)
+  if (lostCount > 0) {
     return { level, title, text: isSingle ? "Unavailable" : `${lostCount} unavailable` };
+  }
 
   const ms = isSingle ? medianMs(coordinates, dc, first) : undefined;
   const distance = ms === undefined ? "Reachable" : `${roundTripText(ms)} away`;

@@ -62,8 +62,9 @@ function lastProblem(changes: readonly StateChange[], size: number) {
     if (Kind === "check") {
       failing = failing.filter((one) => one.instance !== instance || one.check !== check);
       const isCritical = Before === "critical";
-      if (isCritical || Before === "warning")
+      if (isCritical || Before === "warning") {
         failing = [...failing, { instance, check, isCritical }];
+      }
     } else if (Action === "created") {
       total -= 1;
       failing = failing.filter((one) => one.instance !== instance);
@@ -72,8 +73,9 @@ function lastProblem(changes: readonly StateChange[], size: number) {
     // From here on, the state is the one just before this change.
     const critical = new Set(failing.filter((one) => one.isCritical).map((one) => one.instance));
     const isDown = critical.size > 0 && critical.size >= total;
-    if (failing.length > 0)
+    if (failing.length > 0) {
       found ??= { wasDown: false, fromMs: undefined, toMs: atMs, endMs: atMs };
+    }
     if (found === undefined) continue;
     if (isDown && !found.wasDown) found = { ...found, wasDown: true, toMs: atMs };
     if (found.wasDown ? isDown : failing.length > 0) continue;

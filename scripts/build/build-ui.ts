@@ -104,10 +104,7 @@ async function bundle(entry: string) {
 function filesOfFirstPage(output: Rolldown.RolldownOutput["output"]) {
   const byName = new Map(output.map((file) => [file.fileName, file]));
   const entries = output
-    .filter(
-      (file) =>
-        file.type === "chunk" && file.isEntry
-    )
+    .filter((file) => file.type === "chunk" && file.isEntry)
     .map((file) => file.fileName);
   const names = new Set(["index.html", ...entries]);
   // The loop also visits the names that it adds.

@@ -2,9 +2,10 @@
 import { useMemo } from "preact/hooks";
 import { datacenter } from "../api/connection.ts";
 import { useLoaded } from "../api/live-query.ts";
+import { queryValue } from "../app/location.ts";
 import { countOf } from "../components/count-of.ts";
 import { CallArrow, FailoverArrow, type Point } from "./arrows.tsx";
-import type { Call } from "./calls.ts";
+import { OTHER_CALLERS, type Call } from "./calls.ts";
 import { shownTarget, type Failover } from "./failover.ts";
 import type { Layout, LayoutInput, Place } from "./layout.ts";
 import {
@@ -101,7 +102,7 @@ export function FullMap({ services, calls, failovers, width }: FullMapProps) {
             box={boxOf(service)}
             subject={serviceSubject(service)}
             instances={instances?.get(service)}
-            rowCount={rowsOf(service)}
+            rowCount={rowsOf(service)} isSelected={service !== OTHER_CALLERS && service === queryValue("focus")}
           />
         ))}
       {calls.map(({ isWatching }, at) => (

@@ -85,9 +85,11 @@ interface MapCardProps {
   readonly rowCount?: number;
   /** Whether the card is a failover target that gets the lookups now. */
   readonly isAnswering?: boolean;
+  /** Whether a link to the map has asked for this card. */
+  readonly isSelected?: boolean;
 }
 
-export function MapCard({ box, subject, instances = [], rowCount = 0, isAnswering }: MapCardProps) {
+export function MapCard({ box, subject, instances = [], rowCount = 0, isAnswering, isSelected }: MapCardProps) {
   const rows = instances
     .toSorted((a, b) => compareStatus(a.status, b.status) || a.id.localeCompare(b.id))
     .slice(0, rowCount);
@@ -96,7 +98,7 @@ export function MapCard({ box, subject, instances = [], rowCount = 0, isAnswerin
     <Slot box={box}>
       <a
         class={`map-card is-${look} ${rowCount > 0 ? "has-rows" : ""}`}
-        {...linkProps(subject.href)}
+        aria-current={isSelected} {...linkProps(subject.href)}
       >
         <span class="map-title">
           <SubjectLine {...subject} />

@@ -10,6 +10,8 @@ export interface ListEntry {
   readonly depth: number;
   /** Says what the indentation shows, for screen readers. */
   readonly relation: string;
+  /** The title of a group that starts with this entry. */
+  readonly heading?: string;
   readonly failover?: Failover | undefined;
 }
 
@@ -57,11 +59,12 @@ export function MapList({ entries, isOffscreen }: MapListProps) {
   });
   return (
     <ul class={isOffscreen ? "offscreen" : "map-list"}>
-      {entries.map(({ service, depth, relation, failover }) => {
+      {entries.map(({ service, depth, relation, heading, failover }) => {
         const subject = serviceSubject(service);
         const target = failover && targetSubject(failover);
         return (
           <li key={`${relation} ${service}`}>
+{heading && <small>{heading}</small>}
             <a style={indent(depth)} {...linkTo(subject.href)}>
               {depth > 0 && <Icon of={CornerDownRight} class="detail" />}
               <SubjectLine {...subject} />

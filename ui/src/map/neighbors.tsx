@@ -71,11 +71,12 @@ export function Neighbors({
   const callers = worstFirst(calls.graph.callersOf(service), "from");
   const dependencies = worstFirst(calls.graph.dependenciesOf(service), "to");
 
-  const depth = Math.min(1, callers.length);
+  const groupOf = (all: readonly Neighbor[], title: string, relation: string) =>
+    all.map((one, at) => ({ ...one, depth: 0, relation, heading: at === 0 ? title : "" }));
   const entries = [
-    ...callers.map((one) => ({ ...one, depth: 0, relation: `calls ${service}` })),
-    { service, depth, relation: "", failover },
-    ...dependencies.map((one) => ({ ...one, depth: depth + 1, relation: `called by ${service}` })),
+    { service, depth: 0, relation: "", failover },
+    ...groupOf(callers, "Called by", `calls ${service}`),
+    ...groupOf(dependencies, "Depends on", `called by ${service}`),
   ];
 
   const rowCount = Math.min(shownMax + 1, Math.max(1, callers.length, dependencies.length));

@@ -50,7 +50,7 @@ export function useFailovers(services: readonly string[]): Failovers {
   const pace = {
     everyMs: plans.length > FEW_SERVICES ? SLOW_POLL_MS : POLL_MS,
     reloadKey: JSON.stringify(
-      plans.map((plan) => [plan, overview.value?.all.get(plan.service)?.counts]),
+      plans.map((plan) => [plan, others.length, overview.value?.all.get(plan.service)?.counts]),
     ),
   };
   const answers = usePolled((api, options) => readAnswers(api, plans, options), pace).value;
@@ -122,6 +122,8 @@ async function readTargets(api: Client, plans: readonly FailoverPlan[], options:
   const silent = new Set<string>();
   for (const { service, targets } of plans) {
     for (const { name, isPeer } of targets.filter((one) => !silent.has(one.name))) {
+      // The agent would log an error for each request to a datacenter that it does not know.
+      if (!isPeer && !datacenters.peek().includes(name)) continue;
       const place = isPeer ? { peer: name } : { dc: name };
       const request = { ...options, ...place, path: service, timeoutMs: REMOTE_MAX_MS };
       try {

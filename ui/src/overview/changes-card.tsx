@@ -19,6 +19,7 @@ import { agoOf } from "./verdict.ts";
 const ROWS_MAX = 4;
 /** Keeps a key that an app writes every second from hiding all other changes. */
 const ROWS_PER_SUBJECT = 2;
+const UUID = /^([\da-f]{8})-[\da-f-]{27}$/;
 const PAGES_MAX = 5;
 const FILTER = { kind: [...EDIT_KINDS, "service"].join(","), limit: 200 };
 const ICONS: Readonly<Record<string, string>> = {
@@ -27,13 +28,14 @@ const ICONS: Readonly<Record<string, string>> = {
   access: ShieldCheck,
 };
 
+/** Each login creates a token, and each rollout changes instances. Those would hide the edits. */
+const isRoutine = ({ Kind, Action, Service }: StateChange): boolean =>
+  (Kind === "acl" && Action === "created") ||
+  (Kind === "service" && (Action === "changed" || Service === SERVERS_SERVICE));
+
 /** Returns the first rows. Only the latest change of a record can be undone without a conflict. */
 function rowsOf(changes: readonly StateChange[], dc: string): readonly ChangeLine[] {
-  // An instance changes its own metadata in each rollout, which would hide the edit behind it.
-  const listed = changes.filter(
-    ({ Kind, Action, Service }) =>
-      Kind !== "service" || (Action !== "changed" && Service !== SERVERS_SERVICE),
-  );
+  const listed = changes.filter((change) => !isRoutine(change));
   const rows: ChangeLine[] = [];
   for (let start = 0, end = 0; start < listed.length && rows.length < ROWS_MAX; start = end) {
     while (listed[end]?.Index === listed[start]?.Index) end += 1;
@@ -94,7 +96,7 @@ function ChangeRow({ row, values }: { row: ChangeLine; values: ShortChange | und
       <Icon of={ICONS[group] ?? Box} class="detail" />
       <span class="overview-change">
         <a class="truncate" {...(page ? { href: hrefOf(page) } : {})} title={subject}>
-          <b>{subject}</b>
+          <b>{subject.replace(UUID, "$1")}</b>
         </a>
         <small class="truncate">
           {values ? (
@@ -112,7 +114,7 @@ function ChangeRow({ row, values }: { row: ChangeLine; values: ShortChange | und
       <small class="overview-author truncate desktop-only" title={author}>
         {author}
       </small>
-      <small class="overview-ago">{Number.isNaN(atMs) ? "" : agoOf(atMs, wallMs())}</small>
+      <small class="overview-ago desktop-only">{Number.isNaN(atMs) ? "" : agoOf(atMs, wallMs())}</small>
       <span class="overview-undo">{canUndo && <UndoButton index={index} subject={subject} />}</span>
     </li>
   );

@@ -94,10 +94,12 @@ function nodesCell(facts: Facts | undefined): Cell {
 
   const aliveCount = nodes.filter(([isAlive]) => isAlive).length;
   const serverCount = nodes.filter(([, isServer]) => isServer).length;
+  const externalCount = (facts?.catalog.value?.Nodes?.length ?? 0) - nodes.length;
+  const external = externalCount > 0 ? ` · ${externalCount} more without an agent` : "";
   return {
     level: aliveCount < nodes.length ? "warning" : isRemote ? "ok" : levelOf("Members"),
     title: `${aliveCount.toLocaleString("en")} of ${countOf(nodes.length, "node")} alive`,
-    text: `${countOf(serverCount, "server")}, ${countOf(nodes.length - serverCount, "client")}`,
+    text: `${countOf(serverCount, "server")}, ${countOf(nodes.length - serverCount, "client")}${external}`,
   };
 }
 

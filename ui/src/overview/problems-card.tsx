@@ -69,7 +69,7 @@ export function ProblemsCard({ problems, recoveries, isClear, doubts }: Problems
           <h3>Resolved in the last 24 hours</h3>
           <ul>
             {resolved.map((one) => (
-              <RecoveryRow key={one.kind + one.name} {...one} />
+              <RecoveryRow key={one.kind + one.name} {...one} nowMs={wallMs()} />
             ))}
           </ul>
         </>
@@ -147,8 +147,8 @@ function EarlierChange({ service, sinceMs }: Readonly<{ service: string; sinceMs
   );
 }
 
-function RecoveryRow({ kind, name, wasDown, fromMs, toMs, endMs }: Recovery) {
-  const [dc, nowMs] = [datacenter.value, wallMs()];
+function RecoveryRow({ kind, name, wasDown, fromMs, toMs, endMs, nowMs }: Recovery & { nowMs: number }) {
+  const dc = datacenter.value;
   const page = kind === "node" ? { name: kind, dc, node: name } : { name: kind, dc, service: name };
   const [from, to] = [fromMs && clockOf(fromMs, nowMs), clockOf(toMs, nowMs)];
   const length = duration(Math.max(1000, toMs - (fromMs ?? 0)));

@@ -99,7 +99,10 @@ export class HttpRequest {
   }
   /** Whether this is a read of the web UI, or of another tool with which people browse. */
   get isVisit(): boolean {
-    return this.headers["x-rollcall-visit"] === "true" && this.#exchange.method === "GET";
+    return this.hasVisitHeader && this.#exchange.method === "GET";
+  }
+  get hasVisitHeader(): boolean {
+    return this.headers["x-rollcall-visit"] === "true";
   }
   get headers(): IncomingHttpHeaders {
     return this.#exchange.headers;

@@ -21,7 +21,7 @@ export interface UsingCall {
   /**
    * Whether a person reads in the web UI. A visit is a use of its token, but not of its subjects.
    */
-  readonly isVisit?: boolean;
+  isVisit?: boolean;
   /**
    * Whether an agent only keeps its cache current. That is a use of the subjects, because clients
    * may read them from the cache, but it does not show that any client does so.

@@ -102,7 +102,8 @@ export function FullMap({ services, calls, failovers, width }: FullMapProps) {
             box={boxOf(service)}
             subject={serviceSubject(service)}
             instances={instances?.get(service)}
-            rowCount={rowsOf(service)} isSelected={service !== OTHER_CALLERS && service === queryValue("focus")}
+            rowCount={rowsOf(service)}
+            isSelected={service !== OTHER_CALLERS && service === queryValue("focus")}
           />
         ))}
       {calls.map(({ isWatching }, at) => (

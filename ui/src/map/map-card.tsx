@@ -89,7 +89,14 @@ interface MapCardProps {
   readonly isSelected?: boolean;
 }
 
-export function MapCard({ box, subject, instances = [], rowCount = 0, isAnswering, isSelected }: MapCardProps) {
+export function MapCard({
+  box,
+  subject,
+  instances = [],
+  rowCount = 0,
+  isAnswering,
+  isSelected,
+}: MapCardProps) {
   const rows = instances
     .toSorted((a, b) => compareStatus(a.status, b.status) || a.id.localeCompare(b.id))
     .slice(0, rowCount);
@@ -98,7 +105,8 @@ export function MapCard({ box, subject, instances = [], rowCount = 0, isAnswerin
     <Slot box={box}>
       <a
         class={`map-card is-${look} ${rowCount > 0 ? "has-rows" : ""}`}
-        aria-current={isSelected} {...linkProps(subject.href)}
+        aria-current={isSelected}
+        {...linkProps(subject.href)}
       >
         <span class="map-title">
           <SubjectLine {...subject} />

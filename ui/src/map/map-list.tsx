@@ -64,7 +64,7 @@ export function MapList({ entries, isOffscreen }: MapListProps) {
         const target = failover && targetSubject(failover);
         return (
           <li key={`${relation} ${service}`}>
-{heading && <small>{heading}</small>}
+            {heading && <small>{heading}</small>}
             <a style={indent(depth)} {...linkTo(subject.href)}>
               {depth > 0 && <Icon of={CornerDownRight} class="detail" />}
               <SubjectLine {...subject} />

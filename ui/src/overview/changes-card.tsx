@@ -114,7 +114,9 @@ function ChangeRow({ row, values }: { row: ChangeLine; values: ShortChange | und
       <small class="overview-author truncate desktop-only" title={author}>
         {author}
       </small>
-      <small class="overview-ago desktop-only">{Number.isNaN(atMs) ? "" : agoOf(atMs, wallMs())}</small>
+      <small class="overview-ago desktop-only">
+        {Number.isNaN(atMs) ? "" : agoOf(atMs, wallMs())}
+      </small>
       <span class="overview-undo">{canUndo && <UndoButton index={index} subject={subject} />}</span>
     </li>
   );

@@ -147,7 +147,15 @@ function EarlierChange({ service, sinceMs }: Readonly<{ service: string; sinceMs
   );
 }
 
-function RecoveryRow({ kind, name, wasDown, fromMs, toMs, endMs, nowMs }: Recovery & { nowMs: number }) {
+function RecoveryRow({
+  kind,
+  name,
+  wasDown,
+  fromMs,
+  toMs,
+  endMs,
+  nowMs,
+}: Recovery & { nowMs: number }) {
   const dc = datacenter.value;
   const page = kind === "node" ? { name: kind, dc, node: name } : { name: kind, dc, service: name };
   const [from, to] = [fromMs && clockOf(fromMs, nowMs), clockOf(toMs, nowMs)];

@@ -42,7 +42,7 @@ export function Sidebar() {
       <button
         type="button"
         class="search-box"
-        aria-label="Search"
+        title="Search"
         onClick={() => (isSearchOpen.value = true)}
       >
         <Icon of={Search} />

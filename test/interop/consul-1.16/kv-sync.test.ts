@@ -1,11 +1,12 @@
 /** `rollcall kv sync` and `kv export -dir` with agents of both programs, and ACLs that deny. */
 import { once } from "node:events";
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { expect, test } from "vitest";
+import { RUN_META, runCheckId, settingsOf } from "../../../src/status/index.ts";
 import { createDirectory, ROLLCALL, run, tagsOf } from "../harness/index.ts";
 import { startAgentWithAcls } from "../programs/tool-policies.ts";
 
@@ -118,6 +119,52 @@ for (const implementation of ["rollcall", "consul-1.16"] as const) {
       );
       racedKey = "new";
       expect((await sync("b")).stderr).toContain("another client has changed app/new meanwhile");
+    },
+  );
+}
+
+for (const implementation of ["rollcall", "consul-1.16"] as const) {
+  test(
+    `-wait finds the readers of a prefix in ${implementation}, and notices a hidden one`,
+    { tags: tagsOf(implementation) },
+    async () => {
+      await using agent = await startAgentWithAcls({ implementation });
+      const put = (path: string, body: object) =>
+        agent.request(`/v1/${path}`, { method: "PUT", body: JSON.stringify(body) });
+      const { version } = settingsOf("", [{ Key: "db/host", Value: Buffer.from("a") }]);
+      const Meta = { [RUN_META.prefix]: "app/my-web/", [RUN_META.version]: version };
+      const register = (Service: string) =>
+        put("catalog/register", {
+          Node: "n",
+          Address: "127.0.0.9",
+          Service: { Service, Meta },
+          Check: { Name: runCheckId(Service), ServiceID: Service, Status: "passing" },
+        });
+      await register("web");
+
+      const reads = ['node_prefix ""', 'service "web"', 'service "retired"'];
+      const Rules = [WRITE, ...reads.map((rule) => `${rule} { policy = "read" }`)].join("\n");
+      await put("acl/policy", { Name: "ci", Rules });
+      const { body } = await put("acl/token", { Policies: [{ Name: "ci" }] });
+      const { SecretID } = JSON.parse(body) as { SecretID: string };
+      const flags = [`-http-addr=${agent.address}:8500`, `-token=${SecretID}`, "-yes", "-wait"];
+      const sync = (...place: string[]) => run([ROLLCALL, "kv", "sync", ...flags, ...place]);
+
+      const directory = createDirectory();
+      mkdirSync(join(directory, "my-web/db"), { recursive: true });
+      writeFileSync(join(directory, "my-web/db/host"), "a");
+      await put("kv/app/.run/retired/good", {});
+      for (const folder of ["my-web/db", "my-web", ""]) {
+        expect(await sync(join(directory, folder), `app/${folder}`)).toMatchObject({
+          code: 0,
+          stderr: "",
+          stdout: expect.stringContaining("web: applied by 1 of 1\n"),
+        });
+      }
+
+      await register("hidden");
+      await put("kv/app/my-web/.run/hidden/good", {});
+      expect((await sync(directory, "app")).stderr).toContain("needs service:read on hidden");
     },
   );
 }

@@ -25,6 +25,7 @@ import { formatCount, parseFolderPrefix, readFolder, refusal } from "./key-folde
 import { describeChangedKeys, findChangedKeys } from "./other-writers.ts";
 import { readFiles, requireValidSyntax, type Files } from "./read-files.ts";
 import { formatPlan, planSync, validatePlan, type SyncPlan } from "./sync-plan.ts";
+import { announceRollouts, waitForRollouts } from "./wait-for-rollouts.ts";
 
 /** The exit code of `-dry-run` if there are differences, as that of `kv diff`. */
 const DIFFERENT = 2;
@@ -53,6 +54,11 @@ Usage: rollcall kv sync [options] DIRECTORY PREFIX
       $ rollcall kv sync -dry-run -prune ./config config/
       $ rollcall kv sync -yes -prune ./config config/
 
+  With -wait, it then follows the services that read these keys through
+  "rollcall run", even if no key has changed. It exits with 1 if an instance
+  rejects the settings, another client changes them, the timeout passes, or no
+  instance is visible. The token also needs service:read and node:read.
+
   To create the directory from existing keys, use "rollcall kv export -dir".`,
   flags: [
     ...clientFlags,
@@ -66,7 +72,9 @@ Usage: rollcall kv sync [options] DIRECTORY PREFIX
     flag("bool", "force", "Let -prune delete more than half of the keys."),
     flag("bool", "no-check", "Skip the syntax check, for example for templates."),
     flag("bool", "prune", "Delete the keys under PREFIX that have no file."),
+    flag("duration", "timeout", "Time limit for -wait. Default: 10m."),
     flag("bool", "values", "Print the changed lines of values even if the output is no terminal."),
+    flag("bool", "wait", "Wait until every running instance is healthy with these settings."),
     flag("list", "yaml", "Also check files with this name as YAML. Can be repeated.", {
       value: "name",
     }),
@@ -94,7 +102,10 @@ async function runSync(context: CommandContext): Promise<number> {
     const skipped = skippedCount === 1 ? "1 file or folder" : `${skippedCount} files or folders`;
     stdout(`Skipping ${skipped} with a name that begins with a dot.\n`);
   }
-  if (plan.changes.length === 0) return 0;
+  if (plan.changes.length === 0) {
+    if (flags.bool("wait")) await waitForRollouts(context, api, { prefix, entries });
+    return 0;
+  }
 
   // A dry run makes the same checks, so that a pull request fails before it is merged.
   const batches = splitIntoBatches(plan.changes);
@@ -119,7 +130,10 @@ async function runSync(context: CommandContext): Promise<number> {
     const changed = findChangedKeys(prefix, entries, current);
     if (changed.length > 0) throw outdatedPlan(changed);
   }
-  await apply(context, api, target, { batches, unchanged: plan.unchanged });
+
+  const written = await apply(context, api, target, { batches, unchanged: plan.unchanged });
+  const follow = flags.bool("wait") ? waitForRollouts : announceRollouts;
+  await follow(context, api, { prefix, entries: written });
   return 0;
 }
 
@@ -137,6 +151,12 @@ function parseArguments({ args, flags }: CommandContext) {
   }
   if (flags.list("yaml").some((name) => /[/*]/.test(name))) {
     throw refusal(["-yaml takes the name of a file without a directory or a *, as in -yaml=data"]);
+  }
+  if (flags.bool("wait") && flags.bool("dry-run")) {
+    throw refusal(["-dry-run starts no rollout, so it can't be combined with -wait"]);
+  }
+  if (flags.has("timeout") && !(flags.bool("wait") && flags.durationMs("timeout") > 0)) {
+    throw refusal(["-timeout needs -wait and a positive duration, as in -wait -timeout=5m"]);
   }
   return { directory, prefix };
 }
@@ -159,27 +179,32 @@ async function requireConfirmation({ stdout, readLine }: CommandContext): Promis
   }
 }
 
+/** Applies the plan, prints the result, and returns the entries that the prefix then has. */
 async function apply(
   { flags, platform, stdout }: CommandContext,
   api: ApiClient,
   target: Target,
   { batches, unchanged }: Readonly<{ batches: readonly Batch[]; unchanged: readonly DirEntry[] }>,
-): Promise<void> {
+): Promise<readonly DirEntry[]> {
   const options = { clock: platform.clock, maySplit: flags.bool("batches"), unchanged };
   const transactionCount = await applyBatches(api, batches, options);
 
   const changes = batches.flat();
   const applied = `Applied ${formatCount(changes.length, "change")}`;
-  await requireSynced(api, target, applied);
+  const entries = await requireSynced(api, target, applied);
 
-  const success = `Success! ${applied}`;
-  if (transactionCount > 1) return stdout(`${success} in ${transactionCount} transactions.\n`);
+  const success = flags.bool("wait") ? applied : `Success! ${applied}`;
+  if (transactionCount > 1) {
+    stdout(`${success} in ${transactionCount} transactions.\n`);
+    return entries;
+  }
 
   // The result is printed first, because reading the history can take long.
   stdout(`${success} in one transaction.\n`);
   const index = await findUndoIndex(api, changes);
   const datacenter = flags.has("datacenter") ? ` -datacenter=${flags.text("datacenter")}` : "";
   if (index !== undefined) stdout(`To revert: rollcall undo${datacenter} ${index}\n`);
+  return entries;
 }
 
 /**
@@ -188,12 +213,16 @@ async function apply(
  * @param applied tells in an error what was written
  * @throws {Failure} unless the keys are equal to the files
  */
-async function requireSynced(api: ApiClient, target: Target, applied: string): Promise<void> {
+async function requireSynced(
+  api: ApiClient,
+  target: Target,
+  applied: string,
+): Promise<readonly DirEntry[]> {
   const reading = readPrefix(api, target.prefix, { consistent: true });
   const { entries } = await prefixErrors(`Error! ${applied}, but cannot check the result`, reading);
 
   const keys = planSync(target.files, entries, target).changes.map(({ key }) => key);
-  if (keys.length === 0) return;
+  if (keys.length === 0) return entries;
   throw new Failure(
     `Error! ${applied}, but ${printable(describeChangedKeys(keys))} meanwhile, so the keys differ from the files. Run the command again to see the new plan.`,
   );

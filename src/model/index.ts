@@ -88,3 +88,4 @@ export * from "./reports/top.ts";
 export * from "./reports/usage-report.ts";
 export * from "./reports/verification.ts";
 export { legacyProviderIdOf, providerIdOf } from "./mesh/ca-provider-id.ts";
+export { isRolloutKey } from "./rollouts.ts";

@@ -5,6 +5,12 @@
 import { isNodeFailure, type HealthCheck, type NodeService } from "./catalog/catalog.ts";
 
 /**
+ * Whether a key holds the state of a rollout, as `config/orders/.run/orders/turn` does. That state
+ * describes the instances of one datacenter at one moment, so it must not be copied or reverted.
+ */
+export const isRolloutKey = (key: string): boolean => /\/\.run\/[^/]+\/(?:turn|good)$/.test(key);
+
+/**
  * Returns a lookup for the rollout problem that each instance on a node reports, or "". It ignores
  * an instance whose wrapper or agent is down, because nothing can clear its metadata.
  *

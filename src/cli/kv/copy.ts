@@ -5,7 +5,7 @@
  * a key is never lost, and never exists twice, even if the command is interrupted or another client
  * writes at the same time.
  */
-import type { DirEntry } from "../../model/index.ts";
+import { isRolloutKey, type DirEntry } from "../../model/index.ts";
 import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { checkArgumentCount, Failure, prefixErrors, type Command } from "../command.ts";
@@ -18,7 +18,7 @@ const FLAGS = [
   ...clientFlags,
   ...serverFlags,
   flag("bool", "force", "Replace keys that exist already."),
-  flag("bool", "recurse", "SOURCE and TARGET are prefixes of keys."),
+  flag("bool", "recurse", "SOURCE and TARGET are prefixes of keys. Skips rollout state in .run/."),
 ];
 
 export const kvCp: Command = {
@@ -122,6 +122,7 @@ async function transferKeys(
   using api = await createApiClient(context);
   let count = 0;
   for await (const entry of isRecursive ? readEntries(api, source) : readOne(api, source)) {
+    if (isRecursive && isRolloutKey(entry.Key)) continue;
     const key = target + entry.Key.slice(source.length);
     const writing = transfer(api, entry, key, flags.bool("force"));
     if (!(await prefixErrors(`Error! ${verb} ${count} keys, but not ${entry.Key}`, writing))) {

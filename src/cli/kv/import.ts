@@ -1,7 +1,15 @@
 /** `rollcall kv import`: writes the entries that `rollcall kv export` printed. */
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { decodeBase64 } from "../../encoding/go/index.ts";
-import { jsonDecoder, list, struct, text, uint64, type Static } from "../../model/index.ts";
+import {
+  isRolloutKey,
+  jsonDecoder,
+  list,
+  struct,
+  text,
+  uint64,
+  type Static,
+} from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
 import { Failure, readData, prefixErrors, type Command } from "../command.ts";
@@ -21,7 +29,7 @@ Usage: rollcall kv import [DATA]
 
   Writes the entries from "rollcall kv export" one after the other, and stops at
   the first error; earlier entries stay written. Keys that are not in DATA do
-  not change.
+  not change. Rollout state in .run/ is skipped.
 
       $ rollcall kv import @app.json
       $ rollcall kv export app/ | rollcall kv import -http-addr=10.0.0.9:8500 -`,
@@ -46,6 +54,11 @@ Usage: rollcall kv import [DATA]
       progress.set(`Importing key ${at + 1} of ${entries.length}`);
       const bytes = decodeValue(entry.key, entry.value);
       const key = prefix === "" ? entry.key : `${prefix}/${entry.key}`;
+      if (isRolloutKey(key)) {
+        progress.print(`Skipped rollout state: ${key}\n`);
+        continue;
+      }
+
       await prefixErrors(
         `Error! Failed writing data for key ${key}`,
         putKey(api, key, bytes, { flags: entry.flags }),

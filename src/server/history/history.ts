@@ -11,7 +11,13 @@
  */
 import { filterInSteps, forEachInSteps, type Steps } from "../../collections/index.ts";
 import { timeAt } from "../../encoding/go/index.ts";
-import type { ChangeKind, HealthCheck, Session, StateChange } from "../../model/index.ts";
+import {
+  isRolloutKey,
+  type ChangeKind,
+  type HealthCheck,
+  type Session,
+  type StateChange,
+} from "../../model/index.ts";
 import { every, waitAtMost, type Logger, type Meter, type Platform } from "../../platform/index.ts";
 import {
   describeChanges,
@@ -275,6 +281,8 @@ export class History implements PreparingObserver, AsyncDisposable {
    * nor shown.
    */
   isExcluded(key: string): boolean {
+    // A rollout's keys would bury the change that started it, and hold copies of excluded keys.
+    if (isRolloutKey(key)) return true;
     return this.options.excludePrefixes.some((prefix) => key.startsWith(prefix));
   }
 

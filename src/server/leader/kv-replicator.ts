@@ -3,9 +3,11 @@
  *
  * It queries the source for changes since the last response, with a blocking query, and writes new
  * and different keys in transactions of bounded size. Deleted keys are found by counting: with all
- * changes written, extra keys here mean that some were deleted there. So the only state is the
+ * changes written, extra keys here mean that some were deleted there. So the main state is the
  * index up to which everything was written. A new leader starts without it and compares all keys
  * once; unchanged keys are not written.
+ *
+ * Each datacenter rolls out settings by itself, so rollout keys are neither copied nor deleted.
  *
  * A Consul server cannot send changes only: it returns all keys whenever one has changed.
  */
@@ -19,6 +21,7 @@ import {
 import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 import { goQuote, MILLISECOND } from "../../encoding/go/index.ts";
 import {
+  isRolloutKey,
   sameBytes,
   ZERO_KV_ENTRY,
   type Command,
@@ -77,6 +80,8 @@ export class KvReplicator implements Disposable {
   readonly #stopping = new AbortController();
   /** Index of the source up to which everything was written; 0 causes a full comparison. */
   #index = 0;
+  /** The source's rollout keys, which its count includes. Some may have been deleted since. */
+  readonly #skippedKeys = new Set<string>();
   #sendsChangesOnly = true;
   /**
    * Whether the source has answered every call since the copy was last complete. Then deletions are
@@ -169,10 +174,11 @@ export class KvReplicator implements Disposable {
     }
 
     const { Entries, Count = 0 } = value;
-    if (!this.#isFollowing && Entries.length === 0 && Count === 0) this.#refuseEmptySource();
     if (since > 0) this.#sendsChangesOnly = Count > 0 || Entries.length === 0;
     try {
-      const changed = await this.#run(filterInSteps(Entries, (entry) => this.#differs(entry)));
+      const needsWrite = (entry: DirEntry) =>
+        !this.#skipRolloutKey(entry.Key) && this.#differs(entry);
+      const changed = await this.#run(filterInSteps(Entries, needsWrite));
       await this.#write(writesOf(changed), signal);
     } catch (error) {
       // Only deletions at the source can make room in a full copy, so apply them before giving up.
@@ -218,10 +224,17 @@ export class KvReplicator implements Disposable {
    *   to the last key.
    */
   #refuseEmptySource(): void {
-    const { store, rule } = this.#options;
-    if (!store.tables.kv.rows.hasPrefix(rule.prefix)) return;
+    const { rule } = this.#options;
+    if (this.#isFollowing) return;
     const detail = `${rule.from} has no keys under "${rule.prefix}"; keeping the keys of this datacenter`;
     throw refused(detail);
+  }
+
+  /** Returns whether a key of the source is a rollout key, and if so records it as skipped. */
+  #skipRolloutKey(key: string): boolean {
+    if (!isRolloutKey(key)) return false;
+    this.#skippedKeys.add(key);
+    return true;
   }
 
   #differs({ Key, Flags, Value }: DirEntry): boolean {
@@ -229,10 +242,12 @@ export class KvReplicator implements Disposable {
     return known?.Flags !== Flags || !sameBytes(known.Value ?? NO_BYTES, Value ?? NO_BYTES);
   }
 
-  /** Returns the keys that this datacenter has under the prefix at the time of the call. */
+  /** Returns the keys that this datacenter now has under the prefix, except for rollout keys. */
   async #ownKeys(): Promise<readonly string[]> {
     const { store, rule } = this.#options;
-    return this.#run(mapInSteps(store.snapshot().kv.rows.entries(rule.prefix), ([key]) => key));
+    const rows = store.snapshot().kv.rows.entries(rule.prefix);
+    const keys = await this.#run(mapInSteps(rows, ([key]) => key));
+    return this.#run(filterInSteps(keys, (key) => !isRolloutKey(key)));
   }
 
   async #run<T>(steps: Steps<T>): Promise<T> {
@@ -249,7 +264,7 @@ export class KvReplicator implements Disposable {
    * @param sourceCount the source's number of keys at the last response
    */
   async #deletionsByCount(sourceCount: number, signal: AbortSignal): Promise<Iterable<TxnOp>> {
-    if ((await this.#ownKeys()).length === sourceCount) return [];
+    if ((await this.#ownKeys()).length + this.#skippedKeys.size === sourceCount) return [];
     return this.#deletionsByKeys(signal);
   }
 
@@ -274,8 +289,12 @@ export class KvReplicator implements Disposable {
     signal: AbortSignal,
   ): Promise<Iterable<TxnOp>> {
     const kept = new Set<string>();
-    await this.#run(forEachInSteps(sourceKeys, (key) => kept.add(key)));
+    this.#skippedKeys.clear();
+    await this.#run(
+      forEachInSteps(sourceKeys, (key) => this.#skipRolloutKey(key) || kept.add(key)),
+    );
     const missing = await this.#run(filterInSteps(await this.#ownKeys(), (key) => !kept.has(key)));
+    if (kept.size === 0 && missing.length > 0) this.#refuseEmptySource();
 
     for (let at = 0; at < missing.length; at += AUTHORIZED_KEYS_MAX) {
       await this.#requireReadable(missing.slice(at, at + AUTHORIZED_KEYS_MAX), signal);

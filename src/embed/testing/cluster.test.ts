@@ -89,3 +89,21 @@ test("virtual time stands still while busy threads delay a snapshot", { tags: "c
   await Promise.all([occupyThreads(), client.snapshot.restore(new Uint8Array(archive))]);
   expect(await client.kv.keys("")).toEqual(["color"]);
 });
+
+test("advances the clock while an election starts, hands over and shuts down", async () => {
+  await using cluster = await startCluster({ seed: 7, servers: 1 });
+  const client = cluster.client();
+  const stop = new AbortController();
+  const leaders: string[] = [];
+  const compete = async (name: string): Promise<void> => {
+    for await (const term of client.election("jobs/leader", { signal: stop.signal })) {
+      if (await term.put("jobs/last", name)) leaders.push(name);
+      if (leaders.length === 1) break;
+      stop.abort(new Error("shutdown"));
+    }
+  };
+
+  await expect(Promise.all([compete("a"), compete("b")])).rejects.toThrow("shutdown");
+  expect(leaders.toSorted()).toEqual(["a", "b"]);
+  expect(await client.session.list()).toEqual([]);
+});

@@ -89,8 +89,8 @@ export class Cluster implements AsyncDisposable {
   }
 
   /**
-   * Returns a client of a node's API. Virtual time passes while one of its promises is awaited, but
-   * not while a watch waits: pass `watch.next()` to `until`.
+   * Returns a client of a node's API. Virtual time passes while one of its calls or elections is
+   * pending, but not while a watch waits: pass `watch.next()` to `until`.
    */
   client(node = "node-1"): Client {
     const address = `http://${this.#node(node).host}:${HTTP_PORT}`;
@@ -170,6 +170,7 @@ export class Cluster implements AsyncDisposable {
 
   /** Stops all nodes at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
+    this.#time.close();
     for (const node of this.#nodes.values()) if (node.isUp) node.kill();
     await this.#world.clock.settle();
   }

@@ -14,8 +14,8 @@ export function simRuntime({ clock, network, random }: SimPlatform, host: string
 }
 
 /**
- * Returns a client whose calls advance the clock until they settle. The locks and registrations
- * that it returns do the same.
+ * Returns a client whose calls advance the clock until they settle. The locks, elections,
+ * registrations and resolvers that it returns do the same.
  */
 export function withVirtualTime(client: Client, time: VirtualTime): Client {
   const wrapResource = (value: unknown): unknown =>
@@ -35,20 +35,42 @@ function wrapMethods<T extends object>(
   time: VirtualTime,
   convertProperty: (value: unknown) => unknown,
 ): T {
+  const call = (method: unknown, args: readonly unknown[]): unknown =>
+    wrapResult(Reflect.apply(method as () => unknown, target, args), time);
   return new Proxy(target, {
+    apply: (method, _, args) => call(method, args),
     get: (_, name) => {
       const value: unknown = Reflect.get(target, name, target);
       if (typeof value !== "function") return convertProperty(value);
-      return (...args: readonly unknown[]) => {
-        const result: unknown = Reflect.apply(value, target, args);
-        return result instanceof Promise ? advanceUntil(result, time) : result;
-      };
+      return (...args: readonly unknown[]) => call(value, args);
     },
   });
 }
 
-async function advanceUntil(work: Promise<unknown>, time: VirtualTime): Promise<unknown> {
-  const value = await time.until(work);
-  const isHandle = typeof value === "object" && value !== null && Symbol.asyncDispose in value;
-  return isHandle ? wrapMethods(value, time, identity) : value;
+function wrapResult(result: unknown, time: VirtualTime): unknown {
+  if (result instanceof Promise) return time.until(result).then((value) => wrapResult(value, time));
+  // A watch is nearly always waiting, so the clock would never stand still.
+  if (!(result instanceof Object) || "staleMs" in result) return result;
+
+  if (Symbol.asyncIterator in result && "next" in result) {
+    return wrapGenerator(result as AsyncGenerator, time);
+  }
+  return Symbol.asyncDispose in result ? wrapMethods(result, time, identity) : result;
+}
+
+function wrapGenerator(
+  generator: AsyncGenerator,
+  time: VirtualTime,
+): AsyncIterableIterator<unknown> {
+  const step = async (work: Promise<IteratorResult<unknown, unknown>>) => {
+    const result = await time.during(work);
+    return { ...result, value: wrapResult(result.value, time) };
+  };
+  const iterator: AsyncIterableIterator<unknown> = {
+    next: () => step(generator.next()),
+    return: (value) => step(generator.return(value)),
+    throw: (error) => step(generator.throw(error)),
+    [Symbol.asyncIterator]: () => iterator,
+  };
+  return iterator;
 }

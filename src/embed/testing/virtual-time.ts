@@ -13,7 +13,10 @@ const LIMIT_MS = 24 * HOUR_MS;
 export class VirtualTime {
   readonly clock: SimClock;
   readonly #awaited = new Set<Promise<unknown>>();
+  /** The functions that end the pending calls of `during`. */
+  readonly #releases = new Set<() => void>();
   #isRunning = false;
+  #isClosed = false;
 
   constructor(clock: SimClock) {
     this.clock = clock;
@@ -38,6 +41,31 @@ export class VirtualTime {
     awaited.then(settled, settled);
     if (!this.#isRunning) void this.#run();
     return awaited;
+  }
+
+  /**
+   * Advances the clock until `work` is settled or `close` is called. There is no time limit,
+   * because a candidate in an election may wait forever.
+   */
+  during<T>(work: Promise<T>): Promise<T> {
+    if (this.#isClosed) return work;
+
+    const released = new Promise<void>((resolve) => {
+      const release = (): void => {
+        this.#releases.delete(release);
+        resolve();
+      };
+      this.#releases.add(release);
+      work.then(release, release);
+    });
+    void this.until(released, Infinity);
+    return work;
+  }
+
+  /** Stops advancing the clock for the calls of `during`. */
+  close(): void {
+    this.#isClosed = true;
+    for (const release of this.#releases) release();
   }
 
   advance(durationMs: number): Promise<void> {

@@ -5,7 +5,7 @@ import { InvalidConfigError } from "./errors.ts";
 import { Follower, Listeners } from "./follower.ts";
 import { entriesOf, type KvEntry } from "./resources/kv.ts";
 import type { CallOptions } from "./request.ts";
-import { parseStoredValue } from "./stored-value.ts";
+import { parseStoredValue, type StoredValue } from "./stored-value.ts";
 import type { Transport } from "./transport.ts";
 import { watch, type WatchOptions } from "./watch.ts";
 
@@ -32,7 +32,15 @@ export type LiveConfigOptions = CallOptions &
   WatchOptions & {
     /** The datacenter of the keys. Default: that of the client. */
     readonly dc?: string;
+    /**
+     * Parsers for the keys with certain endings, such as `{ ".yml": YAML.parse }`. If a parser
+     * throws, the configuration is invalid.
+     */
+    readonly parsers?: Readonly<Record<string, (text: string) => unknown>>;
   };
+
+/** `rollcall run` keeps the state of its rollouts in this folder, beside the settings. */
+const ROLLOUT_FOLDER = /(^|\/)\.run\//;
 
 /**
  * The keys below a prefix as a validated object that follows their changes, from
@@ -43,7 +51,7 @@ export type LiveConfigOptions = CallOptions &
  *   console.log(config.value.color);
  */
 export class LiveConfig<T> implements AsyncDisposable {
-  readonly #follower: Follower<Readonly<{ entries: readonly KvEntry[]; isPartial: boolean }>>;
+  readonly #follower: Follower<Readonly<{ entries: KvEntry[]; isPartial: boolean }>>;
   readonly #listeners = new Listeners<T>();
   #value: T | undefined;
   #error: InvalidConfigError | undefined;
@@ -51,12 +59,13 @@ export class LiveConfig<T> implements AsyncDisposable {
   private constructor(
     transport: Transport,
     { folder, schema }: { readonly folder: string; readonly schema: StandardSchema<T> },
-    options: LiveConfigOptions,
+    { parsers = {}, ...options }: LiveConfigOptions,
   ) {
     const { runtime, timeoutMs } = transport;
     const request = { ...options, path: folder, recurse: true };
 
     let hasValue = false;
+    let lastState = "";
     const warn = (error: Error): void => {
       if (hasValue && error instanceof InvalidConfigError) runtime.warn?.(error.message);
     };
@@ -68,10 +77,20 @@ export class LiveConfig<T> implements AsyncDisposable {
       onFailure: options.onFailure ?? warn,
       open: (own) =>
         watch(transport, "GET /v1/kv/:key", { ...request, ...own }, (value, isPartial) => ({
-          entries: entriesOf(value),
+          entries: entriesOf(value).filter(
+            ({ Key }) => !ROLLOUT_FOLDER.test(Key.slice(folder.length)),
+          ),
           isPartial,
         })),
       onState: async ({ entries, isPartial }) => {
+        // The watch also reports the writes of a rollout, which change no setting.
+        const state = JSON.stringify([
+          isPartial,
+          entries.map((one) => [one.Key, one.ModifyIndex, one.text()]),
+        ]);
+        if (state === lastState) return;
+        lastState = state;
+
         // The schema would replace the hidden keys by its defaults.
         if (isPartial) {
           throw (this.#error = new InvalidConfigError([
@@ -80,7 +99,12 @@ export class LiveConfig<T> implements AsyncDisposable {
         }
 
         const conflicts: string[] = [];
-        const result = await validate(schema, folder, entries, conflicts);
+        const keys = entries.map((entry) => ({
+          Key: entry.Key,
+          path: entry.Key.slice(folder.length),
+          ...parseEntry(entry, parsers, conflicts),
+        }));
+        const result = await validate(schema, folder, keys, conflicts);
         const issues = (result.issues ?? []).map(
           ({ path = [], message }) => `${folder}${textOf(path)}: ${message}`,
         );
@@ -150,6 +174,28 @@ const textOf = (path: Path): string =>
   path.map((step) => String(typeof step === "object" ? step.key : step)).join("/");
 
 /**
+ * Parses a key's value with the parser for its ending, or else as JSON or text.
+ *
+ * @param conflicts receives the reason if the value is unreadable
+ */
+function parseEntry(
+  { Key, Value }: KvEntry,
+  parsers: NonNullable<LiveConfigOptions["parsers"]>,
+  conflicts: string[],
+): StoredValue {
+  const [, parse] = Object.entries(parsers).find(([ending]) => Key.endsWith(ending)) ?? [];
+  try {
+    const stored = parseStoredValue(Value, parse);
+    if (stored !== undefined) return stored;
+    if (!Key.endsWith("/")) conflicts.push(`${Key}: is not UTF-8 text`);
+  } catch (error) {
+    // Further lines usually quote the value, which can hold secrets.
+    conflicts.push(`${Key}: ${String(error).replace(/:?\n.*/s, "")}`);
+  }
+  return { value: undefined };
+}
+
+/**
  * Only the schema knows whether `1.10` is a version or a number. So it gets the text first, and the
  * number if it refuses the text.
  *
@@ -158,14 +204,9 @@ const textOf = (path: Path): string =>
 async function validate<T>(
   schema: StandardSchema<T>,
   folder: string,
-  entries: readonly KvEntry[],
+  keys: readonly (Row & StoredValue)[],
   conflicts: string[],
 ): Promise<Validation<T>> {
-  const keys = entries.map(({ Key, Value }) => {
-    const stored = parseStoredValue(Value);
-    if (stored === undefined && !Key.endsWith("/")) conflicts.push(`${Key}: is not UTF-8 text`);
-    return { Key, path: Key.slice(folder.length), value: undefined, ...stored };
-  });
   const first = await schema["~standard"].validate(objectOf(keys, conflicts));
   const refused = (first.issues ?? []).map(({ path = [] }) => `${folder}${textOf(path)}`);
   // The issue of a union names the folder.

@@ -17,14 +17,25 @@ const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 /** Longer numbers count as inexact. */
 const NUMBER_MAX_CHARS = 400;
 
-/** @returns undefined if the bytes are not UTF-8 */
-export function parseStoredValue(bytes: Uint8Array): StoredValue | undefined {
-  let text: string;
+/**
+ * Parses a value. Text loses one final line break, which editors and `echo` add to files.
+ *
+ * @param parse replaces the default of JSON or text, and can throw
+ * @returns undefined if the bytes are not UTF-8
+ */
+export function parseStoredValue(
+  bytes: Uint8Array,
+  parse?: (text: string) => unknown,
+): StoredValue | undefined {
+  let stored: string;
   try {
-    text = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
+    stored = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
   } catch {
     return undefined;
   }
+  if (parse !== undefined) return { value: parse(stored) };
+
+  const text = stored.replace(/\r?\n$/, "");
   const json = text.replace(/^\uFEFF/, "");
   let parsed: unknown;
   try {
@@ -34,7 +45,7 @@ export function parseStoredValue(bytes: Uint8Array): StoredValue | undefined {
   }
   if (typeof parsed === "number" && !isExact(json.trim())) return { value: text };
   if (typeof parsed === "number" || typeof parsed === "boolean" || parsed === null) {
-    return String(parsed) === text ? { value: parsed } : { value: text, alternative: parsed };
+    return String(parsed) === stored ? { value: parsed } : { value: text, alternative: parsed };
   }
   const quoted = json.replace(STRING_OR_NUMBER, (token) =>
     token.startsWith('"') || isExact(token) ? token : `"${token}"`,

@@ -98,7 +98,7 @@ describe("liveConfig", () => {
       ],
     ),
     ...["1.10", "1e3", "-0", "12\n", "0.0000001"].flatMap((stored) => [
-      [stored, text, stored] as const,
+      [stored, text, stored.trimEnd()] as const,
       [stored, z.number(), Number(stored)] as const,
     ]),
     [BIG, z.string(), BIG],

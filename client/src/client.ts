@@ -227,9 +227,11 @@ export class Client {
    * is none. If the service is set to fail open and has only critical instances, it returns one of
    * those, but never one in maintenance mode. Needs `service:read` for the service, and `node:read`
    * for its nodes.
+   *
+   * @param service a service's name, or `NAME.query.consul` for a prepared query
    */
   resolve(service: string, options: InstanceOptions = {}): Promise<Instance | undefined> {
-    return resolveService(this, () => this.#transport.runtime.random(), service, options);
+    return resolveService(this.#transport, this, service, options);
   }
 
   /**

@@ -3,8 +3,10 @@
  * 2782).
  */
 import type { CheckServiceNode, HealthCheck } from "./endpoints.ts";
+import { isQueryName, runQuery } from "./query-lookup.ts";
 import type { Config } from "./resources/config.ts";
 import type { Health, InstanceOptions } from "./resources/health.ts";
+import type { Transport } from "./transport.ts";
 
 /** An instance of a service, with the address at which to call it. */
 export interface Instance {
@@ -23,15 +25,21 @@ export interface ResolveDependencies {
 
 /** Allows stale reads by default, as DNS does. */
 export async function resolveService(
+  transport: Transport,
   { health, config }: ResolveDependencies,
-  random: () => number,
   name: string,
   options: InstanceOptions,
 ): Promise<Instance | undefined> {
+  const { runtime } = transport;
+  if (isQueryName(name)) {
+    const { value } = await runQuery(transport, name, options);
+    return selectByWeight(value.map(instanceOf), runtime.random());
+  }
+
   const entries = await health.service(name, { consistency: "stale", ...options });
   const failing = failingInstances(entries);
   const isFailOpen = await failsOpen(config, failing, options);
-  return selectByWeight(isFailOpen ? failing : usableInstances(entries), random());
+  return selectByWeight(isFailOpen ? failing : usableInstances(entries), runtime.random());
 }
 
 const isCritical = ({ Status }: HealthCheck): boolean => Status === "critical";
@@ -43,13 +51,12 @@ const isMaintenance = ({ CheckID }: HealthCheck): boolean =>
 const instancesWithout = (
   entries: readonly CheckServiceNode[],
   excludes: (check: HealthCheck) => boolean,
-): readonly Instance[] =>
-  entries
-    .filter(({ Checks }) => !Checks?.some(excludes))
-    .map((entry) => {
-      const { Service, Node } = entry;
-      return { host: Service?.Address || Node?.Address || "", port: Service?.Port ?? 0, entry };
-    });
+): readonly Instance[] => entries.filter(({ Checks }) => !Checks?.some(excludes)).map(instanceOf);
+
+export function instanceOf(entry: CheckServiceNode): Instance {
+  const { Service, Node } = entry;
+  return { host: Service?.Address || Node?.Address || "", port: Service?.Port ?? 0, entry };
+}
 
 /** Returns those that are not critical. */
 export const usableInstances = (entries: readonly CheckServiceNode[]): readonly Instance[] =>

@@ -4,9 +4,11 @@
  */
 import type { CheckServiceNode } from "./endpoints.ts";
 import { Follower, Listeners } from "./follower.ts";
+import { isQueryName, watchQuery } from "./query-lookup.ts";
 import {
   failingInstances,
   failsOpen,
+  instanceOf,
   selectByWeight,
   usableInstances,
   type Instance,
@@ -65,12 +67,18 @@ export class Resolver implements AsyncDisposable {
   ) {
     this.#transport = transport;
     const { runtime } = transport;
+    const isQuery = isQueryName(service);
     this.#follower = new Follower({
       runtime,
       timeoutMs: options.timeoutMs ?? transport.timeoutMs,
       signal: options.signal,
-      open: (own) => health.watch(service, { consistency: "stale", ...options, ...own }),
-      onState: (entries) => this.#select(entries, config, options),
+      open: (own) =>
+        isQuery
+          ? watchQuery(transport, service, { ...options, ...own })
+          : health.watch(service, { consistency: "stale", ...options, ...own }),
+      // A query has its own rules for health, such as checks to ignore.
+      onState: (entries) =>
+        isQuery ? this.#update(entries.map(instanceOf)) : this.#select(entries, config, options),
       onFailure: (error) => {
         this.#lostAtMs = runtime.nowMs();
         options.onFailure?.(error);

@@ -1,5 +1,6 @@
 /** `fetch` with the names of services as hosts: `http://prices/item/1`. */
 import { NoInstanceError } from "./errors.ts";
+import { isQueryName } from "./query-lookup.ts";
 import type { Instance } from "./resolve.ts";
 import type { Resolver, ResolverOptions } from "./resolver.ts";
 import { inSpan, injectTrace } from "./tracing.ts";
@@ -36,7 +37,8 @@ function targetOf({ hostname, port }: URL): Target | undefined {
   if (port !== "" || hostname === "localhost") return undefined;
   const name = /^[\w-]+$/.test(hostname) ? `${hostname}.service.consul` : hostname;
   const [, tag, service, dc] = DNS_NAME.exec(name) ?? [];
-  return service === undefined ? undefined : { service, tag, dc };
+  if (service !== undefined) return { service, tag, dc };
+  return isQueryName(name) ? { service: name, tag: undefined, dc: undefined } : undefined;
 }
 
 /**

@@ -13,7 +13,7 @@ import {
   SimpleSpanProcessor,
 } from "@opentelemetry/sdk-trace-base";
 import { Client, InvalidConfigError, NoInstanceError, type Runtime } from "@rollcall/client";
-import { beforeAll, describe, expect, expectTypeOf, test } from "vitest";
+import { beforeAll, describe, expect, expectTypeOf, onTestFinished, test } from "vitest";
 import { z } from "zod";
 import { systemRuntime } from "../../../client/src/runtime.ts";
 import {
@@ -254,6 +254,41 @@ for (const implementation of ["rollcall", "consul-1.8"] as const) {
       await client.agent.deregister(first.id);
       await expectReplies("bbbb");
       channel.close();
+    });
+
+    test("a gRPC channel follows a prepared query, and ignores weights", async () => {
+      client.registerGrpcResolver(grpc);
+      await client.query.create({ Name: "any-till", Service: { Service: "till" } });
+      const toBytes = (text: string): Buffer => Buffer.from(text);
+      for (const weight of [1, 9000]) {
+        const server = new grpc.Server();
+        onTestFinished(() => server.forceShutdown());
+        const reply: grpc.handleUnaryCall<string, string> = (_, send) => send(null, `${weight}`);
+        server.register("/a.B/C", reply, toBytes, String, "unary");
+        const bind = promisify(server.bindAsync.bind(server));
+        const port = await bind(
+          `${INSTANCES}:${(lastPort += 1)}`,
+          grpc.ServerCredentials.createInsecure(),
+        );
+        await register("till", port, weight);
+      }
+
+      const channel = new grpc.Client(
+        "rollcall:///any-till.query.consul",
+        grpc.credentials.createInsecure(),
+      );
+      onTestFinished(() => channel.close());
+      const call = (): Promise<string> =>
+        new Promise((resolve) =>
+          channel.makeUnaryRequest("/a.B/C", toBytes, String, "x", (error, reply) =>
+            resolve(reply ?? String(error)),
+          ),
+        );
+      await eventually(
+        "both instances get an equal share",
+        () => Promise.all([call(), call(), call(), call()]),
+        (replies) => replies.toSorted().join() === "1,1,9000,9000",
+      );
     });
 
     test("a live configuration keeps its last valid value", async () => {

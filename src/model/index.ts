@@ -45,6 +45,7 @@ export * from "./catalog/metadata.ts";
 export * from "./schema/msgpack-codec.ts";
 export * from "./opaque-record.ts";
 export * from "./catalog/prepared-query.ts";
+export * from "./catalog/query-name.ts";
 export * from "./public-key.ts";
 export * from "./remote-exec.ts";
 export * from "./catalog/same-record.ts";

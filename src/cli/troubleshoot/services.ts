@@ -17,13 +17,16 @@ export const troubleshootServices: Command = {
 Usage: rollcall troubleshoot <subcommand> [options]
 Usage: rollcall troubleshoot [options] SOURCE DESTINATION
 
-  Tells why a service of the mesh cannot reach another. It checks registration,
+  Tells why one service cannot reach another. It checks registration,
   sidecar, certificate, intention, route, instances and the problems that the
   nodes report, and names the first step that fails. It sends no request. The
   exit code is 0 if all steps pass, 2 if all or some requests can fail, and 3 if
   a step cannot be checked.
 
       $ rollcall troubleshoot web api
+
+  If neither service is in the mesh, or the destination is NAME.query.consul,
+  it checks that a lookup returns a healthy instance.
 
   If the source has the name of a subcommand, put -- before it.
 

@@ -53,7 +53,8 @@ export const troubleshootRoute = defineRoute("/v1/connect/troubleshoot", "Servic
         type: "text",
       },
       destination: {
-        description: "The name of the service that the source tries to reach. Required.",
+        description:
+          "The name of the service that the source tries to reach, or `NAME.query.consul` for a prepared query. Required.",
         type: "text",
       },
       peer: {

@@ -4,12 +4,14 @@
  * the agents report through gossip.
  */
 import {
+  parseQueryName,
   TROUBLESHOOTING_STEPS,
   type Troubleshooting,
   type TroubleshootingStep,
   type TroubleshootingStepName,
 } from "../../model/index.ts";
 import type { Finding } from "./finding.ts";
+import { examineLookup, type LookupSteps } from "./lookup-steps.ts";
 import { MeshReads, UnreadableError, type ReadContext } from "./mesh-reads.ts";
 import { checkClocks, checkNodes } from "./node-steps.ts";
 import { readBranches, type Branch, type Question } from "./request-path.ts";
@@ -49,7 +51,7 @@ const worstOf = (parts: readonly { readonly Status: string }[]): Finding["Status
   WORST_FIRST.find((status) => parts.some(({ Status }) => Status === status)) ?? "unknown";
 
 /**
- * Examines step by step whether one service can reach another through the mesh.
+ * Examines step by step whether one service can reach another, through the mesh or directly.
  *
  * @throws {RollcallError} if the servers of the datacenter cannot be read
  */
@@ -60,6 +62,14 @@ export async function troubleshoot(
   const { nowMs, isAllowedByDefault, memberTags } = given;
   const reads = new MeshReads(given);
   const context = { ...question, nowMs, isAllowedByDefault, memberTags, reads };
+
+  const lookup = await examineLookup(context).catch(findingOf);
+  if (lookup !== undefined && "steps" in lookup) return summarizeLookup(question, lookup);
+  // The steps of the mesh would take an unreadable query for a service that is not registered.
+  if (lookup !== undefined && parseQueryName(question.destination) !== undefined) {
+    return summarizeLookup(question, { isOutsideMesh: false, steps: [["registration", [lookup]]] });
+  }
+
   const found = await readBranches(reads, question).catch(findingOf);
   /** The branches whose requests have not failed yet. */
   const open = new Set("Status" in found ? [] : found);
@@ -103,6 +113,24 @@ async function checkBranches(
   return findings.map((one) =>
     one.Status === "failed" && open.size > 0 ? { ...one, Status: "partial" } : one,
   );
+}
+
+function summarizeLookup(
+  question: Question,
+  { isOutsideMesh, steps }: LookupSteps,
+): Troubleshooting {
+  const failedAt = steps.findIndex(([, findings]) => worstOf(findings) === "failed");
+  const Steps = steps.map(([Name, Findings], at): TroubleshootingStep =>
+    failedAt >= 0 && at > failedAt
+      ? { Name, Status: "skipped", Findings: [] }
+      : { Name, Status: worstOf(Findings), Findings },
+  );
+
+  const { source, destination } = question;
+  const { Status, Step, Summary } = summarize(question, Steps);
+  const verdict =
+    Status === "passed" ? `${source} can find a healthy instance of ${destination}` : Summary;
+  return { Status, Step, Summary: isOutsideMesh ? `Outside the mesh: ${verdict}` : verdict, Steps };
 }
 
 function summarize(

@@ -40,6 +40,10 @@ export class MeshReads {
     this.#context = context;
   }
 
+  get options(): QueryOptions {
+    return this.#context.options;
+  }
+
   get datacenter(): string {
     return this.#context.options.Datacenter;
   }

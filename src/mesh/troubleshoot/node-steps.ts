@@ -11,13 +11,13 @@ import {
   SYNC_ERROR_TAG,
 } from "../../model/index.ts";
 import { COMMANDS } from "./advised-commands.ts";
-import { partial, passed, targetName, unknown, type Finding } from "./finding.ts";
+import { partial, passed, targetName, unknown, type Finding, type Instances } from "./finding.ts";
 import { isExcluded, readEndpoints, readSenders } from "./request-path.ts";
 import type { StepContext } from "./source-steps.ts";
 import type { TargetCheck } from "./target-steps.ts";
 
 const LIST_ADVICE = `${COMMANDS.listMembers()} lists the problems of all agents.`;
-const UNTESTED_ADVICE = "No request was sent, so a firewall can still block the port of a proxy.";
+const UNTESTED_ADVICE = "No request was sent, so a firewall can still block the port.";
 
 /**
  * Reports an agent whose clock is wrong, because a leader with a wrong clock issues certificates
@@ -32,14 +32,34 @@ export function checkClocks({ memberTags }: StepContext): Finding | undefined {
   return undefined;
 }
 
-export const checkNodes: TargetCheck = async ({ reads, source, memberTags }, { target }) => {
+export const checkNodes: TargetCheck = async (context, { target }) => {
+  const { reads, source, memberTags } = context;
   const name = targetName(target, reads.datacenter);
   if (memberTags === undefined || target.Peer !== "" || target.Datacenter !== reads.datacenter) {
+    return checkNodesBetween(context, name, undefined);
+  }
+
+  const senders = await readSenders(reads, source);
+  const endpoints = await readEndpoints(reads, target);
+  const nodes = endpoints.nodes.filter((one) => !isExcluded(one, target));
+  return checkNodesBetween(context, name, [senders, { ...endpoints, nodes }]);
+};
+
+/**
+ * Reports the faults of the nodes that send and receive the requests.
+ *
+ * @param ends undefined if the receivers are in another datacenter or cluster
+ */
+export function checkNodesBetween(
+  { source, memberTags }: StepContext,
+  name: string,
+  ends: readonly [senders: Instances, receivers: Instances] | undefined,
+): Finding {
+  if (memberTags === undefined || ends === undefined) {
     const text = `The network to ${name} is assumed to work: this agent gets reports only from its own datacenter.`;
     return passed(text, UNTESTED_ADVICE);
   }
 
-  const ends = [await readSenders(reads, source), await readEndpoints(reads, target)] as const;
   const hidden = ends.find(({ nodes, missing }) => nodes.length === 0 && missing !== "");
   if (hidden !== undefined) {
     const text = `The token may not read the nodes of ${source} or ${name}.`;
@@ -47,8 +67,7 @@ export const checkNodes: TargetCheck = async ({ reads, source, memberTags }, { t
   }
 
   const senders = new Set(ends[0].nodes.map(({ Node }) => Node.Node));
-  const used = ends[1].nodes.filter((one) => !isExcluded(one, target));
-  const receivers = new Set(used.map(({ Node }) => Node.Node));
+  const receivers = new Set(ends[1].nodes.map(({ Node }) => Node.Node));
 
   const doubts: Finding[] = [];
   for (const node of new Set([...senders, ...receivers])) {
@@ -78,4 +97,4 @@ export const checkNodes: TargetCheck = async ({ reads, source, memberTags }, { t
   const scope = ends.some(({ missing }) => missing !== "") ? ", as far as the token may read" : "";
   const text = `No agent of ${source} or ${name} reports a problem${scope}.`;
   return doubts[0] ?? passed(text, UNTESTED_ADVICE);
-};
+}

@@ -66,16 +66,17 @@ async function apply(cluster: TestCluster, changes: readonly Change[]): Promise<
   for (const change of changes) await change(cluster);
 }
 
-async function ask(cluster: TestCluster, query = "", token = ROOT) {
-  const path = `connect/troubleshoot?source=web&destination=api${query}`;
+async function ask(cluster: TestCluster, query = "", token = ROOT, destination = "api") {
+  const path = `connect/troubleshoot?source=web&destination=${destination}${query}`;
   const [status, body] = await cluster.send("GET", path, undefined, token);
   expect(status, body).toBe(200);
-  const { Status, Step, Steps } = JSON.parse(body) as Troubleshooting;
+  const { Status, Step, Steps, Summary } = JSON.parse(body) as Troubleshooting;
   const texts = (Steps ?? []).flatMap(({ Findings }) =>
     (Findings ?? []).map(({ Text, Advice }) => `${Text} ${Advice}`),
   );
   return {
     answer: `${Status} ${Step}`.trim(),
+    summary: Summary,
     statuses: Steps?.map((one) => one.Status).join(" "),
     text: texts.join("\n"),
   };
@@ -227,3 +228,59 @@ test(
     expect((await after(west, local)).text).toContain("need a mesh gateway of west");
   },
 );
+
+const DIRECT = [service("web"), service("api")];
+const DOWN = service("api", "critical");
+const QUERY: Change = (cluster) =>
+  cluster.json("POST", "query", { Name: "api", Service: { Service: "other" } });
+
+// prettier-ignore
+const LOOKUPS: readonly (readonly [title: string, destination: string, changes: readonly Change[], answer: string, text: string])[] = [
+  ["a healthy service", "api", [], "passed", "1 of 1 instances of api is healthy"],
+  ["an intention that denies", "api", [intention("api", { Action: "deny" })], "passed", "intentions do not apply"],
+  ["a missing service", "api", [remove("api")], "failed registration", "api is not registered"],
+  ["a critical service", "api", [DOWN], "failed instances", 'Check "of-api" on n1 is critical'],
+  ["a service that fails open", "api", [DOWN, entry("service-defaults", "api", { Meta: { "fail-open": "true" } })], "partial instances", "fail open"],
+  ["a critical service whose query answers", "api", [DOWN, service("other"), QUERY], "partial instances", "`api.query.consul`"],
+  ["a query", "api.query.consul", [service("other"), QUERY], "passed", "1 instance from dc1"],
+  ["a query without instances", "api.query.consul", [QUERY], "failed instances", "health of other"],
+  ["a missing query", "api.query.consul", [], "failed registration", "No prepared query is named api"],
+];
+
+test.for(LOOKUPS)(
+  "examines the lookup outside the mesh, with %s",
+  { tags: "ci" },
+  async ([, destination, changes, answer, text]) => {
+    await using cluster = await peeringWorld().start("dc1");
+    await apply(cluster, [...DIRECT, ...changes]);
+    expect(await ask(cluster, "", ROOT, destination)).toMatchObject({
+      answer,
+      summary: expect.stringMatching(/^Outside the mesh: /),
+      text: expect.stringContaining(text),
+    });
+  },
+);
+
+test("is unsure about the mesh if the token could miss a sidecar", { tags: "ci" }, async () => {
+  await using cluster = await peeringWorld().start("dc1", ACLS);
+  await apply(cluster, DIRECT);
+  const Rules = `node_prefix "" { policy = "read" } service "web" { policy = "read" } service "api" { policy = "read" }`;
+  await cluster.json("PUT", "acl/policy", { Name: "p", Rules });
+  const { SecretID } = await cluster.json<{ SecretID: string }>("PUT", "acl/token", {
+    Policies: [{ Name: "p" }],
+  });
+
+  const direct = await ask(cluster, "", SecretID);
+  expect(direct.statuses).toBe("passed unknown passed passed");
+  await apply(cluster, MESH);
+  expect(await ask(cluster, "", SecretID)).toEqual(direct);
+});
+
+test("does not vouch for the mesh on the way to a query", { tags: "ci" }, async () => {
+  await using cluster = await peeringWorld().start("dc1");
+  await apply(cluster, [...MESH, ...OTHER, QUERY]);
+  expect((await ask(cluster, "", ROOT, "api.query.consul")).answer).toBe("unknown sidecar");
+  expect((await ask(cluster, "", ROOT, "api.query.dc9.consul")).answer).toBe(
+    "unknown registration",
+  );
+});

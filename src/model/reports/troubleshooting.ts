@@ -54,7 +54,8 @@ export const Troubleshooting = struct("Troubleshooting", {
   }),
   Summary: text({ description: "The answer for people, in one sentence." }),
   Steps: list(TroubleshootingStep, {
-    description: "The examined steps, in the order in which a request passes them.",
+    description:
+      "The examined steps, in the order in which a request passes them. Outside the mesh, there are no `certificate`, `intention` and `route` steps.",
   }),
 });
 export type Troubleshooting = Static<typeof Troubleshooting>;

@@ -135,6 +135,8 @@ export interface Command {
   /** Help text without the flags. Its first line is `Usage: rollcall <name> …`. */
   readonly usage: string;
   readonly flags: readonly CommandFlag[];
+  /** Whether flags may also follow the first argument. Consul's commands do not allow that. */
+  readonly acceptsLateFlags?: boolean;
   /** A text that is printed before the message of a `Failure`, such as `==> `. */
   readonly failurePrefix?: string;
   /**

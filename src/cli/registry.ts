@@ -429,6 +429,30 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     synopsis: "Prints a peering and the state of its stream",
     load: async () => (await import("./peering.ts")).peeringRead,
   },
+  "query create": {
+    synopsis: "Creates a prepared query, such as a failover",
+    load: async () => (await import("./query/write-commands.ts")).queryCreate,
+  },
+  "query delete": {
+    synopsis: "Deletes a prepared query",
+    load: async () => (await import("./query/write-commands.ts")).queryDelete,
+  },
+  "query list": {
+    synopsis: "Lists the prepared queries",
+    load: async () => (await import("./query/read-commands.ts")).queryList,
+  },
+  "query read": {
+    synopsis: "Prints a prepared query's settings",
+    load: async () => (await import("./query/read-commands.ts")).queryRead,
+  },
+  "query run": {
+    synopsis: "Prints the instances that a prepared query returns now",
+    load: async () => (await import("./query/read-commands.ts")).queryRun,
+  },
+  "query update": {
+    synopsis: "Changes a prepared query",
+    load: async () => (await import("./query/write-commands.ts")).queryUpdate,
+  },
   recover: {
     synopsis: "Recovers a cluster that has lost the majority of its servers",
     load: async () => (await import("./recover.ts")).recover,
@@ -802,6 +826,15 @@ export const GROUPS: Readonly<Record<string, Group>> = {
 
       $ rollcall peering generate-token -name=west
       $ rollcall peering establish -name=east -peering-token=<token>`,
+  },
+  query: {
+    synopsis: "Manages prepared queries, for failover between datacenters",
+    usage: `
+  A prepared query is a stored service lookup that can filter instances and fail
+  over to other datacenters. Callers look it up as NAME.query.consul.
+
+      $ rollcall query create payments -failover=dc2
+      $ rollcall query run payments`,
   },
   services: {
     synopsis: "Registers services with the agent, and exports them to peers",

@@ -180,6 +180,15 @@ async function rejectUnknownCommand(
   throw new Failure(explainUnknownCommand(name, word), exitCode);
 }
 
+function parseFlagsOf(command: Command, argv: readonly string[]): FlagLine {
+  const line = parseCommandFlags(command.flags, argv);
+  const [first] = line.args;
+  if (command.acceptsLateFlags !== true || first === undefined) return line;
+
+  const { flags, args } = parseCommandFlags(command.flags, argv.toSpliced(-line.args.length, 1));
+  return { flags, args: [first, ...args] };
+}
+
 async function runCommand(
   command: Command,
   argv: readonly string[],
@@ -187,7 +196,7 @@ async function runCommand(
 ): Promise<number> {
   let line: FlagLine;
   try {
-    line = parseCommandFlags(command.flags, argv);
+    line = parseFlagsOf(command, argv);
   } catch (error) {
     if (!(error instanceof RollcallError)) throw error;
     const { explainFlagError } = await import("./help/usage-errors.ts");

@@ -60,7 +60,11 @@ Usage: rollcall watch [options] [child...]
       "Only instances with passing checks: true or false. For -type=service.",
     ),
     flag("text", "prefix", "Key prefix to watch. For -type=keyprefix."),
-    flag("text", "service", "Service to watch. For -type=service and, optionally, -type=checks."),
+    flag(
+      "text",
+      "service",
+      "Service to watch. For -type=service and, optionally, -type=checks. With -type=service, NAME.query.consul runs a prepared query every 5 seconds.",
+    ),
     flag(
       "text",
       "state",

@@ -107,5 +107,6 @@ async function poll(
     throw refused(`Unexpected response code: ${status} (${body})`);
   }
   const json = plan.convert(status === 404 ? undefined : body, lastIndex);
+  if (plan.isPolled === true) return { json, index: 0n, hash: "" };
   return { json, index, hash: plan.usesHash === true ? hash : "" };
 }

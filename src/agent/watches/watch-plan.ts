@@ -10,6 +10,8 @@ import {
   list,
   longestKeyPath,
   map,
+  parseQueryName,
+  struct,
   text,
   type Static,
   type TSchema,
@@ -43,6 +45,8 @@ export interface WatchPlan {
    * index.
    */
   readonly usesHash?: boolean;
+  /** Whether the endpoint cannot block, so that the request is repeated at an interval. */
+  readonly isPolled?: boolean;
   /**
    * Converts a response to the handler's input, as compact JSON. `body` is undefined for status
    * 404; `lastIndex` is the index of the previous response, or 0.
@@ -86,6 +90,7 @@ const TYPES: Readonly<Record<string, WatchType>> = {
     allowed: ["service", "tag", "passingonly", "filter"],
     required: "service",
     plan: (valueOf, parameters) =>
+      queryPlan(valueOf) ??
       jsonPlan(`/v1/health/service/${valueOf("service")}`, list(ServiceEntry), [
         ...(valueOf("passingonly") === "true" ? ([["passing", "1"]] as const) : []),
         ...(parameters.get("tag") ?? []).map((tag) => ["tag", tag] as const),
@@ -160,6 +165,29 @@ function jsonConverter(schema: TSchema): (body: string) => string {
 function jsonPlan(path: string, schema: TSchema, query: Query = []): WatchPlan {
   const convert = jsonConverter(schema);
   return { path, query, convert: (body) => (body === undefined ? "null" : convert(body)) };
+}
+
+/** Returns the plan for a service such as `web.query.consul`, or undefined for any other name. */
+function queryPlan(valueOf: (name: WatchParameter) => string): WatchPlan | undefined {
+  const query = parseQueryName(valueOf("service"));
+  if (query === undefined) return undefined;
+  if (valueOf("tag") || valueOf("filter") || valueOf("passingonly") === "true") {
+    throw invalidConfig("A prepared query has its own filters. Remove tag, filter and passingonly");
+  }
+
+  const result = struct("QueryResult", { Nodes: list(ServiceEntry) });
+  const decode = jsonDecoder(result, { unknown: "ignore" });
+  const encode = jsonEncoder(ServiceEntry);
+  return {
+    path: `/v1/query/${query.name}/execute`,
+    query: query.datacenter === "" ? [] : [["dc", query.datacenter]],
+    isPolled: true,
+    convert(body) {
+      // The servers shuffle each result, which must not count as a change.
+      const entries = (decode(body ?? "{}").Nodes ?? []).map((entry) => encode(entry));
+      return `[${entries.toSorted().join()}]`;
+    },
+  };
 }
 
 type Entry = Static<typeof KeyValue>;

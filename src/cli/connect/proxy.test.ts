@@ -139,6 +139,24 @@ test("connects services with TLS, over healthy instances, and closes what an int
   for (const proxy of [one, two, web]) expect(await proxy.stop()).toBe(0);
 });
 
+test.each(["main.query", "main.query.consul", "db.service"])(
+  "connects to the %s upstream",
+  async (name) => {
+    await using agent = await startTestAgent("");
+    const { platform } = agent;
+    await startService(platform, 5001, "one");
+    await register(agent, proxyOf("db1", 21_001, 5001));
+    const body = JSON.stringify({ Name: "main", Service: { Service: "db" } });
+    await platform.clock.until(agent.send({ method: "POST", path: "/v1/query", body }));
+
+    const db = startProxy(platform, "-sidecar-for=db1");
+    const web = startProxy(platform, "-service=web", `-upstream=${name}:9191`);
+    for (const proxy of [db, web]) await proxy.waitFor("ready to serve");
+    expect(await ask(platform, 9191)).toBe("one: hi");
+    for (const proxy of [db, web]) expect(await proxy.stop()).toBe(0);
+  },
+);
+
 test("clients that do not complete their TLS handshake do not delay others", async () => {
   await using agent = await startTestAgent("");
   const { platform } = agent;

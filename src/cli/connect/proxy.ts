@@ -15,7 +15,7 @@ import {
 } from "../../mesh/proxy/index.ts";
 import { messageOf } from "../../errors/index.ts";
 import { goQuote, splitHostPort } from "../../encoding/go/index.ts";
-import { foldCase, jsonDecoder, map, struct, text } from "../../model/index.ts";
+import { foldCase, jsonDecoder, map, parseQueryName, struct, text } from "../../model/index.ts";
 import {
   hostPort,
   lineLogger,
@@ -102,7 +102,7 @@ Usage: rollcall connect proxy [options]
     flag(
       "list",
       "upstream",
-      "Service to connect to, and the local port: name:port or name:address:port. May be repeated.",
+      "Service to connect to, and the local port: name:port or name:address:port. For a prepared query, the name is NAME.query or NAME.query.consul. May be repeated.",
     ),
   ],
   failurePrefix: "==> ",
@@ -312,10 +312,12 @@ function settingsFromFlags({ flags }: CommandContext): ProxySettings {
 function parseUpstream(given: string): UpstreamSettings {
   const [, name = "", address = ""] = /^([^:]+):(.+)$/.exec(given) ?? [];
   if (name === "") throw new Error(`invalid upstream ${goQuote(given)}: expected name:port`);
+
+  const query = parseQueryName(name.replace(/\.query$/, ".query.consul"));
   return {
-    kind: "service",
-    name,
-    datacenter: "",
+    kind: query === undefined ? "service" : "prepared-query",
+    name: query?.name ?? name.replace(/\.service$/, ""),
+    datacenter: query?.datacenter ?? "",
     listen: parseAddress(address.includes(":") ? address : `:${address}`, "127.0.0.1"),
     connectTimeoutMs: DEFAULT_TIMEOUTS.upstreamConnectMs,
   };

@@ -198,3 +198,15 @@ test.each([
   });
   expect(result).toMatchObject({ exitCode: 1, stderr: expect.stringContaining(message) });
 });
+
+test("reports a query that hangs as unknown, and still prints the rest", async () => {
+  await using fixture = await startCommandFixture();
+  fixture.fault = (method) => (method === "PreparedQuery.Execute" ? "no response" : undefined);
+  const command = fixture.run("health", "consul");
+
+  await fixture.waitFor(() =>
+    fixture.calls.some(({ method }) => method === "PreparedQuery.Execute"),
+  );
+  expect(await fixture.platform.clock.until(command.exitCode)).toBe(0);
+  expect(command.stdout()).toMatch(/^Instance .*Unknown: no response within 5 s\n$/s);
+});

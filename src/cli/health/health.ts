@@ -17,6 +17,7 @@ import {
 import { flag } from "../flags.ts";
 import { formatTable, printable } from "../output/table.ts";
 import { painterFor, styledTerminal, type Paint, type Style } from "../output/terminal.ts";
+import { formatQueryAnswers, readQueryAnswers } from "./query-answers.ts";
 import { readHealth, type HealthReport, type HealthResult } from "./read-health.ts";
 
 /**
@@ -41,6 +42,9 @@ Usage: rollcall health [options] [SERVICE]
 
       $ rollcall health
       $ rollcall health -watch web
+
+  For a service or a prepared query's name, it also shows which datacenter
+  answers each query now. Finding queries with other names needs query:read.
 
   The exit code is 1 if a request fails or there is nothing to list, and
   otherwise 0. For an exit code that reports problems, use "rollcall status".`,
@@ -69,7 +73,9 @@ Usage: rollcall health [options] [SERVICE]
     const { report } = first;
     const isJson = flags.text("format") === "json";
     if (isJson) stdout(`${JSON.stringify(report, null, 2)}\n`);
-    if (tableOf(report).rows.length === 0) throw new Failure(explainEmpty(report).join("\n"));
+    if (tableOf(report).rows.length === 0 && !hasQueryAnswer(report)) {
+      throw new Failure(formatReport(report, painterFor(context, "stderr")).join("\n"));
+    }
     if (!isJson) stdout(`${formatReport(report, painterFor(context, "stdout")).join("\n")}\n`);
     return 0;
   },
@@ -92,7 +98,11 @@ async function readInTime(
   const { signal } = deadline;
   const datacenter = flags.text("datacenter");
   try {
-    return await readHealth({ api, service, datacenter, blocking, signal });
+    const result = await readHealth({ api, service, datacenter, blocking, signal });
+    if (service === undefined) return result;
+
+    const Queries = await readQueryAnswers(api, service, { clock: platform.clock, signal });
+    return Queries.length === 0 ? result : { ...result, report: { ...result.report, Queries } };
   } catch (error) {
     const isLate = signal.aborted && !interrupted?.aborted;
     throw isLate ? refused(`No response within ${TIMEOUT_MS / 1000} s`) : error;
@@ -177,7 +187,18 @@ function tableOf(report: HealthReport): { headings: readonly string[]; rows: rea
   };
 }
 
+const hasQueryAnswer = ({ Queries = [] }: HealthReport): boolean =>
+  Queries.some(({ Healthy = 0 }) => Healthy > 0);
+
 function formatReport(report: HealthReport, paint: Paint): readonly string[] {
+  const queries = formatQueryAnswers(report.Queries ?? [], paint);
+  if (tableOf(report).rows.length === 0 && hasQueryAnswer(report)) return queries;
+
+  const lines = formatStatuses(report, paint);
+  return queries.length === 0 ? lines : [...lines, "", ...queries];
+}
+
+function formatStatuses(report: HealthReport, paint: Paint): readonly string[] {
   const { headings, rows } = tableOf(report);
   if (rows.length === 0) return explainEmpty(report);
 

@@ -20,6 +20,7 @@ import {
   type Status,
 } from "../../status/index.ts";
 import { unexpectedStatus, type ApiClient } from "../api/api-client.ts";
+import type { QueryAnswer } from "./query-answers.ts";
 
 interface Verdict {
   readonly Status: Status;
@@ -31,7 +32,7 @@ type InstanceRow = Verdict & Readonly<{ ID: string; Node: string; Address: strin
 
 /** The result of the command, as `-format=json` prints it. The worst rows are first. */
 export type HealthReport = Readonly<
-  { FilteredByACLs: boolean } & (
+  { FilteredByACLs: boolean; Queries?: readonly QueryAnswer[] } & (
     | { Services: readonly ServiceRow[] }
     | { Service: string; Instances: readonly InstanceRow[] }
   )

@@ -1,0 +1,170 @@
+/** `rollcall query create`, `update` and `delete`. */
+import { messageOf, RollcallError } from "../../errors/index.ts";
+import {
+  jsonDecoder,
+  jsonEncoder,
+  parseQueryName,
+  PreparedQuery,
+  REDACTED_SECRET,
+  ZERO_QUERY,
+} from "../../model/index.ts";
+import { createApiClient, type ApiClient } from "../api/api-client.ts";
+import { clientFlags, serverFlags } from "../client-flags.ts";
+import { Failure, prefixErrors, readText, type Command, type CommandContext } from "../command.ts";
+import { confirmTarget, confirmTargetFlag } from "../confirm-target.ts";
+import { printable } from "../output/table.ts";
+import { applyQueryFlags, queryFlags } from "./query-flags.ts";
+import { findQuery, nameArgument } from "./stored-queries.ts";
+
+const decodeQuery = jsonDecoder(PreparedQuery, { unknown: "refuse" });
+const encodeQuery = jsonEncoder(PreparedQuery);
+
+export const queryCreate: Command = {
+  name: "query create",
+  usage: `
+Usage: rollcall query create NAME [options]
+
+  Creates a prepared query in one datacenter. To use it, callers look up
+  NAME.query.consul instead of the service. Needs query:write.
+
+      $ rollcall query create payments -failover=dc2
+      $ rollcall query create db-primary -service=db -tag=primary`,
+  flags: [...clientFlags, ...serverFlags, ...queryFlags],
+  acceptsLateFlags: true,
+  async run(context) {
+    const Name = nameArgument(context);
+    if (!/^\w[\w.-]*$/.test(Name) || parseQueryName(Name) !== undefined) {
+      throw new Failure('NAME must be a short name that works in DNS, such as "payments"');
+    }
+
+    const base = (await readQueryFile(context, Name)) ?? ZERO_QUERY;
+    const Service = { ...base.Service, Service: base.Service.Service || Name };
+    const query = applyQueryFlags({ ...base, ID: "", Name, Service }, context.flags);
+
+    using api = await createApiClient(context);
+    const body = encodeQuery(query);
+    const creation = api.fetch("POST", "/v1/query", { body }).catch((error: unknown) => {
+      if (!messageOf(error).includes("aliases an existing query name")) throw error;
+      throw new Failure(
+        `The ${Name} query already exists. Change it with "rollcall query update".`,
+      );
+    });
+    await prefixErrors("Error creating the query", creation);
+
+    const pattern = query.Template.Type === "" ? Name : `${Name}*`;
+    context.stdout(`Created query: ${Name}\nCallers look it up as ${pattern}.query.consul\n`);
+    await warnOfUnusableTargets(context, api, query);
+    return 0;
+  },
+};
+
+export const queryUpdate: Command = {
+  name: "query update",
+  usage: `
+Usage: rollcall query update NAME [options]
+
+  Changes the settings that you pass, and keeps the others. An empty -failover
+  or -tag clears that list, and -file replaces all settings. NAME can also be
+  the query's ID. Needs query:write.
+
+      $ rollcall query update payments -failover=dc2,dc3`,
+  flags: [...clientFlags, ...serverFlags, ...queryFlags],
+  acceptsLateFlags: true,
+  async run(context) {
+    const name = nameArgument(context);
+    if (!queryFlags.some((one) => context.flags.has(one.name))) {
+      throw new Failure("Nothing to change. Pass a flag such as -failover=dc2.");
+    }
+
+    using api = await createApiClient(context);
+    const stored = await findQuery(api, name);
+    const { ID, Name } = stored;
+    const base = (await readQueryFile(context, Name)) ?? stored;
+    const query = applyQueryFlags({ ...base, ID, Name }, context.flags);
+    if (query.Token === REDACTED_SECRET) {
+      throw new Failure(
+        "The query runs with its own token, which is hidden from you. Use a token with acl:write, or pass the whole query with -file.",
+      );
+    }
+
+    const body = encodeQuery(query);
+    await prefixErrors("Error updating the query", api.fetch("PUT", `/v1/query/${ID}`, { body }));
+    context.stdout(`Updated query: ${name}\n`);
+    await warnOfUnusableTargets(context, api, query);
+    return 0;
+  },
+};
+
+export const queryDelete: Command = {
+  name: "query delete",
+  usage: `
+Usage: rollcall query delete NAME [options]
+
+  Deletes a prepared query, so callers can no longer look it up. NAME can also
+  be the query's ID. Needs query:write.
+
+      $ rollcall query delete payments`,
+  flags: [...clientFlags, ...serverFlags, confirmTargetFlag],
+  acceptsLateFlags: true,
+  async run(context) {
+    const name = nameArgument(context);
+    using api = await createApiClient(context);
+    const { ID } = await findQuery(api, name);
+
+    await confirmTarget(context, api, `This deletes the ${name} query, even if callers use it`);
+    await prefixErrors("Error deleting the query", api.fetch("DELETE", `/v1/query/${ID}`));
+    context.stdout(`Deleted query: ${name}\n`);
+    return 0;
+  },
+};
+
+/** Returns the query in `-file`, or undefined without that flag. */
+async function readQueryFile(
+  context: CommandContext,
+  name: string,
+): Promise<PreparedQuery | undefined> {
+  if (!context.flags.has("file")) return undefined;
+
+  const path = context.flags.text("file");
+  const reading = readText(path === "-" ? path : `@${path}`, context);
+  const query = await prefixErrors(`Error reading ${path}`, reading.then(decodeQuery));
+  if (query.Name !== "" && query.Name !== name) {
+    throw new Failure(`The file defines the "${query.Name}" query, not "${name}"`);
+  }
+  return query;
+}
+
+/**
+ * Warns about failover targets that the servers would skip silently, so that a typo shows before an
+ * outage. They are not refused, because a datacenter or peer can be added later.
+ */
+async function warnOfUnusableTargets(
+  { flags, stderr }: CommandContext,
+  api: ApiClient,
+  { Service: { Failover } }: PreparedQuery,
+): Promise<void> {
+  const warn = (text: string): void => stderr(`Warning: ${printable(text)}\n`);
+  const targets = [
+    ...(Failover.Datacenters ?? []).map((Datacenter) => ({ Datacenter, Peer: "" })),
+    ...(Failover.Targets ?? []),
+  ];
+  if (targets.length === 0) return;
+
+  try {
+    // The agent's own datacenter is first.
+    const all = JSON.parse(await api.fetch("GET", "/v1/catalog/datacenters")) as string[];
+    const others = all.filter((name) => name !== (flags.text("datacenter") || all[0]));
+    for (const { Datacenter, Peer } of targets) {
+      if (Peer === "" && !others.includes(Datacenter)) {
+        warn(
+          `failover skips ${Datacenter}. The other datacenters are: ${others.join(", ") || "none"}`,
+        );
+      } else if (Peer !== "" && (await api.fetchIfFound(`/v1/peering/${Peer}`)) === undefined) {
+        warn(`failover skips ${Peer}, because there is no peering with that name`);
+      }
+    }
+  } catch (error) {
+    if (!(error instanceof RollcallError)) throw error;
+    warn(`could not verify the failover targets: ${error.message}`);
+  }
+}

@@ -22,6 +22,7 @@ const pages = ["README.md", "client/README.md", "examples/README.md", ...docs].f
 const PROGRAMS_OF: Readonly<Record<string, readonly string[]>> = {
   "examples/README.md": ["haproxy", "prometheus"],
   "docs/services/nginx.md": ["nginx", "consul-template", "python3"],
+  "docs/services/canary.md": ["python3"],
   "docs/mesh/envoy.md": ["envoy"],
   "docs/mesh/api-gateway.md": ["envoy"],
   "docs/mesh/routing.md": ["envoy"],

@@ -1527,7 +1527,7 @@ export interface Endpoints {
     readonly query: DcQuery & {
       /** The name of the service, ingress gateway or API gateway that sends the requests. Required. */
       readonly source?: string;
-      /** The name of the service that the source tries to reach. Required. */
+      /** The name of the service that the source tries to reach, or `NAME.query.consul` for a prepared query. Required. */
       readonly destination?: string;
       /** The name of the peer that exports the destination. Default: the peer that the upstream of the source names. */
       readonly peer?: string;
@@ -6450,7 +6450,7 @@ export interface Troubleshooting {
   readonly Step: string;
   /** The answer for people, in one sentence. */
   readonly Summary: string;
-  /** The examined steps, in the order in which a request passes them. */
+  /** The examined steps, in the order in which a request passes them. Outside the mesh, there are no `certificate`, `intention` and `route` steps. */
   readonly Steps: readonly TroubleshootingStep[] | null;
 }
 

@@ -1,6 +1,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import { startTestAgent } from "../../agent/testkit.ts";
 import { refused } from "../../errors/index.ts";
+import { RUN_META, settingsOf } from "../../status/index.ts";
 import type { ApiClient, ApiRequest } from "../api/api-client.ts";
 import type { CliHost } from "../command.ts";
 import { runCli } from "../run-cli.ts";
@@ -45,6 +46,43 @@ async function startShop(hcl = "") {
   const run = (line: string, overrides?: Partial<CliHost>) => start(line, overrides)();
   return { platform, clock, put, register, start, run };
 }
+
+const runMeta = (prefix: string, version: string, problem?: string) => ({
+  Meta: { [RUN_META.prefix]: prefix, [RUN_META.version]: version, [RUN_META.problem]: problem },
+});
+
+test("shows the rollout, and each instance's version of the settings", async () => {
+  const { put, register, run } = await startShop();
+  const { version } = settingsOf("", [{ Key: "a", Value: Buffer.from("{}") }]);
+  await put("kv/app/a", {});
+  await register("web-1", { Status: "passing" }, runMeta("app/", version));
+  await register("web-2", { Status: "passing" }, runMeta("app/", "old"));
+  await register("web-3", { Status: "passing" }, runMeta("../agent/", ""));
+
+  expect((await run("health web")).stdout).toBe(`\
+Instance  Status   Node  Address      Settings      Reason
+web-1     passing  app   10.0.0.1:80  ${version}
+web-2     passing  app   10.0.0.1:80  old
+web-3     passing  app   10.0.0.1:80  -
+
+Settings app/ (${version}): applied by 1 of 2, waiting for web-2 on app
+`);
+});
+
+test("shows only a rollout's problem to a caller that can't read the keys", async () => {
+  const { put, register, run } = await startShop(
+    'acl { enabled = true, default_policy = "allow", tokens { master = "root" } }',
+  );
+  await put("kv/app/a", {});
+  await put("acl/policy", { Name: "p", Rules: 'key_prefix "" { policy = "deny" }' });
+  await put("acl/token/00000000-0000-0000-0000-000000000002", { Policies: [{ Name: "p" }] });
+
+  await register("web-1", { Status: "passing" }, runMeta("app/", "old"));
+  expect((await run("health web")).stdout).toContain("unknown: the token needs key:read on app/");
+
+  await register("web-1", { Status: "passing" }, runMeta("app/", "old", "rejected by\u001b x"));
+  expect((await run("health web")).stdout).toContain("Settings app/: rejected by? x\n");
+});
 
 test("lists services and instances, worst first, without control characters", async () => {
   const { run } = await startShop();

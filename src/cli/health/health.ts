@@ -181,6 +181,14 @@ function tableOf(report: HealthReport): { headings: readonly string[]; rows: rea
       }),
     };
   }
+  if (report.Rollouts !== undefined) {
+    return {
+      headings: ["Instance", "Status", "Node", "Address", "Settings", "Reason"],
+      rows: report.Instances.map(({ ID, Status, Node, Address, SettingsVersion = "-", Reason }) => {
+        return [ID, Status, Node, Address, SettingsVersion, Reason];
+      }),
+    };
+  }
   return {
     headings: ["Instance", "Status", "Node", "Address", "Reason"],
     rows: report.Instances.map((row) => [row.ID, row.Status, row.Node, row.Address, row.Reason]),
@@ -209,9 +217,22 @@ function formatStatuses(report: HealthReport, paint: Paint): readonly string[] {
       return column === 1 ? paint(STATUS_STYLES[cell as Status], cell) : cell;
     },
   );
-  const lines = table.split("\n").map((line) => line.trimEnd());
+  const lines = [
+    ...table.split("\n").map((line) => line.trimEnd()),
+    ...formatRollouts(report, paint),
+  ];
   if (!report.FilteredByACLs) return lines;
   return [...lines, "", `Some entries are hidden. To see them, the token needs ${PERMISSIONS}.`];
+}
+
+function formatRollouts(report: HealthReport, paint: Paint): readonly string[] {
+  if ("Services" in report || report.Rollouts === undefined) return [];
+
+  const lines = report.Rollouts.map(({ Prefix, Version, State, Text }) => {
+    const line = printable(`Settings ${Prefix}${Version && ` (${Version})`}: ${Text}`);
+    return State === "rejected" || State === "stuck" ? paint("yellow", line) : line;
+  });
+  return ["", ...lines];
 }
 
 /**

@@ -12,6 +12,7 @@ import {
   overviewOf,
   ownChecks,
   reasonOf,
+  RUN_META,
   statusOfCheck,
   withSidecars,
   worstFirst,
@@ -21,6 +22,8 @@ import {
 } from "../../status/index.ts";
 import { unexpectedStatus, type ApiClient } from "../api/api-client.ts";
 import type { QueryAnswer } from "./query-answers.ts";
+import { RolloutReader } from "../kv/rollout-reader.ts";
+import { readRollouts, type RolloutRow } from "./read-rollouts.ts";
 
 interface Verdict {
   readonly Status: Status;
@@ -28,13 +31,14 @@ interface Verdict {
   readonly Reason: string;
 }
 type ServiceRow = Verdict & Readonly<{ Name: string; Passing: number; Total: number }>;
-type InstanceRow = Verdict & Readonly<{ ID: string; Node: string; Address: string }>;
+type InstanceRow = Verdict &
+  Readonly<{ ID: string; Node: string; Address: string; SettingsVersion?: string }>;
 
 /** The result of the command, as `-format=json` prints it. The worst rows are first. */
 export type HealthReport = Readonly<
   { FilteredByACLs: boolean; Queries?: readonly QueryAnswer[] } & (
     | { Services: readonly ServiceRow[] }
-    | { Service: string; Instances: readonly InstanceRow[] }
+    | { Service: string; Instances: readonly InstanceRow[]; Rollouts?: readonly RolloutRow[] }
   )
 >;
 
@@ -106,10 +110,16 @@ async function readInstances(request: HealthRequest, Service: string): Promise<H
   const Instances = [...instances, ...proxies.filter((proxy) => !attached.has(proxy))]
     .map((instance) => ({ ...instance, ...verdictOf(instance, faults) }))
     .toSorted(compareInstances)
-    .map(({ id, status, node, address, reason }) => {
-      return { ID: id, Status: status, Node: node, Address: address, Reason: reason };
+    .map(({ id, status, node, address, reason, record }) => {
+      const row = { ID: id, Status: status, Node: node, Address: address, Reason: reason };
+      const SettingsVersion = record.Service.Meta?.[RUN_META.version];
+      return SettingsVersion ? { ...row, SettingsVersion } : row;
     });
-  return { report: { Service, Instances, FilteredByACLs: own.isPartial }, index: own.index };
+  const report = { Service, Instances, FilteredByACLs: own.isPartial };
+
+  const reader = new RolloutReader(request.api, { signal: request.signal, consistent: false });
+  const Rollouts = await readRollouts(reader, Service, own.value);
+  return { report: Rollouts.length === 0 ? report : { ...report, Rollouts }, index: own.index };
 }
 
 function verdictOf(instance: Instance, faults: MemberFaults): { status: Status; reason: string } {

@@ -23,6 +23,7 @@ const CLUSTERS: readonly (readonly string[])[] = [
     "different-data",
     "failed-requests",
     "bad-check",
+    "rollouts",
     "slow-cluster",
     "full-cluster",
     "loss-of-quorum",

@@ -10,7 +10,7 @@ const SERVICE = 'service "orders" { policy = "read" }';
 const NODES = 'node_prefix "" { policy = "read" }';
 const COMPLETE = "Success! The rollout is complete.\n";
 
-/** Starts an agent with ACLs, and two settled instances of `orders` with the setting `mode=one`. */
+/** Starts an agent with ACLs, and two settled instances of `orders` with `mode=one`. */
 async function startOrders() {
   const lab = await startSyncLab({ keys: { [`${PREFIX}mode`]: "one" }, hcl: ACLS });
   const { clock, disk } = lab.platform;

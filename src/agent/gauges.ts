@@ -9,6 +9,7 @@ import {
   CLOCK_TAG,
   CONSUL_VERSION,
   INDIRECT_TAG,
+  parseSyncErrorTag,
   SYNC_ERROR_TAG,
   SYNC_ERRORS,
 } from "../model/index.ts";
@@ -76,7 +77,7 @@ function faultGauges(
   const valuesOf = (members: readonly SerfMember[], tag: string): readonly string[] =>
     members.flatMap(({ status, tags }) => (status === "alive" ? (tags[tag] ?? []) : []));
   const reasons = valuesOf(lan, SYNC_ERROR_TAG).map(
-    (value) => SYNC_ERRORS.find((known) => known === value) ?? "other",
+    (value) => SYNC_ERRORS.find((known) => known === parseSyncErrorTag(value).reason) ?? "other",
   );
   return [
     ...SYNC_ERRORS.map((reason): Gauge => ({

@@ -11,6 +11,8 @@ export const FAULTS_FILTER =
 export interface MemberFaults {
   /** Why each of these nodes cannot update the catalog. */
   readonly unsynced: ReadonlyMap<string, string>;
+  /** The services whose tokens are denied on each of these nodes, which are not in `unsynced`. */
+  readonly denied: ReadonlyMap<string, readonly string[]>;
   /** The members that do not answer each of these nodes directly, as a text. */
   readonly indirect: ReadonlyMap<string, string>;
   /** The address of another agent with the name of each of these nodes. */
@@ -24,6 +26,7 @@ export interface MemberFaults {
 }
 export const NO_FAULTS: MemberFaults = {
   unsynced: new Map(),
+  denied: new Map(),
   indirect: new Map(),
   conflicts: new Map(),
   clocks: new Map(),
@@ -45,15 +48,23 @@ const SYNC_ERRORS: Readonly<Record<string, string>> = {
 export const DNS_NEVER_WORKED = "its token has no permissions";
 
 export function memberFaultsOf(members: readonly Pick<Member, "Name" | "Tags">[]): MemberFaults {
-  const read = (tag: string, describe: (value: string) => string) =>
+  const read = <T>(tag: string, describe: (value: string) => T) =>
     new Map(
       members.flatMap(({ Name, Tags }) =>
         Tags?.[tag] === undefined ? [] : [[Name, describe(Tags[tag])] as const],
       ),
     );
+
+  const [unsynced, denied] = [new Map<string, string>(), new Map<string, string[]>()];
+  for (const [node, [reason = "", names]] of read("sync_error", (value) => value.split(":"))) {
+    if (names === undefined) unsynced.set(node, SYNC_ERRORS[reason] ?? "see its log");
+    else denied.set(node, names.match(/[^,]+/g) ?? []);
+  }
+
   return {
     ...NO_FAULTS,
-    unsynced: read("sync_error", (value) => SYNC_ERRORS[value] ?? "see its log"),
+    unsynced,
+    denied,
     conflicts: read("conflict", (address) => address),
     dns: read("dns", (value) =>
       value === "none" ? DNS_NEVER_WORKED : "its token has lost its permissions",
@@ -69,6 +80,28 @@ export function memberFaultsOf(members: readonly Pick<Member, "Name" | "Tags">[]
       }),
     ),
   };
+}
+
+/** Returns the faults as they affect one service: a node where its token is denied is unsynced. */
+export function faultsForService(faults: MemberFaults, service: string): MemberFaults {
+  const own = [...faults.denied]
+    .filter(([, names]) => names.some((name) => name.toLowerCase() === service.toLowerCase()))
+    .map(([node]) => [node, `the token of ${service} is denied`] as const);
+  return { ...faults, unsynced: new Map([...faults.unsynced, ...own]) };
+}
+
+const NODES_MAX = 3;
+
+/** Returns a sentence for each service whose token is denied, by the service's name. */
+export function deniedTexts({ denied }: MemberFaults): ReadonlyMap<string, string> {
+  return new Map(
+    [...new Set([...denied.values()].flat())].toSorted().map((service) => {
+      const nodes = [...denied.keys()].filter((node) => denied.get(node)?.includes(service));
+      const where =
+        nodes.length > NODES_MAX ? `${nodes.length} nodes` : nodes.toSorted().join(", ");
+      return [service, `Its token is denied on ${where}, so its changes do not reach the catalog`];
+    }),
+  );
 }
 
 /** Returns the faults of a node in short, for a list; "" without any. */

@@ -23,7 +23,7 @@ import { isMaintenanceCheck, reasonOf } from "./status.ts";
 
 const [ALIVE, FAILED] = [1, 4];
 const HIDDEN = "The token may not see all members: it needs node:read for all nodes";
-export const FAULT_RUNBOOKS: Record<Exclude<keyof MemberFaults, "services">, string> = {
+export const FAULT_RUNBOOKS: Record<Exclude<keyof MemberFaults, "services" | "denied">, string> = {
   conflicts: "docs/runbooks/hidden-failures.md#two-agents-have-the-same-name",
   unsynced: "docs/runbooks/hidden-failures.md#the-catalog-shows-a-broken-instance-as-healthy",
   clocks: "docs/runbooks/hidden-failures.md#the-clock-of-a-server-is-wrong",

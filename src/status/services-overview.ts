@@ -3,7 +3,7 @@
  * service. A service whose only problem is a failing node appears as part of that node.
  */
 import type { CatalogSummary, FailingCheck, NodeState, ServiceState } from "@rollcall/client";
-import { NO_FAULTS, type MemberFaults } from "./member-faults.ts";
+import { deniedTexts, NO_FAULTS, type MemberFaults } from "./member-faults.ts";
 import {
   compareStatus,
   isMaintenanceCheck,
@@ -68,7 +68,8 @@ export function overviewOf(
   const services = (Services ?? []).filter((service) => !merged.has(service));
   const partsOf = (service: ServiceState) => [service, ...(proxies.get(service.Name) ?? [])];
 
-  const doubts = doubtsOf(faults);
+  const denied = deniedTexts(faults);
+  const doubts = new Map([...doubtsOf(faults), ...denied]);
   const healths = services.map((service) => {
     const health = healthOf(service, partsOf(service), causes);
     const reason = doubts.get(service.Name);
@@ -79,7 +80,9 @@ export function overviewOf(
   const all = new Map(healths.map((health) => [health.name, health]));
 
   const withOwnProblem = new Set(
-    services.filter((service) => partsOf(service).some(hasOwnProblem)).map(({ Name }) => Name),
+    services
+      .filter((service) => denied.has(service.Name) || partsOf(service).some(hasOwnProblem))
+      .map(({ Name }) => Name),
   );
   const affected = healths.filter(({ status }) => isProblem(status));
 

@@ -1,4 +1,7 @@
-/** The topic `Services` of `rollcall status`. Each service has at most one problem. */
+/**
+ * The `Services` topic of `rollcall status`. Each service has at most one problem with its health,
+ * and one with its token.
+ */
 import type { CatalogSummary } from "@rollcall/client";
 import { NEEDS_LEADER, type Facts } from "./facts.ts";
 import {
@@ -6,12 +9,13 @@ import {
   problem,
   resolved,
   unknown,
+  UNKNOWN,
   unread,
   type Findings,
   type Level,
   type Problem,
 } from "./findings.ts";
-import { unsyncedTexts } from "./member-faults.ts";
+import { deniedTexts, unsyncedTexts } from "./member-faults.ts";
 import { FAULT_RUNBOOKS, faultsOf } from "./members-topic.ts";
 import {
   overviewOf,
@@ -25,6 +29,7 @@ import {
 export type Expectations = Readonly<Record<string, number>>;
 
 const CHECK_RUNBOOK = "docs/runbooks/bad-check.md#find-the-check";
+const DENIED_RUNBOOK = "docs/runbooks/tokens.md#a-service-token-is-denied";
 const MISSING_RUNBOOK = "docs/operate/troubleshooting.md#a-service-is-missing";
 
 /** The reader returns the same summary while the catalog does not change. */
@@ -50,15 +55,21 @@ export function judgeServices(facts: Facts, expect: Expectations): Findings {
       ({ Service = "" }) => !missedNames.has(Service) && healthOf(Service) === undefined,
     ),
     ...impaired.filter(({ name }) => !missedNames.has(name)).flatMap(judgeService),
+    ...judgeDeniedTokens(facts),
   ];
+  const affectedCount = new Set(problems.map(({ Service }) => Service)).size;
 
   const doubts = doubtsOf(facts);
   // A title such as "All 3 services are healthy" would contradict the doubts.
   const isMisleading = doubts.length > 0 && problems.length === 0;
   return {
-    Summary: isMisleading ? "" : overviewTitle({ ...overview, affectedCount: problems.length }),
+    Summary: isMisleading ? "" : overviewTitle({ ...overview, affectedCount }),
     Problems: [...doubts, ...problems],
     outcomeOf(name, id) {
+      if (id.startsWith("services:denied/")) {
+        const isBlind = facts.members.error !== undefined || facts.members.isPartial;
+        return isBlind ? UNKNOWN : resolved(`${name}: no agent reports a denied token`);
+      }
       if (!id.startsWith("services/")) return undefined;
       const health = healthOf(name);
       return (health === undefined ? gone : resolved)(countText(name, health));
@@ -129,6 +140,14 @@ function judgeLosses({ reports }: Facts): Problem[] {
       return serviceProblem(name, "critical", text, runbook);
     },
   );
+}
+
+/** Also reports the services that a denied token keeps out of the catalog. */
+function judgeDeniedTokens({ members }: Facts): Problem[] {
+  return [...deniedTexts(faultsOf(members))].map(([Service, text]) => ({
+    ...problem(`services:denied/${Service}`, "warning", `${Service}: ${text}`, DENIED_RUNBOOK),
+    Service,
+  }));
 }
 
 /** Returns the reasons why the catalog may not show the true state of all services. */

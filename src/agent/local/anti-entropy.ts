@@ -28,6 +28,7 @@ import {
   sameNode,
   type Removals,
 } from "./catalog-differences.ts";
+import { findDeniedServices } from "./denied-services.ts";
 import type { CheckEntry } from "./local-state.ts";
 import {
   isForbidden,
@@ -91,6 +92,7 @@ export class AntiEntropy implements Disposable {
   /** The last error among `#refusedRemovals`. */
   #removalError: unknown;
   #failure: unknown;
+  #deniedServices: readonly string[] = [];
   #isPaused = false;
   #isClosed = false;
 
@@ -179,6 +181,11 @@ export class AntiEntropy implements Disposable {
     return this.#failure;
   }
 
+  /** The services whose denied tokens are the only cause of `failure`; otherwise none. */
+  get deniedServices(): readonly string[] {
+    return this.#deniedServices;
+  }
+
   /** Marks the node's own record as changed. */
   nodeChanged(): void {
     this.#isNodeInSync = false;
@@ -231,6 +238,8 @@ export class AntiEntropy implements Disposable {
         state.refusedServices.values(),
       ];
       this.#failure = this.#syncError ?? ofCheck ?? ofService ?? this.#removalError;
+      const isNodeAffected = (this.#syncError ?? this.#removalError) !== undefined;
+      this.#deniedServices = isNodeAffected ? [] : findDeniedServices(state);
       const unloggedCount = this.#refusalCount - LOGGED_REFUSALS_MAX;
       if (unloggedCount > 0) logger.warn("Further records not synced", { count: unloggedCount });
     }

@@ -211,7 +211,7 @@ describe("an agent that cannot update the catalog", { tags: "ci" }, () => {
     // The agent still has the token in its cache.
     await dc.send("c1", change, { Name: "web", Port: 81 }, SecretID);
     await dc.clock.run(4 * MINUTE_MS);
-    expect(await dc.tagged()).toEqual(["c1 token-denied"]);
+    expect(await dc.tagged()).toEqual(["c1 token-denied:web"]);
     expect(dc.updates("s1")).toHaveLength(1);
     await dc.send("c1", "PUT /v1/agent/service/register", WEB);
     await dc.clock.run(15_000);
@@ -335,6 +335,7 @@ describe("in a pool of 1,000 members", () => {
         { platform, scope: new DisposableScope() } as never,
         { pools: { lan, identity }, role } as never,
         {
+          deniedServices: [],
           get failure() {
             return failsAt(second()) ? error : undefined;
           },
@@ -485,7 +486,10 @@ test("all tags fit beside those of a server with a datacenter name of 64 charact
   const pools = { lan, identity: { nameConflict } };
   const role = { kind: "server", clockComparison: { offsetMs: 0 } };
   const base = { platform, logger: noLogger, scope, tls };
-  const antiEntropy = { failure: refused("No known Consul servers") };
+  const antiEntropy = {
+    failure: refused("No known Consul servers"),
+    deniedServices: [] as string[],
+  };
   const dnsAccess = { fault: "" as "" | "lost" };
   announceFaults(base as never, { pools, role } as never, antiEntropy, dnsAccess);
   await platform.clock.run(MINUTE_MS);
@@ -510,4 +514,15 @@ test("all tags fit beside those of a server with a datacenter name of 64 charact
   role.clockComparison.offsetMs = 0;
   await platform.clock.run(30_000);
   expect(lan.local.tags).toMatchObject(named);
+
+  antiEntropy.failure = new RollcallError("request/forbidden");
+  antiEntropy.deniedServices = ["a".repeat(50)];
+  role.clockComparison.offsetMs = -20_000 * 86_400_000;
+  dnsAccess.fault = "lost";
+  await platform.clock.run(MINUTE_MS);
+  const denied = { sync_error: `token-denied:${"a".repeat(50)}`, clock: "-20000d", dns: "lost" };
+  expect(lan.local.tags).toMatchObject(denied);
+  antiEntropy.deniedServices.push("b");
+  await platform.clock.run(MINUTE_MS);
+  expect(lan.local.tags).toMatchObject({ sync_error: "token-denied" });
 });

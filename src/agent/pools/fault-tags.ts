@@ -37,6 +37,8 @@ const SPREAD_MS_PER_MEMBER = 200;
  * The time after a connection was refused by TLS during which that explains the failures of calls.
  */
 const TLS_REFUSAL_MS = 120_000;
+/** The length limit of the denied names. A server's other tags take most of the 512 bytes. */
+const DENIED_NAMES_MAX_CHARS = { server: 50, client: 150 };
 
 interface FaultTag {
   readonly name: string;
@@ -51,23 +53,33 @@ interface FaultTag {
 export function announceFaults(
   base: Base,
   { pools, role }: Cluster,
-  antiEntropy: Pick<AntiEntropy, "failure">,
+  antiEntropy: Pick<AntiEntropy, "failure" | "deniedServices">,
   dnsAccess: Readonly<DnsAccess>,
 ): void {
   const { lan, wan } = pools;
+  const { nameConflict } = pools.identity;
+  // An incomplete list would show a denied service as healthy. So unless all names fit, the tag
+  // has none, and stands for the whole node.
+  const readDenied = (): string => {
+    const names = antiEntropy.deniedServices;
+    const maxChars = nameConflict.liveAddress === "" ? DENIED_NAMES_MAX_CHARS[role.kind] : 0;
+    const fits = names.join().length <= maxChars && names.every((name) => /^[\w.-]+$/.test(name));
+    return fits ? names.join() : "";
+  };
+
   announceTag(base, lan, {
     name: SYNC_ERROR_TAG,
     read: () => {
       if (antiEntropy.failure === undefined) return "";
       const reason = syncErrorOf(base, antiEntropy.failure);
-      return isOutageOfAll(lan, reason) ? undefined : reason;
+      if (isOutageOfAll(lan, reason)) return undefined;
+      return readDenied() === "" ? reason : `${reason}:${readDenied()}`;
     },
     // The delay is longer than an election and the retry after it, which are no faults of this
     // agent.
     delayMs: { announce: 30_000, withdraw: 0 },
   });
 
-  const { nameConflict } = pools.identity;
   announceTag(base, lan, {
     name: CONFLICT_TAG,
     read: () => nameConflict.liveAddress,
@@ -97,10 +109,11 @@ export function announceFaults(
     announceTag(base, pool, {
       name: INDIRECT_TAG,
       // All tags of a server share 512 bytes. The names of the members do not always fit beside the
-      // tags for a name conflict, the clock and DNS, so only their number is announced then.
+      // tags for a name conflict, the clock, DNS and denied services, so only their number is
+      // announced then.
       read: () =>
         pool === lan &&
-        (nameConflict.liveAddress !== "" || readClock() !== "" || dnsAccess.fault !== "")
+        [nameConflict.liveAddress, readClock(), dnsAccess.fault, readDenied()].some(Boolean)
           ? formatIndirectTag([], pool.indirectMembers.length)
           : formatIndirectTag(pool.indirectMembers),
       // A single ack ends the fault, even on a link that loses most packets. So the tag is only

@@ -7,6 +7,7 @@ import type { Query } from "../../encoding/go/index.ts";
 import {
   compareInstances,
   FAULTS_FILTER,
+  faultsForService,
   instanceOf,
   memberFaultsOf,
   overviewOf,
@@ -99,7 +100,8 @@ async function readInstances(request: HealthRequest, Service: string): Promise<H
   // Without the permission for a service, its instances are hidden, but this request would fail.
   const inMesh =
     own.value.length === 0 ? own : await get<Records>(request, `health/connect/${Service}`);
-  const faults = await readFaults(request);
+  const owner = own.value[0]?.Service.Proxy?.DestinationServiceName || Service;
+  const faults = faultsForService(await readFaults(request), owner);
 
   const proxies = inMesh.value
     .filter((record) => record.Service.Kind === "connect-proxy")

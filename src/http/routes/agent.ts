@@ -9,7 +9,9 @@ import {
   BUILD_DATE,
   CONSUL_VERSION,
   filterIndirectTag,
+  filterSyncErrorTag,
   INDIRECT_TAG,
+  SYNC_ERROR_TAG,
   int,
   list,
   map,
@@ -123,16 +125,17 @@ async function listMembers(request: HttpRequest): Promise<HttpResponse> {
   if (isWan && !config.server) return respond(membersBody(null));
   const caller = await callerOf(request);
   const { authorizer } = caller;
-  const readsAll = authorizer.allowsAll("node", "read");
+  const readsAll = authorizer.allowsAll("node", "read") && authorizer.allowsAll("service", "read");
   const all = context.agent.members(isWan ? "wan" : "lan");
   const isVisible = (name: string): boolean => authorizer.allows("node", name, "read");
+  const isServiceVisible = (name: string): boolean => authorizer.allows("service", name, "read");
   const withVisibleTags = (member: (typeof all)[number]): typeof member => {
-    const value = member.Tags[INDIRECT_TAG];
-    if (value === undefined) return member;
-    return {
-      ...member,
-      Tags: { ...member.Tags, [INDIRECT_TAG]: filterIndirectTag(value, isVisible) },
-    };
+    const { [INDIRECT_TAG]: indirect, [SYNC_ERROR_TAG]: error } = member.Tags;
+    if (indirect === undefined && error === undefined) return member;
+    const Tags = { ...member.Tags };
+    if (indirect !== undefined) Tags[INDIRECT_TAG] = filterIndirectTag(indirect, isVisible);
+    if (error !== undefined) Tags[SYNC_ERROR_TAG] = filterSyncErrorTag(error, isServiceVisible);
+    return { ...member, Tags };
   };
   const members = readsAll ? all : all.filter(({ Name }) => isVisible(Name)).map(withVisibleTags);
   const headers = filteredHeaders(request, caller, members.length < all.length);

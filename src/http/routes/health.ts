@@ -16,6 +16,7 @@ import {
   oncePer,
   struct,
   SYNC_ERROR_TAG,
+  syncErrorFor,
   text,
   type NodeService,
   type Static,
@@ -288,15 +289,20 @@ async function withRefused(
  */
 function withUnsynced(
   { config: { datacenter }, context }: HttpRequest,
-  { Datacenter, PeerName }: HealthServiceQuery,
+  { Datacenter, PeerName, ServiceName }: HealthServiceQuery,
   found: Instances,
 ): Instances {
   if ((Datacenter || datacenter) !== datacenter || PeerName) return found;
   const names = [...found.Nodes.map(({ Node }) => Node), ...found.Excluded];
   const nodes = new Set(names.map(({ Node }) => Node));
+  const related = found.Nodes.flatMap(({ Service }) => [
+    Service.Service,
+    Service.Proxy.DestinationServiceName,
+  ]);
+  const services = [...new Set([ServiceName, ...related])];
   const Unsynced = context.agent.members("lan").flatMap(({ Name: Node, Status, Tags }) => {
-    const Reason = Tags[SYNC_ERROR_TAG];
-    return Reason !== undefined && Status === ALIVE && nodes.has(Node) ? [{ Node, Reason }] : [];
+    const Reason = syncErrorFor(Tags[SYNC_ERROR_TAG], services);
+    return Reason !== "" && Status === ALIVE && nodes.has(Node) ? [{ Node, Reason }] : [];
   });
   return Unsynced.length === 0 ? found : { ...found, Unsynced };
 }

@@ -9,6 +9,7 @@ import {
   INDIRECT_TAG,
   parseIndirectTag,
   SYNC_ERROR_TAG,
+  syncErrorFor,
 } from "../../model/index.ts";
 import { COMMANDS } from "./advised-commands.ts";
 import { partial, passed, targetName, unknown, type Finding, type Instances } from "./finding.ts";
@@ -68,6 +69,10 @@ export function checkNodesBetween(
 
   const senders = new Set(ends[0].nodes.map(({ Node }) => Node.Node));
   const receivers = new Set(ends[1].nodes.map(({ Node }) => Node.Node));
+  const targets = ends[1].nodes.map(
+    ({ Service }) => Service.Proxy.DestinationServiceName || Service.Service,
+  );
+  const services = [source, ...new Set(targets)];
 
   const doubts: Finding[] = [];
   for (const node of new Set([...senders, ...receivers])) {
@@ -84,10 +89,11 @@ export function checkNodesBetween(
       );
     }
 
+    const syncError = syncErrorFor(tags[SYNC_ERROR_TAG], services);
     const texts = [
       unnamedCount > 0 && `${node} gets no direct answer from nodes that it does not name.`,
-      SYNC_ERROR_TAG in tags &&
-        `The checks of ${node} may be outdated, because its agent cannot update the catalog: ${tags[SYNC_ERROR_TAG]}.`,
+      syncError !== "" &&
+        `The checks of ${node} may be outdated, because its agent cannot update the catalog: ${syncError}.`,
       CONFLICT_TAG in tags &&
         `The agent at ${tags[CONFLICT_TAG]} also has the name ${node}, so the catalog lacks the services of one of them.`,
     ];

@@ -5,7 +5,8 @@
 
 /**
  * The tag that an agent has while it cannot update the catalog, so that its checks there may be
- * outdated. The value is a `SyncError`.
+ * outdated. The value is a `SyncError`. If only the tokens of some services are denied, their
+ * names follow, as in `token-denied:orders,web`, and the other services are up to date.
  */
 export const SYNC_ERROR_TAG = "sync_error";
 export const SYNC_ERRORS = [
@@ -19,6 +20,28 @@ export const SYNC_ERRORS = [
   "other",
 ] as const;
 export type SyncError = (typeof SYNC_ERRORS)[number];
+
+/** Splits a value of `SYNC_ERROR_TAG`. `services` is undefined if the whole node is affected. */
+export function parseSyncErrorTag(value: string): {
+  reason: string;
+  services: string[] | undefined;
+} {
+  const [reason = "", names] = value.split(":");
+  return { reason, services: names?.split(",").filter((name) => name !== "") };
+}
+
+/** Returns why the catalog may be outdated for one of these services on a member, or "". */
+export function syncErrorFor(value: string | undefined, names: readonly string[]): string {
+  const { reason, services } = parseSyncErrorTag(value ?? "");
+  const folded = new Set(names.map((name) => name.toLowerCase()));
+  return services?.some((name) => folded.has(name.toLowerCase())) === false ? "" : reason;
+}
+
+/** Returns a value of `SYNC_ERROR_TAG` without the names of hidden services. */
+export function filterSyncErrorTag(value: string, isVisible: (name: string) => boolean): string {
+  const { reason, services } = parseSyncErrorTag(value);
+  return services === undefined ? value : `${reason}:${services.filter(isVisible).join()}`;
+}
 
 /**
  * The tag that an agent has while another running agent has its name. The value is the gossip

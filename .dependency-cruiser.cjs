@@ -299,6 +299,8 @@ const MODULES = {
   cli: [
     "demo",
     "run",
+    "grpc",
+    "limits",
     "encoding/syntax",
     "status",
     "http-client",

@@ -17,7 +17,6 @@ import {
   createTlsFetch,
   isTrue,
   readTlsEnvironment,
-  readTokenEnvironment,
   type TlsOptions,
 } from "./node-fetch.ts";
 import { Registration, type RegistrationOptions } from "./registration.ts";
@@ -44,6 +43,7 @@ import { runTxn, type Operation, type TxnOutcome } from "./resources/txn.ts";
 import { UsageReports } from "./resources/usage.ts";
 import { systemRuntime, type Runtime } from "./runtime.ts";
 import { createServiceFetch, type ServiceFetch } from "./service-fetch.ts";
+import { createTokenSource } from "./token-source.ts";
 import { Transport, type Answer } from "./transport.ts";
 import { watch, type Watch, type Watchable, type WatchOptions } from "./watch.ts";
 
@@ -60,7 +60,10 @@ export interface ClientOptions {
    * Consul's other variables.
    */
   readonly tls?: TlsOptions;
-  /** ACL token. Default: that in CONSUL_HTTP_TOKEN_FILE, or CONSUL_HTTP_TOKEN. */
+  /**
+   * ACL token. Default: that in CONSUL_HTTP_TOKEN_FILE, or CONSUL_HTTP_TOKEN. The client picks up a
+   * new secret in that file without a restart.
+   */
   readonly token?: string;
   /** The datacenter for calls without the option `dc`. Default: the agent's datacenter. */
   readonly datacenter?: string;
@@ -148,7 +151,7 @@ export class Client {
       runtime: fetch === undefined ? runtime : { ...runtime, fetch },
       serviceFetch: (url, init) => runtime.fetch(url, init),
       address,
-      token: options.token ?? readTokenEnvironment(runtime),
+      token: createTokenSource(runtime, options.token),
       headers: {
         ...basicAuthOf(runtime.env("CONSUL_HTTP_AUTH")),
         ...(options.isVisit && { "X-Rollcall-Visit": "true" }),
@@ -219,7 +222,7 @@ export class Client {
    * or the program exits. The default ID is `NAME-PORT`. Needs `service:write`.
    */
   register(service: ServiceDefinition, options: RegistrationOptions = {}): Promise<Registration> {
-    return Registration.start(this.#transport.runtime, this.agent, service, options);
+    return Registration.start(this.#transport, this.agent, service, options);
   }
 
   /**

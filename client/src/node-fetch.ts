@@ -42,17 +42,6 @@ export function readTlsEnvironment(runtime: Runtime): TlsOptions | undefined {
   return Object.keys(options).length === 0 ? undefined : options;
 }
 
-/**
- * Returns the token in CONSUL_HTTP_TOKEN_FILE, or else CONSUL_HTTP_TOKEN.
- *
- * @throws if the file cannot be read
- */
-export function readTokenEnvironment(runtime: Runtime): string {
-  const path = runtime.env("CONSUL_HTTP_TOKEN_FILE");
-  const fs = nodeModule("node:fs") as FileSystem | undefined;
-  return (path && fs?.readFileSync(path, "utf8").trim()) || runtime.env("CONSUL_HTTP_TOKEN") || "";
-}
-
 /** Go's texts for false and true. */
 const isFalse = (text = ""): boolean => /^(?:0|f|F|false|FALSE|False)$/.test(text);
 export const isTrue = (text = ""): boolean => /^(?:1|t|T|true|TRUE|True)$/.test(text);

@@ -7,7 +7,7 @@ import type { ServiceDefinition } from "./endpoints.ts";
 import { ApiError } from "./errors.ts";
 import type { Agent, CheckStatus } from "./resources/agent.ts";
 import { pause, type Runtime } from "./runtime.ts";
-import { isTransient } from "./transport.ts";
+import { isTransient, type Transport } from "./transport.ts";
 
 /** The settings of the check that keeps a registration alive. */
 export interface RegistrationOptions {
@@ -47,22 +47,26 @@ export class Registration implements AsyncDisposable {
   readonly serviceId: string;
   readonly #agent: Agent;
   readonly #runtime: Runtime;
+  readonly #token: Transport["token"];
   readonly #service: ServiceDefinition;
   readonly #options: RegistrationOptions;
   readonly #ttl: string;
   readonly #ended = new AbortController();
   readonly #removeExitHandler: () => void;
+  /** The secret of the last registration, with which the agent updates the catalog. */
+  #registeredToken = "";
   /** The current registration request. */
   #registering: Promise<void> | undefined;
   #deregistered: Promise<void> | undefined;
 
   private constructor(
-    runtime: Runtime,
+    { runtime, token }: Transport,
     agent: Agent,
     service: ServiceDefinition,
     options: RegistrationOptions,
   ) {
     this.#runtime = runtime;
+    this.#token = token;
     this.#agent = agent;
     this.#options = options;
     this.#ttl = options.ttl ?? DEFAULT_TTL;
@@ -79,12 +83,12 @@ export class Registration implements AsyncDisposable {
    * @throws {ApiError | NoAnswerError} if the registration fails
    */
   static async start(
-    runtime: Runtime,
+    transport: Transport,
     agent: Agent,
     service: ServiceDefinition,
     options: RegistrationOptions,
   ): Promise<Registration> {
-    const registration = new Registration(runtime, agent, service, options);
+    const registration = new Registration(transport, agent, service, options);
     try {
       await registration.#register();
     } catch (error) {
@@ -143,9 +147,11 @@ export class Registration implements AsyncDisposable {
       DeregisterCriticalServiceAfter: DEREGISTER_CRITICAL_AFTER,
     };
     const Checks = [...(this.#service.Checks ?? []), check];
+    const token = this.#token();
     this.#registering = this.#agent.register({ ...this.#service, Checks }, { signal });
     try {
       await this.#registering;
+      this.#registeredToken = token;
     } finally {
       this.#registering = undefined;
     }
@@ -168,8 +174,14 @@ export class Registration implements AsyncDisposable {
     }
   }
 
-  /** Registers the service again if the agent no longer has it, for example after a restart. */
+  /**
+   * Registers the service again if the agent no longer has it, for example after a restart. It also
+   * does so after a token rotation, because the agent would keep using the old token.
+   */
   async #update(): Promise<void> {
+    // This comes first, because Consul takes a minute to retry a status that the old token lost.
+    if (this.#token(0) !== this.#registeredToken) await this.#register();
+
     try {
       await this.report();
     } catch (error) {

@@ -4,6 +4,7 @@ import type { Endpoints } from "./endpoints.ts";
 import { ApiError, NoAnswerError } from "./errors.ts";
 import { bodyOf, urlOf, type AnyRequest, type CallRequest, type Endpoint } from "./request.ts";
 import { pause, type Runtime } from "./runtime.ts";
+import type { TokenSource } from "./token-source.ts";
 import { inSpan } from "./tracing.ts";
 
 /** The response to a call: its value, and the facts from its headers. */
@@ -42,7 +43,7 @@ export interface TransportOptions {
   readonly serviceFetch: Runtime["fetch"];
   /** For example `http://127.0.0.1:8500`. */
   readonly address: string;
-  readonly token: string;
+  readonly token: TokenSource;
   /** Of all requests to the agent. */
   readonly headers: Readonly<Record<string, string>>;
   readonly datacenter: string | undefined;
@@ -98,6 +99,7 @@ export class Transport {
   readonly serviceFetch: Runtime["fetch"];
   readonly timeoutMs: number;
   readonly attempts: number;
+  readonly token: TokenSource;
   readonly #options: TransportOptions;
 
   constructor(options: TransportOptions) {
@@ -105,6 +107,7 @@ export class Transport {
     this.serviceFetch = options.serviceFetch;
     this.timeoutMs = options.timeoutMs;
     this.attempts = options.attempts;
+    this.token = options.token;
     this.#options = options;
   }
 
@@ -170,24 +173,35 @@ export class Transport {
     signal: AbortSignal,
     headers: Readonly<Record<string, string>> = {},
   ): Promise<Response> {
-    const { address, token, datacenter, runtime } = this.#options;
+    const { address, datacenter, runtime } = this.#options;
     const blocking = request.index === undefined ? {} : { wait: waitOf(request) };
     const url = urlOf(address, endpoint, { dc: datacenter, ...request, ...blocking });
-    const usedToken = request.token ?? token;
     const body = bodyOf(request);
-    return runtime.fetch(url, {
-      method: endpoint.slice(0, endpoint.indexOf(" ")),
-      headers: {
-        ...this.#options.headers,
-        ...headers,
-        ...(usedToken && { "X-Consul-Token": usedToken }),
-      },
-      // The agent redirects keys such as `a//b`: following it would read or write another key.
-      redirect: "manual",
-      signal,
-      ...(body === undefined ? {} : { body }),
-      ...(body instanceof ReadableStream ? { duplex: "half" } : {}),
-    });
+    const sendWith = (token: string) =>
+      runtime.fetch(url, {
+        method: endpoint.slice(0, endpoint.indexOf(" ")),
+        headers: {
+          ...this.#options.headers,
+          ...headers,
+          ...(token && { "X-Consul-Token": token }),
+        },
+        // The agent redirects keys such as `a//b`: following it would read or write another key.
+        redirect: "manual",
+        signal,
+        ...(body === undefined ? {} : { body }),
+        ...(body instanceof ReadableStream ? { duplex: "half" } : {}),
+      });
+
+    const token = request.token ?? this.token();
+    const response = await sendWith(token);
+    if (response.status !== 403 || request.token !== undefined) return response;
+
+    // The token may have been rotated meanwhile. A denied request has no effect, so it can be
+    // repeated, unless its body was a stream.
+    const newest = this.token(0);
+    if (newest === token || body instanceof ReadableStream) return response;
+    await response.text();
+    return sendWith(newest);
   }
 
   /**

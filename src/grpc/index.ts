@@ -3,7 +3,7 @@
  * no service.
  */
 export { toFrames, type Frames } from "./frames.ts";
-export { GrpcChannel, NO_RESPONSE } from "./grpc-channel.ts";
+export { GrpcChannel, NO_RESPONSE, type ClientCall } from "./grpc-channel.ts";
 export { GrpcServer } from "./grpc-server.ts";
 export { decode, encode, type Encodable, type GrpcMethod } from "./method.ts";
 export { createPublicServer, type GrpcService } from "./public-server.ts";

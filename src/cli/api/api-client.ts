@@ -61,6 +61,11 @@ export class ApiClient implements Disposable {
     return this.#config.origin;
   }
 
+  /** The file from which the requests get their token, if there is one. */
+  get tokenFile(): ApiConfig["tokenFile"] {
+    return this.#config.tokenFile;
+  }
+
   /**
    * Returns the response, whatever its status. Follows redirects on the same host.
    *
@@ -171,7 +176,24 @@ export class ApiClient implements Disposable {
     return `${this.#config.pathPrefix}${escaped}${search}`;
   }
 
-  async #open(
+  /** Sends a request with the current token, and repeats it if a rotation has overtaken it. */
+  async #open(request: ApiRequest, target: string): Promise<HttpResponse> {
+    const { tokenFile } = this.#config;
+    if (tokenFile === undefined || request.token !== undefined) {
+      return this.#openOnce(request, target);
+    }
+
+    const token = await tokenFile.read();
+    const response = await this.#openOnce(token === "" ? request : { ...request, token }, target);
+    if (response.status !== 403 || isUpload(request)) return response;
+
+    const newest = await tokenFile.read(0);
+    if (newest === token) return response;
+    await readText(response);
+    return this.#openOnce({ ...request, token: newest }, target);
+  }
+
+  async #openOnce(
     { method, body = "", token, isVisit, signal }: ApiRequest,
     target: string,
   ): Promise<HttpResponse> {
@@ -295,15 +317,17 @@ function indexOf({ headers }: HttpResponse): bigint {
   return /^\d{1,20}$/.test(index) ? BigInt(index) : 0n;
 }
 
+const isUpload = ({ body }: ApiRequest): boolean =>
+  typeof body === "object" && !(body instanceof Uint8Array);
+
 const isRedirect = (status: number): boolean => [301, 302, 303, 307, 308].includes(status);
 
 /**
  * Refuses a redirect that would drop a write. Only 307 and 308 ask for the same method again, and a
  * body that is a stream cannot be sent twice.
  */
-function requireRepeatable({ method, body }: ApiRequest, status: number, target: string): void {
-  const isUpload = typeof body === "object" && !(body instanceof Uint8Array);
-  if (method === "GET" || (status >= 307 && !isUpload)) return;
+function requireRepeatable(request: ApiRequest, status: number, target: string): void {
+  if (request.method === "GET" || (status >= 307 && !isUpload(request))) return;
   const advice = "Set -http-addr or CONSUL_HTTP_ADDR to an address that is not redirected";
   const text = `the request had no effect, because it was redirected to ${target}. ${advice}`;
   throw unexpectedStatus(status, text);

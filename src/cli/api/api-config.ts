@@ -6,6 +6,7 @@ import { invalidConfig, RollcallError } from "../../errors/index.ts";
 import { parseBool, type Query } from "../../encoding/go/index.ts";
 import type { Disk, IpAddress, SocketPath, TlsContext, TlsOptions } from "../../platform/index.ts";
 import { readNamedFile, type CommandContext } from "../command.ts";
+import { TokenFile } from "./token-file.ts";
 
 export interface ApiConfig {
   /** The agent's URL as error messages show it, such as `http://127.0.0.1:8500`. */
@@ -20,6 +21,8 @@ export interface ApiConfig {
    */
   readonly certificates: TlsContext;
   readonly headers: Readonly<Record<string, string>>;
+  /** The source of the token in `headers`, if that is a file. */
+  readonly tokenFile?: TokenFile;
   /** Query parameters of every request, from `-datacenter`, `-namespace` and `-partition`. */
   readonly query: Query;
   /** Whether reads get the parameter `stale`, so that any server may answer them. */
@@ -45,7 +48,7 @@ export async function readApiConfig(
   const setting = (flag: string, variable: string): string =>
     flags.has(flag) ? flags.text(flag) : env(variable);
 
-  const headers = await readHeaders(context, setting);
+  const credentials = await readCredentials(context, setting);
   const tls = await readTls(context, setting);
   const address = flags.text("http-addr") || env("CONSUL_HTTP_ADDR") || DEFAULT_ADDRESS;
   const ssl = readSwitch(context, "CONSUL_HTTP_SSL", false);
@@ -57,7 +60,7 @@ export async function readApiConfig(
   return {
     ...parseApiAddress(address, { ssl, tls }),
     certificates: tls.context ?? {},
-    headers,
+    ...credentials,
     query: query.filter(([, value]) => value !== ""),
     stale: flags.bool("stale"),
   };
@@ -118,11 +121,7 @@ export async function readToken(
     flags.has(flag) ? flags.text(flag) : (host.env(variable) ?? ""),
 ): Promise<string> {
   let token = setting("token", "CONSUL_HTTP_TOKEN") || (host.env("CONSUL_HTTP_TOKEN") ?? "");
-  // Each of the flags `-token` and `-token-file` overrides both environment variables.
-  const tokenFile =
-    flags.text("token") === ""
-      ? setting("token-file", "CONSUL_HTTP_TOKEN_FILE")
-      : flags.text("token-file");
+  const tokenFile = tokenPathOf(flags, setting);
   if (tokenFile !== "") {
     const reading = readNamedFile(tokenFile, disk);
     const text = await prefixed(`Error loading token file ${tokenFile} : `, reading);
@@ -131,10 +130,16 @@ export async function readToken(
   return token;
 }
 
-async function readHeaders(
+/** Returns the token file, or "". Each of `-token` and `-token-file` overrides both variables. */
+const tokenPathOf = (flags: CommandContext["flags"], setting: Setting): string =>
+  flags.text("token") === ""
+    ? setting("token-file", "CONSUL_HTTP_TOKEN_FILE")
+    : flags.text("token-file");
+
+async function readCredentials(
   context: CommandContext,
   setting: Setting,
-): Promise<Record<string, string>> {
+): Promise<Pick<ApiConfig, "headers" | "tokenFile">> {
   const { host } = context.platform;
   const headers: Record<string, string> = {};
   const token = await readToken(context, setting);
@@ -149,7 +154,10 @@ async function readHeaders(
       throw invalidConfig(`net/http: invalid header field value for key ${name}`);
     }
   }
-  return headers;
+
+  const tokenFile = tokenPathOf(context.flags, setting);
+  if (tokenFile === "") return { headers };
+  return { headers, tokenFile: new TokenFile(context, tokenFile, token) };
 }
 
 async function readTls(context: CommandContext, setting: Setting): Promise<TlsOptions> {

@@ -15,7 +15,7 @@ import {
 } from "../../model/index.ts";
 import { hostPort, pause, type Platform } from "../../platform/index.ts";
 import { createApiClient, readSelfIfAllowed, type ApiClient } from "../api/api-client.ts";
-import { readApiConfig } from "../api/api-config.ts";
+import { readApiConfig, type ApiConfig } from "../api/api-config.ts";
 import { describeExitError, startProgram } from "../child-program.ts";
 import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
 import {
@@ -31,6 +31,7 @@ import { bootstrap, type BootstrapOptions, type MetricsTls } from "./envoy-boots
 import { GATEWAYS, parseGatewayAddress, registerGateway } from "./gateway-registration.ts";
 import { findGrpcAddress, resolveAddress } from "./grpc-address.ts";
 import { readProxySelection } from "./proxy-selection.ts";
+import { startXdsRelay, type XdsRelay } from "./xds-relay.ts";
 
 /**
  * How often the command checks whether Envoy has read its file, and the time after which the file
@@ -194,15 +195,38 @@ Usage: rollcall connect envoy [options] [-- envoy options]
     const { flags, stdout } = context;
     const isBootstrap = flags.bool("bootstrap");
     const options = await fetchBootstrapOptions(context);
+    await using relay = isBootstrap ? undefined : await followTokenFile(context, options);
     const json = await prefixErrors(
       "Error",
-      Promise.resolve().then(() => bootstrap(options)),
+      Promise.resolve().then(() => bootstrap({ ...options, ...relay?.bootstrap })),
     );
-    if (!isBootstrap) return runEnvoy(context, options, json);
+    if (!isBootstrap) return await runEnvoy(context, options, json);
     stdout(`${json}\n`);
     return 0;
   },
 };
+
+type EnvoyOptions = BootstrapOptions & { readonly tokenFile: ApiConfig["tokenFile"] };
+
+/** Starts a relay if the token comes from a file, so that the token can rotate while Envoy runs. */
+async function followTokenFile(
+  context: CommandContext,
+  { config, grpc, token, tokenFile }: EnvoyOptions,
+): Promise<XdsRelay | undefined> {
+  // A custom template can have the agent's address built in, where the relay's password would fail.
+  if (tokenFile === undefined || "envoy_bootstrap_json_tpl" in config) return undefined;
+
+  // The agent keeps using the token of a gateway's last registration.
+  const kind = context.flags.bool("register") ? GATEWAYS[readGatewayType(context)] : undefined;
+  let registeredToken = token;
+  const beforeCall = async (current: string): Promise<void> => {
+    if (kind === undefined || current === registeredToken) return;
+    using api = await createApiClient(context);
+    await registerGateway(context, api, kind);
+    registeredToken = current;
+  };
+  return await startXdsRelay({ platform: context.platform, agent: grpc, tokenFile, beforeCall });
+}
 
 type ServiceRecord = Static<typeof Service>;
 
@@ -320,7 +344,7 @@ async function findId(
 }
 
 /** Asks the agent for the proxy's settings, and closes the connection before Envoy starts. */
-async function fetchBootstrapOptions(context: CommandContext): Promise<BootstrapOptions> {
+async function fetchBootstrapOptions(context: CommandContext): Promise<EnvoyOptions> {
   using api = await createApiClient(context);
   return await bootstrapOptions(context, api, await findService(context, api));
 }
@@ -329,9 +353,9 @@ async function bootstrapOptions(
   context: CommandContext,
   api: ApiClient,
   { ID, Service: name, Datacenter, Proxy }: ServiceRecord,
-): Promise<BootstrapOptions> {
+): Promise<EnvoyOptions> {
   const { flags, platform } = context;
-  const { headers } = await readApiConfig(context);
+  const { headers, tokenFile } = await readApiConfig(context);
   const ready = await readyAddress(context);
   return {
     proxyId: ID,
@@ -340,6 +364,7 @@ async function bootstrapOptions(
     // Consul 1.8 agents omit `Datacenter`, so it then needs a request of its own.
     datacenter: Datacenter || (await readDatacenter(api)),
     token: headers["X-Consul-Token"] ?? "",
+    tokenFile,
     grpc: await findGrpcAddress(context, api),
     admin: await resolveAddress(context, flags.text("admin-bind") || "localhost:19000"),
     adminAccessLog: flags.text("admin-access-log-path") || "/dev/null",

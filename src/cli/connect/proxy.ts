@@ -366,6 +366,7 @@ async function register(
       DeregisterCriticalServiceAfter: TTL.deregister,
     },
   });
+  let registeredToken = await client.tokenFile?.read();
   await client.fetch("PUT", "/v1/agent/service/register", { body });
 
   const stopped = new AbortController();
@@ -375,6 +376,12 @@ async function register(
       if (stopped.signal.aborted) return;
       try {
         await client.fetch("PUT", `/v1/agent/check/pass/${id}-ttl`);
+
+        // The agent updates the catalog with the token of the last registration.
+        const token = await client.tokenFile?.read();
+        if (token === registeredToken) continue;
+        await client.fetch("PUT", "/v1/agent/service/register", { body, signal: stopped.signal });
+        registeredToken = token;
       } catch (error) {
         logger.warn("Cannot refresh the check of the proxy; the agent can deregister it", {
           error: messageOf(error),

@@ -1,0 +1,62 @@
+/** Follows the file of `-token-file`, so that a running command survives a token rotation. */
+import { basename, dirname } from "node:path";
+import { messageOf } from "../../errors/index.ts";
+import { SerialQueue } from "../../platform/index.ts";
+import { readNamedFile, type CliHost } from "../command.ts";
+
+const MAX_AGE_MS = 1000;
+
+export class TokenFile {
+  readonly #host: CliHost;
+  readonly #path: string;
+  readonly #reads = new SerialQueue();
+  #secret: string;
+  #readAtMs: number;
+  #isPipe: boolean | undefined;
+  #hasWarned = false;
+
+  /** @param secret the token that the command has just read */
+  constructor(host: CliHost, path: string, secret: string) {
+    this.#host = host;
+    this.#path = path;
+    this.#secret = secret;
+    this.#readAtMs = host.platform.clock.now();
+  }
+
+  /**
+   * Returns the current secret. While the file is empty or unreadable, as it can be during a copy,
+   * the last secret stays in use.
+   *
+   * @param maxAgeMs how long ago the file may have been read
+   */
+  read(maxAgeMs = MAX_AGE_MS): Promise<string> {
+    return this.#reads.run(async () => {
+      const nowMs = this.#host.platform.clock.now();
+      if (nowMs - this.#readAtMs < maxAgeMs) return this.#secret;
+      this.#readAtMs = nowMs;
+
+      // A second read of a pipe would block, or take the input of a child process.
+      this.#isPipe ??= await this.#detectPipe();
+      if (!this.#isPipe) await this.#reload();
+      return this.#secret;
+    });
+  }
+
+  async #detectPipe(): Promise<boolean> {
+    const entries = await this.#host.platform.disk.list(dirname(this.#path)).catch(() => []);
+    return entries?.find(({ name }) => name === basename(this.#path))?.kind === "other";
+  }
+
+  async #reload(): Promise<void> {
+    const { platform, stderr } = this.#host;
+    try {
+      const text = new TextDecoder().decode(await readNamedFile(this.#path, platform.disk)).trim();
+      if (/[^ -~]/.test(text)) throw new Error(`${this.#path} must contain only the secret`);
+      this.#secret = text || this.#secret;
+      this.#hasWarned = false;
+    } catch (error) {
+      if (!this.#hasWarned) stderr(`Keeping the previous token: ${messageOf(error)}\n`);
+      this.#hasWarned = true;
+    }
+  }
+}

@@ -79,6 +79,7 @@ const host: CliHost = {
     for await (const line of createInterface({ input: process.stdin })) return line;
     return "";
   },
+  isInteractive,
   onKey,
   onSignal: (name, fire) => {
     process.on(name, fire);
@@ -129,9 +130,13 @@ function failOutput(error: NodeJS.ErrnoException): never {
   throw error;
 }
 
-function onKey(press: (key: string) => void): Disposable | undefined {
+function isInteractive(): boolean {
   const { isatty } = process.getBuiltinModule("node:tty");
-  if (!isatty(0) || !isatty(1) || process.env["TERM"] === "dumb") return undefined;
+  return isatty(0) && isatty(1);
+}
+
+function onKey(press: (key: string) => void): Disposable | undefined {
+  if (!isInteractive() || process.env["TERM"] === "dumb") return undefined;
 
   const { stdin } = process;
   const listener = (_: unknown, { sequence }: { sequence: string }): void => press(sequence);

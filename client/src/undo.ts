@@ -36,6 +36,8 @@ export interface UndoStep {
    * The key, `KIND/NAME` of a config entry or an ACL object, or the destination of the intentions.
    */
   readonly name: string;
+  /** The ID of an ACL object, or "" for other records. */
+  readonly id: string;
   /**
    * The content that the record has now, or undefined if it does not exist. Records other than keys
    * are given as text for display.
@@ -71,8 +73,6 @@ export interface UndoPlan {
   readonly ignoreGaps: boolean;
 }
 interface Write extends UndoStep {
-  /** Of an ACL object; otherwise "". */
-  readonly id: string;
   /** Of a role: the names of its policies that do not exist. */
   readonly deletedPolicies?: readonly string[];
   /** Of the current record; 0 if there is none. */

@@ -30,6 +30,8 @@ export interface CliHost {
   readonly stderr: (text: string) => void;
   /** Returns the size of the terminal that shows an output, or undefined for a pipe or a file. */
   readonly terminalSize?: (output: OutputName) => TerminalSize | undefined;
+  /** Returns whether both standard input and standard output are a terminal. */
+  readonly isInteractive?: () => boolean;
   readonly readStdin: () => Promise<Uint8Array>;
   /**
    * Returns the next line of standard input without its line break, or "" at the end of the input.
@@ -75,7 +77,7 @@ interface ClientHistory {
   undo(plan: UndoPlan): Promise<void>;
 }
 interface UndoPlan extends Record<"warnings" | "skipped", readonly string[]> {
-  readonly steps: readonly (Record<"kind" | "name", string> &
+  readonly steps: readonly (Record<"kind" | "name" | "id", string> &
     Record<"current" | "restored", Uint8Array | undefined> &
     Record<"currentFlags" | "restoredFlags", bigint>)[];
 }

@@ -31,7 +31,9 @@ describe.each(transcripts)("$name", ({ runs }) => {
   test.each(runs)("$command", async (run) => {
     const { args, env, files, stdin, exchanges, outcome } = run;
     const input = { args, env, files, stdin, responses: exchanges };
-    const actual = await runScripted(input);
+    // Under its own name, the binary looks up the users of an ACL record before it deletes it.
+    const isCalledAsConsul = args[0] === "acl" && args[2] === "delete" && exchanges.length > 0;
+    const actual = await runScripted({ ...input, isCalledAsConsul });
     // Under its own name, the program gives advice for typos and for failed connections.
     const hasAdvice = /-help" for a list of|^No agent listens/m.test(actual.stderr);
     const { stderr } = hasAdvice ? await runScripted({ ...input, isCalledAsConsul: true }) : actual;

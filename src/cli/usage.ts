@@ -34,7 +34,8 @@ function ago(time: Time, { Now }: UsageReport): string {
   return size === undefined ? "just now" : `${Math.floor(minutes / size)} ${unit}s ago`;
 }
 
-function lastUseOf({ LastUse, LastNode }: UsageVerdict, report: UsageReport): string {
+/** Returns a text such as `5 minutes ago from app-1`. */
+export function lastUseOf({ LastUse, LastNode }: UsageVerdict, report: UsageReport): string {
   return LastUse === null ? "none recorded" : `${ago(LastUse, report)} from ${LastNode}`;
 }
 
@@ -49,7 +50,11 @@ export async function fetchLastUses(api: ApiClient): Promise<ReadonlyMap<string,
   return new Map(report.Verdicts?.map((one) => [one.Name, describe(one)]));
 }
 
-const tableOf = (titles: readonly string[], rows: readonly (readonly string[])[]): string[] =>
+/** Returns a table and an empty line, or nothing without rows. */
+export const tableOf = (
+  titles: readonly string[],
+  rows: readonly (readonly string[])[],
+): string[] =>
   rows.length === 0
     ? []
     : [formatTable([titles, ...rows.map((row) => row.map(printable))]).replaceAll(/ +$/gm, ""), ""];
@@ -65,10 +70,9 @@ const timesOf = (use: Pick<Use, "IsWatching" | "LastUse" | "DaysUsed">, report: 
   `${use.DaysUsed} of ${report.PeriodDays}`,
 ];
 
-function formatUses(report: UsageReport, since: string): string[] {
-  const [verdict] = report.Verdicts ?? [];
-  if (verdict === undefined) return footerOf(report);
-  const { Kind, Name, Description, Verdict, Reason } = verdict;
+/** Formats the uses in a report on one record. */
+export function formatUseTable(report: UsageReport): string[] {
+  const Kind = report.Verdicts?.[0]?.Kind;
   const subject = (use: Use): string =>
     `${use.Kind} ${use.Name}${use.IsPrefix ? "*" : ""}`.trim() || "(other calls)";
   const token = ({ AccessorID, TokenDescription }: Use): string =>
@@ -83,17 +87,20 @@ function formatUses(report: UsageReport, since: string): string[] {
     ...columns.map(([, cell]) => cell(use)),
     ...timesOf(use, report),
   ]);
+  return tableOf([...columns.map(([title]) => title), "Last use", "Days used"], rows);
+}
+
+function formatUses(report: UsageReport, since: string): string[] {
+  const [verdict] = report.Verdicts ?? [];
+  if (verdict === undefined) return footerOf(report);
+  const { Kind, Name, Description, Verdict, Reason } = verdict;
   const name = `${Kind === "key" ? "key prefix" : Kind} ${JSON.stringify(Description || Name)}`;
   const sentence = {
     used: `Used: the ${name} was used in the last ${since}.`,
     unused: `Unused: no call has used the ${name} in the last ${since}. Last use: ${lastUseOf(verdict, report)}.`,
     unknown: `Unknown: the ${name} has no recorded use in the last ${since}, but one may be missing. ${Reason}`,
   }[Verdict];
-  return [
-    ...tableOf([...columns.map(([title]) => title), "Last use", "Days used"], rows),
-    printable(sentence),
-    ...footerOf(report),
-  ];
+  return [...formatUseTable(report), printable(sentence), ...footerOf(report)];
 }
 
 function formatUnused(report: UsageReport, since: string): string[] {

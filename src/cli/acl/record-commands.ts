@@ -5,7 +5,9 @@ import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
 import { formatCommandUsage } from "../help/command-usage.ts";
 import { prefixErrors, type Command, type CommandContext } from "../command.ts";
+import { confirmTargetFlag } from "../confirm-target.ts";
 import type { CommandFlag } from "../flags.ts";
+import { confirmDeletion } from "./recent-users.ts";
 import {
   capitalize,
   fetchList,
@@ -90,11 +92,13 @@ export function createDeleteCommand<T extends TSchema, S extends TSchema>(
   return {
     name,
     usage,
-    flags: [...requestFlags, ...flags],
+    flags: [...requestFlags, ...flags, confirmTargetFlag],
     async run(context) {
       requireSelector(kind, "delete", context);
       using api = await createApiClient(context);
       const id = await selectedId(api, kind, context.flags);
+      await confirmDeletion(context, api, { kind: kind.name, id });
+
       const deleting = api.fetch("DELETE", `${kind.path}/${id}`);
       await prefixErrors(`Error deleting ${kind.name} "${id}"`, deleting);
       context.stdout(`${capitalize(kind.name)} "${id}" deleted successfully\n`);

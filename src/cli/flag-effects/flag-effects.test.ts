@@ -47,7 +47,7 @@ const HARMLESS: readonly (readonly [pattern: RegExp, reason: string])[] = [
   [/^connect envoy -ignore-envoy-compatibility$/, "the version is never checked"],
   [/^connect envoy -enable-config-gen-logging$/, "it adds only debug output"],
   [
-    /^(acl ((auth-method|binding-rule|policy|role|token) create|token (clone|delete)|(auth-method|binding-rule) delete|bootstrap|set-agent-token)|config (write|delete)|connect ca set-config|intention (create|delete)|kv (put|delete|import)|log(in|out)|operator raft (remove-peer|transfer-leader)|services .*|snapshot restore) -stale$/,
+    /^(acl ((auth-method|binding-rule|policy|role|token) create|token clone|bootstrap|set-agent-token)|config (write|delete)|connect ca set-config|intention (create|delete)|kv (put|delete|import)|log(in|out)|operator raft (remove-peer|transfer-leader)|services .*|snapshot restore) -stale$/,
     "the command only writes",
   ],
 ];

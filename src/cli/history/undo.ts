@@ -1,5 +1,6 @@
 /** `rollcall undo`: reverts one request. The rules are in client/src/undo.ts. */
 import { messageOf, RollcallError } from "../../errors/index.ts";
+import { describeUsers } from "../acl/recent-users.ts";
 import { createApiClient, type ApiClient, type ApiRequest } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import {
@@ -87,9 +88,14 @@ export async function runUndo(
       );
     });
 
-  for (const { kind, name, current, restored, currentFlags, restoredFlags } of plan.steps) {
+  for (const { kind, name, id, current, restored, currentFlags, restoredFlags } of plan.steps) {
     stdout(`${restored === undefined ? "Delete" : "Restore"} ${kind} ${printable(name)}\n`);
     stdout(formatDifference(linesOf(current, currentFlags), linesOf(restored, restoredFlags)));
+    if (kind !== "acl" || restored !== undefined) continue;
+
+    const record = { kind: name.replace(/\/.*/s, "").replace("-", " "), id };
+    const { warning, isUsed } = await describeUsers(context, api, record);
+    if (isUsed) context.stderr(warning);
   }
   for (const name of plan.skipped) stdout(`Skip ${printable(name)}: it is locked or has changed\n`);
   if (plan.steps.length === 0) {

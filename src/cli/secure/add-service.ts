@@ -5,7 +5,6 @@
  */
 import { validateUuid } from "../../model/index.ts";
 import type { Policy } from "../acl/policy-kind.ts";
-import type { Token } from "../acl/token-kind.ts";
 import { Failure, prefixErrors, type Command, type CommandContext } from "../command.ts";
 import { flag, parseCommandFlags, type CommandFlags } from "../flags.ts";
 import { AclConnection, connectionFlags } from "./acl-connection.ts";
@@ -17,6 +16,8 @@ import { descriptionOf, writeServicePolicy, type ServiceAccess } from "./service
 const SERVICE_NAME = /^[a-z\d][\w-]{0,119}$/i;
 /** Text that stands for itself in an HCL string. It has no `*`, which rules take literally. */
 const LITERAL = /^[^"\\$*\p{C}]*$/u;
+
+type ListedToken = Awaited<ReturnType<AclConnection["listTokens"]>>[number];
 
 export const secureAddService: Command = {
   name: "secure add-service",
@@ -55,13 +56,14 @@ Usage: rollcall secure add-service NAME [options]
 
     const root = await findClusterDirectory(context);
     using acl = await AclConnection.open(context, { root, primary: "" });
-    const tokens = (await acl.retry("listing the tokens", () => acl.listTokens()))
+    const all = await acl.retry("listing the tokens", () => acl.listTokens());
+    const tokens = all
       .filter(({ Description }) => Description === descriptionOf(service))
       .toSorted((a, b) => a.CreateIndex - b.CreateIndex);
     if (tokens.some(({ SecretID }) => validateUuid(SecretID) !== undefined)) {
       throw new Failure("The command needs a token with acl:write.");
     }
-    const inFile = await findTokenInFile(context, acl, { service, path });
+    const inFile = await findTokenInFile(context, all, { service, path });
 
     const policy = await acl.retry("writing the policy", async () =>
       writeServicePolicy(acl, service, await withQueryTargets(acl, wanted)),
@@ -139,15 +141,17 @@ async function withQueryTargets(
  */
 async function findTokenInFile(
   { flags, platform }: CommandContext,
-  acl: AclConnection,
+  tokens: readonly ListedToken[],
   { service, path }: Readonly<Record<"service" | "path", string>>,
-): Promise<Token | undefined> {
+): Promise<ListedToken | undefined> {
   const secret = (await readOptionalFile(platform.disk, path)).trim();
   if (secret === "") return undefined;
 
   const foreign = `${path} has something other than this command's token for ${service}. Choose another file with -output.`;
   if (validateUuid(secret) !== undefined) throw new Failure(foreign);
-  const token = await acl.retry("reading the token", () => acl.findToken(secret));
+
+  // A request with the secret would count as a use of the token that is about to be deleted.
+  const token = tokens.find(({ SecretID }) => SecretID === secret);
   if (token !== undefined && token.Description !== descriptionOf(service)) {
     throw new Failure(foreign);
   }
@@ -158,17 +162,12 @@ async function findTokenInFile(
   );
 }
 
-type Links = Pick<
-  Token,
-  "Policies" | "Roles" | "ServiceIdentities" | "NodeIdentities" | "TemplatedPolicies"
->;
-
 /** Returns the secret of a new token, which keeps the permissions that were added to `previous`. */
 async function createToken(
   { platform }: CommandContext,
   acl: AclConnection,
   { ID, Name, Description }: Policy,
-  previous: Links | undefined,
+  previous: ListedToken | undefined,
 ): Promise<string> {
   const token = {
     SecretID: createSecret(platform),
@@ -187,7 +186,7 @@ async function createToken(
 
 const indent = (lines: readonly string[]): string => lines.map((line) => `    ${line}\n`).join("");
 
-function describeNextSteps(replaced: readonly Pick<Token, "AccessorID">[]): string {
+function describeNextSteps(replaced: readonly ListedToken[]): string {
   const copy = "Copy the file to the service's machines, where the service's user must own it.";
   if (replaced.length === 0) return `${copy}\nThen set CONSUL_HTTP_TOKEN_FILE to its path.\n`;
 

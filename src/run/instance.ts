@@ -160,7 +160,8 @@ export class Instance {
   #onChange(): void {
     const { service, log } = this.#options;
     if (this.#mayHaveCallers) {
-      log(`${service.ID} is ${this.isHealthy ? "healthy" : `failing: ${this.#app?.failure}`}`);
+      const state = this.isHealthy ? "healthy" : `failing: ${this.#app?.failure}`;
+      log(`${service.ID} on ${this.#registration.node} is ${state}`);
     }
     this.#report();
   }

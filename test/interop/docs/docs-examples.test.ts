@@ -21,6 +21,7 @@ const pages = ["README.md", "client/README.md", "examples/README.md", ...docs].f
 /** The tags of the pages that need further programs. */
 const PROGRAMS_OF: Readonly<Record<string, readonly string[]>> = {
   "examples/README.md": ["haproxy", "prometheus"],
+  "docs/services/deploy.md": ["python3"],
   "docs/services/nginx.md": ["nginx", "consul-template", "python3"],
   "docs/services/canary.md": ["python3"],
   "docs/mesh/envoy.md": ["envoy"],

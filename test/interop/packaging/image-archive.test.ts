@@ -27,8 +27,39 @@ const IN_ROOT = [
   exec setpriv --groups 0,999 chroot . /usr/bin/env -i "$@"`,
 ];
 
+/** Starts a second container in the agent's network, and stops it as a container engine does. */
+async function expectRunAsEntryPoint(agent: Program, entryPoint: readonly string[], root: string) {
+  const inNetwork = ["nsenter", `--target=${agent.child.pid}`, "--net"];
+  const app =
+    "rollcall run -name=web -port=8080 -check=/passwd -drain=1s -- httpd -f -p 8080 -h /etc";
+  await using container = new Program([
+    ...inNetwork,
+    ..."unshare --mount --pid --fork --kill-child sh -ec".split(" "),
+    'cd "$0"; mount --bind /dev/null dev/null; mount -t proc proc proc; exec chroot . /usr/bin/env -i "$@"',
+    root,
+    ...entryPoint,
+    ...app.split(" "),
+  ]);
+  const readChecks = async () =>
+    (await run([...inNetwork, "curl", "-s", "127.0.0.1:8500/v1/agent/checks"])).stdout.trim();
+  await eventually("the app passes", readChecks, (checks) => checks.includes('"passing"'));
+
+  const init = await run(["pgrep", "--parent", String(container.child.pid)]);
+  expect(init.code).toBe(0);
+  process.kill(Number(init.stdout), "SIGTERM");
+  await eventually(
+    "the container has stopped",
+    async () => container.isRunning,
+    (runs) => !runs,
+  );
+  expect(container.output).toMatch(
+    /^rollcall: web-8080 on .* is healthy\nrollcall: Draining for 1s\n$/,
+  );
+  expect([container.child.exitCode, await readChecks()]).toEqual([0, "{}"]);
+}
+
 test(
-  "the image has its full name, its labels and the manual, and starts an agent as consul with the added groups",
+  "the image has its full name, its labels and the manual, and starts an agent as consul with the added groups, and an app under rollcall run",
   { tags: ["ci", "root-namespaces", "apt-get", "dpkg-deb"] },
   async () => {
     const [layout, root] = [createDirectory(), createDirectory()];
@@ -62,5 +93,7 @@ test(
       ({ code }) => code === 0,
     );
     expect(stdout).toMatch(/^Uid:(\s100){4}\nGid:(\s1000){4}\nGroups:\s999 1000 ?\n$/);
+
+    await expectRunAsEntryPoint(agent, [...config.Env, ...config.Entrypoint], root);
   },
 );

@@ -99,6 +99,39 @@ describe("the executable for Windows", () => {
     expect((await http(address, "/v1/kv/color?raw")).body).toBe("blue");
   });
 
+  test("runs an app as a service, and rolls out its settings", async () => {
+    await using _agent = new Program(commandOf("agent.log", serverFlags(PORTS.first)));
+    await waitForLeader();
+    const configure = (body: string) =>
+      http(address, "/v1/kv/app/app.hcl", { method: "PUT", body });
+    const waitForLog = (pattern: RegExp) =>
+      eventually(
+        String(pattern),
+        async () => outputOf("run.log"),
+        (log) => pattern.test(log),
+      );
+    const origin = `http://${address}:${PORTS.second}`;
+
+    // The app is a second agent, because Wine has no other HTTP server.
+    const app = `rollcall.exe ${serverFlags(PORTS.second)} -data-dir=app-data -config-dir=app -log-level=err`;
+    const flags = `-http-addr=${address}:${PORTS.first} -name=app -address=${address} -port=${PORTS.second}`;
+    const settings = "-check=/v1/status/leader -config=app/ -config-dir=app -drain=0s -settle=1s";
+    await configure('node_meta { color = "blue" }');
+    await using wrapper = new Program(commandOf("run.log", `run ${flags} ${settings} -- ${app}`));
+    await waitForLog(/Running with settings/);
+
+    await configure('node_meta { color = "green" }');
+    await waitForLog(/Applied settings/);
+    await configure("not valid");
+    await waitForLog(/rejected by app-9500 on windows: exit status 1/);
+    const self = await (await fetch(`${origin}/v1/agent/self`)).json();
+    expect(self).toMatchObject({ Meta: { color: "green" } });
+
+    expect(await wrapper.kill("SIGINT"), outputOf("run.log")).toBe(0);
+    expect((await http(address, "/v1/agent/services")).json()).toEqual({});
+    await expect(fetch(origin)).rejects.toThrow("fetch failed");
+  });
+
   test("plays the tour of the demo, and deletes its files", async () => {
     const { code } = await run(commandOf("tour.log", "demo -tour -http-port=0"));
     expect(outputOf("tour.log")).toContain("The tour has passed.");

@@ -29,7 +29,7 @@ describe("a running instance", () => {
       { Service: { ID: "first", Port: 8001, Tags: ["blue"], Weights: { Passing: 5 } } },
     ]);
     expect(await statuses(cluster)).toEqual(["passing"]);
-    expect(wrapper.log).toBe("rollcall: first is healthy\n");
+    expect(wrapper.log).toBe("rollcall: first on c1 is healthy\n");
 
     wrapper.interpret = () => "sick";
     await cluster.clock.run(1200);

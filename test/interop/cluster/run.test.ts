@@ -104,7 +104,8 @@ for (const implementation of ["rollcall", "consul-1.16"] as const) {
     options,
     async () => {
       const [directory, settings] = [createDirectory(), createDirectory()];
-      const inDirectory = ["env", `--chdir=${directory}`];
+      // Vitest sets MODE, and an inherited variable would win over the setting.
+      const inDirectory = ["env", "--unset=MODE", `--chdir=${directory}`];
       await run([...inDirectory, ROLLCALL, "tls", "ca", "create"]);
       await run([...inDirectory, ROLLCALL, "tls", "cert", "create", "-server"]);
       await using cluster = new Cluster({

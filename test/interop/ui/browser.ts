@@ -29,7 +29,7 @@ export const SIZES = {
 } as const;
 
 /** The selector for the rows of a list, without its column headings. */
-export const ENTRY_ROWS = ".row:not(.headings)";
+export const ENTRY_ROWS = ".row:not(.headings), .key-row:not(.key-headings)";
 
 export const openBrowser = (): Promise<Browser> =>
   chromium.launch({ executablePath: CHROMIUM, args: FLAGS.split(" ") });

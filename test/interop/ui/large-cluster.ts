@@ -67,6 +67,13 @@ export class LargeCluster implements AsyncDisposable {
     await this.writeKeys(Array.from({ length: 30 }, (_, at) => FOLDER + keyName(at)));
   }
 
+  /** Creates a policy and a token with one name, and returns the token's secret. */
+  async createToken(Name: string, Rules: string): Promise<string> {
+    await this.send("PUT acl/policy", { Name, Rules });
+    const token = { Description: Name, Policies: [{ Name }] };
+    return (await this.send<{ SecretID: string }>("PUT acl/token", token)).SecretID;
+  }
+
   writeKeys(keys: readonly string[]): Promise<unknown> {
     return this.send(
       "PUT txn",
@@ -111,7 +118,7 @@ export class LargeCluster implements AsyncDisposable {
 
 /** Returns the names on the page of which a part is not visible. */
 const cutNames = (page: Page): Promise<readonly string[]> =>
-  page.evaluate(`[...document.querySelectorAll(".name, .node, .address")].flatMap((cell) => {
+  page.evaluate(`[...document.querySelectorAll(".name, .node, .address, .key-name > a")].flatMap((cell) => {
     const link = cell.querySelector("a");
     const isCut = link === null
       ? cell.scrollWidth > cell.clientWidth

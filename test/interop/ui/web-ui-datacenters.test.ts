@@ -218,7 +218,8 @@ describe("three datacenters", () => {
     await using opened = await visit("../virginia/kv/old/");
     const { page } = opened;
 
-    await page.getByRole("button", { name: "Delete folder..." }).click();
+    await page.getByRole("button", { name: "Folder actions" }).click();
+    await page.getByRole("button", { name: "Delete folder…" }).click();
 
     const target = `-http-addr=${ORIGIN} -datacenter=virginia`;
     expect(await page.locator("dialog .command code").textContent()).toBe(

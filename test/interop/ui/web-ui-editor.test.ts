@@ -106,7 +106,7 @@ test("checks a new key by its name, and asks before it creates a broken one", as
   await editor.fill("[\n  1,\n  2,\n]");
   await page.getByText("Invalid JSON in line 4: expected a value").waitFor();
   await editor.fill('{\n  "a": 1\n  "b": 2\n}');
-  await page.getByLabel("Name, with its folders").fill("new/app.yml");
+  await page.getByLabel("Name", { exact: true }).fill("new/app.yml");
   await page.getByText(/^Invalid YAML in line /).waitFor();
   await screenshot(page, "editor of a new key");
 

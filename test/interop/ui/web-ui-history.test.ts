@@ -245,7 +245,7 @@ describe("history in the web UI", () => {
     await using opened = await visit("root", "changes");
     const { page, faults } = opened;
     await page
-      .getByRole("row", { name: /shop\/db\/pool.*by shop-deploy/ })
+      .getByRole("row", { name: /shop\/db\/pool.* shop-deploy/ })
       .first()
       .waitFor();
     await page.getByRole("row", { name: /shop-support ACL policy created/ }).waitFor();
@@ -353,7 +353,7 @@ describe("history in the web UI", () => {
     const json = { Server: "", Since: "1970-01-01T00:00:00Z", Gaps: [], Changes: [], Next: "" };
     await page.route(/v1\/history/, (route) => route.fulfill({ json }));
     await page.reload();
-    await page.getByText(/^Observed since .* servers of Consul have no history/).waitFor();
+    await page.getByText(/^Observed since .* Consul servers keep no history/).waitFor();
     expect(faults).toEqual([]);
   });
 });

@@ -61,7 +61,7 @@ describe("web UI with real names and numbers", () => {
     ["lookup", `services/${BIG}/lookup`, "Returned"],
     ["nodes", "nodes", "Nodes"],
     ["node", `nodes/${nodeName(5)}`, "Sessions"],
-    ["key", `kv/${FOLDER}${keyName(1)}/edit`, "Keys"],
+    ["keys", `kv/${FOLDER}`, "Keys"],
     ["changes", "changes?filter=ingest-canary", "Changes"],
     ["tokens", "acls/tokens", "Tokens"],
     ["policies", "acls/policies", "Policies"],
@@ -90,7 +90,6 @@ describe("web UI with real names and numbers", () => {
     ["instances of a lookup", `services/${BIG}/lookup`, "Returned", "green", 3],
     ["instances of a node", `nodes/${nodeName(5)}`, "Instances", BIG, 1],
     ["sessions of a node", `nodes/${nodeName(5)}`, "Sessions", BIG, 1],
-    ["keys beside an open key", `kv/${FOLDER}${keyName(1)}/edit`, "Keys", "shard-2", 11],
     ["services of a peering", `peers/${PEER}`, "Exported services", "canary", 1],
     ["tokens by their remarks", "acls/tokens", "Tokens", "your token", 1],
   ])("filters the %s", async (_, path, table, text, count) => {
@@ -100,6 +99,22 @@ describe("web UI with real names and numbers", () => {
     expect(await page.getByRole("searchbox").count()).toBe(1);
     await page.getByRole("searchbox").fill(text);
     await expect.poll(() => rowsOf(page, table).count()).toBe(count);
+  });
+
+  test("filters a folder, and finds keys beside an open key", async () => {
+    await using opened = await cluster.visit(`kv/${FOLDER}`);
+    const { page } = opened;
+    await page.getByLabel("Filter this folder").fill("shard-2");
+    await page.getByRole("link", { name: keyName(0) }).waitFor({ state: "detached" });
+    expect(await rowsOf(page, "Keys").count()).toBe(11);
+
+    await page.goto(cluster.urlOf(`kv/${FOLDER}${keyName(1)}/edit`));
+    await page.getByRole("link", { name: keyName(0) }).waitFor();
+    await page.getByLabel("Find a key").fill("shard-2");
+    const matches = page.locator(".key-matches a");
+    await matches.first().waitFor();
+    expect(await matches.count()).toBe(11);
+    expect(await faultsOfLooks(opened, "large-key")).toEqual([]);
   });
 
   test("filters instances and checks by status", async () => {

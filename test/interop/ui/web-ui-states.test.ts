@@ -164,9 +164,9 @@ describe("web UI", () => {
     };
     await logIn(ada.SecretID);
     await page.goto(`http://${at}:8500/ui/dc1/kv/app/color/edit`);
-    await page.getByRole("link", { name: "Read only: why?" }).click();
-    await heading(page, "No, you may not write the key app/color");
-    await page.getByText("Policy team-pay decides").waitFor();
+    await page.getByRole("link", { name: "Check write access" }).click();
+    await heading(page, "No, you may not write the app/color key");
+    await page.getByText("The team-pay policy decides").waitFor();
     await page.getByRole("heading", { name: "Your token" }).waitFor();
 
     await send(at, "kv/other", "PUT", "x");
@@ -176,20 +176,21 @@ describe("web UI", () => {
 
     await logIn("root");
     await page.reload();
-    await heading(page, "Yes, you may write the key app/color");
-    await page.getByText("1 token may: Initial Management Token").waitFor();
+    await heading(page, "Yes, you may write the app/color key");
+    await page.getByText("1 token in dc1").waitFor();
+    await page.getByRole("listitem").getByText("Initial Management Token").waitFor();
     await screenshot(page, "access check");
     faults.push(...(await accessibilityFaults(page)));
     await page.getByRole("link", { name: /^Policies/ }).click();
     await page.getByRole("link", { name: "team-pay" }).click();
-    await page.getByText("Used by ada.").waitFor();
+    await page.getByRole("region", { name: "Used by" }).getByText("ada").waitFor();
     await page.getByLabel("Rules").fill(Rules.replace("read", "reed"));
     await page.getByRole("button", { name: "Review" }).click();
     await page.getByText('Line 1: "reed" is not a valid value of policy.').waitFor();
     await page.getByLabel("Rules").fill(Rules.replace("read", "write"));
     await page.getByRole("button", { name: "Review" }).click();
     await page.getByText('+   key_prefix "app/" { policy = "write" }').waitFor();
-    await page.getByText("This affects ada.").waitFor();
+    await page.getByRole("region", { name: "Affected tokens" }).getByText("ada").waitFor();
     await screenshot(page, "access review");
     await page.getByRole("button", { name: "Save" }).click();
     await page.getByText("Saved policy team-pay", { exact: true }).waitFor();
@@ -311,7 +312,7 @@ describe("web UI", () => {
       await using opened = await openPage(browser, `http://${at}:8500`);
       const { page, faults } = opened;
       await page.goto(`http://${at}:8500/ui/dc1/changes`);
-      await page.getByText(/^Observed since .* servers of Consul have no history/).waitFor();
+      await page.getByText(/^Observed since .* Consul servers keep no history/).waitFor();
       await page.getByRole("link", { name: /^Services/ }).click();
       await heading(page, "All 2 services are healthy");
       await send(at, "agent/check/fail/web", "PUT");

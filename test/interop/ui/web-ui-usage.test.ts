@@ -112,7 +112,9 @@ describe("usage in the web UI", () => {
       ["platform/", "retired-importer/"],
     ]) {
       await page.goto(cluster.urlOf(`kv/${folder}?unused=30d`));
-      await expect.poll(() => rowsOf(page, "Keys").allInnerTexts()).toEqual(["Name", entry]);
+      await expect
+        .poll(() => rowsOf(page, "Keys").getByRole("link").allInnerTexts())
+        .toEqual([entry]);
     }
     expect(faults).toEqual([]);
   });
@@ -162,7 +164,8 @@ describe("usage in the web UI", () => {
   test("names the users of a folder and of a token on their pages", async () => {
     await using opened = await cluster.visit(`kv/${FOLDER}`);
     const { page } = opened;
-    await page.getByRole("link", { name: "Used by" }).click();
+    await page.getByRole("button", { name: "Folder actions" }).click();
+    await page.getByRole("link", { name: "Usage" }).click();
     await page.getByRole("row", { name: /Nightly report/ }).waitFor();
     expect(await faultsOfLooks(opened, "usage-folder")).toEqual([]);
     await page.getByRole("link", { name: /Nightly report/ }).click();
@@ -185,6 +188,7 @@ describe("usage in the web UI", () => {
       ],
     ] as const) {
       await page.goto(cluster.urlOf(path));
+      if (path.startsWith("kv/")) await page.getByLabel("Folder actions").click();
       await page.getByRole("button", { name: /^Delete/ }).click();
       await page.getByRole("group", { name: "Recent users" }).getByText(text).first().waitFor();
       expect(await faultsOfLooks(opened, `usage-delete-${name}`)).toEqual([]);
@@ -204,6 +208,7 @@ describe("usage in the web UI", () => {
       let answer: (() => void) | undefined;
       answered = new Promise((resolve) => (answer = resolve));
       await page.goto(cluster.urlOf(path));
+      if (path.startsWith("kv/")) await page.getByLabel("Folder actions").click();
       await page.getByRole("button", { name: /^Delete/ }).click();
       await page.getByLabel("To confirm, type").fill(name);
       const button = page.getByRole("dialog").getByRole("button", { name: /^Delete/ });

@@ -28,9 +28,9 @@ const PAGES: Readonly<Record<string, readonly [path: string, heading: string]>> 
   nodes: ["dc1/nodes", "1 node is unreachable"],
   node: ["dc1/nodes/web-17", "web-17 is unreachable"],
   "unknown node": ["dc1/nodes/web-99", 'No node "web-99" in dc1'],
-  keys: ["dc1/kv/", "Keys in dc1"],
+  keys: ["dc1/kv/", "Key/Value"],
   key: ["dc1/kv/app/db/pool/edit", "pool"],
-  "create a key": ["dc1/kv/app/create", "Create a key"],
+  "create a key": ["dc1/kv/app/create", "New key"],
   changes: ["dc1/changes?filter=web-17&kind=health", "1 change in the last hour"],
   "no access control": ["dc1/acls/tokens", "Everybody may read and change everything"],
   cluster: ["dc1/cluster", "Storage"],
@@ -180,7 +180,8 @@ describe("web UI", () => {
   test("deletes a folder but not its namesake, and creates it again with undo", async () => {
     await using opened = await visit("dc1/kv/test/");
     const { page, faults } = opened;
-    await page.getByRole("button", { name: "Delete folder..." }).click();
+    await page.getByRole("button", { name: "Folder actions" }).click();
+    await page.getByRole("button", { name: "Delete folder…" }).click();
     await page.getByRole("button", { name: "Delete 1 key" }).click();
     await page.getByText("Deleted test/ with 1 key", { exact: true }).waitFor();
     expect(JSON.parse(await cluster.read("kv/?keys&separator=/"))).not.toContain("test/");
@@ -199,6 +200,7 @@ describe("web UI", () => {
     const address = `-http-addr=${cluster.origin}`;
 
     await page.context().grantPermissions(["clipboard-read", "clipboard-write"]);
+    await page.getByRole("button", { name: "Key actions" }).click();
     await page.getByRole("button", { name: "Copy command" }).click();
     await page.locator(".message").waitFor();
     const copied = await page.evaluate<string>("navigator.clipboard.readText()");
@@ -207,7 +209,8 @@ describe("web UI", () => {
       .toBe(`rollcall kv put ${address} -cas -modify-index=1 -- '-a $(id)/b' '@value'`);
 
     await page.goto(page.url().replace(/b\/edit$/, ""));
-    await page.getByRole("button", { name: "Delete folder..." }).click();
+    await page.getByRole("button", { name: "Folder actions" }).click();
+    await page.getByRole("button", { name: "Delete folder…" }).click();
     expect(await page.locator("dialog .command code").textContent()).toBe(
       `rollcall kv export ${address} -- '-a $(id)/' > backup.json && rollcall kv delete ${address} -recurse -- '-a $(id)/'`,
     );
@@ -218,21 +221,18 @@ describe("web UI", () => {
     for (const value of ["slow", "fast"]) await cluster.put("/v1/kv/app/mode", value);
     await using opened = await visit("dc1/kv/app/mode/edit", { bypassCSP: true });
     const { page, faults } = opened;
-    await page.getByRole("button", { name: "History (2)" }).click();
     await page.getByText("- slow").waitFor();
     await screenshot(page, "history");
     faults.push(...(await accessibilityFaults(page)));
-    await page.getByRole("button", { name: "Restore..." }).click();
+    await page.getByRole("button", { name: "Restore" }).click();
     await page.getByRole("button", { name: "Review" }).click();
     await page.getByRole("button", { name: /^Save/ }).click();
-    await page.getByRole("button", { name: "History (3)" }).waitFor();
+    await page.getByRole("region", { name: "History" }).getByRole("listitem").nth(2).waitFor();
     expect(await cluster.read("kv/app/mode?raw")).toBe("slow");
     await fetch(`${cluster.origin}/v1/kv/app/mode`, { method: "DELETE" });
     await page.reload();
-    await page
-      .getByRole("heading", { name: /^The key app\/mode was deleted \d+ (s|min) ago/ })
-      .waitFor();
-    await page.getByRole("button", { name: "Restore..." }).first().click();
+    await page.getByRole("heading", { name: /^app\/mode was deleted \d+ (s|min) ago/ }).waitFor();
+    await page.getByRole("button", { name: "Restore" }).first().click();
     await page.getByText("Restored app/mode", { exact: true }).waitFor();
     expect(await cluster.read("kv/app/mode?raw")).toBe("slow");
     expect(faults).toEqual([]);
@@ -245,7 +245,7 @@ describe("web UI", () => {
     await eventually("the expiry", read, ({ status }) => status === 404);
     await using opened = await visit("dc1/kv/app/hue/edit");
     const { page } = opened;
-    const restore = page.getByRole("button", { name: "Restore..." }).first();
+    const restore = page.getByRole("button", { name: "Restore" }).first();
     await restore.waitFor();
     expect(await page.getByRole("heading", { name: /hue does not exist/ }).count()).toBe(1);
     await restore.click();
@@ -262,7 +262,8 @@ describe("web UI", () => {
     ];
     await using opened = await visit("dc1/kv/old/");
     const { page, faults } = opened;
-    await page.getByRole("button", { name: "Copy or move..." }).click();
+    await page.getByRole("button", { name: "Folder actions" }).click();
+    await page.getByRole("button", { name: "Copy or move…" }).click();
     await page.getByLabel("New folder").fill("new");
     await screenshot(page, "move a folder");
     await page.getByRole("button", { name: "Move", exact: true }).click();

@@ -62,19 +62,19 @@ test("the heading counts the tokens with all permissions", () => {
   const tokens = [{ Policies }, { Roles: [{ ID: "r", Name: "admin" }] }, { Policies: null }];
   const roles = [{ ID: "r", Policies }];
   expect(managersTitle(tokens as never, roles as never)).toBe(
-    "2 of 3 tokens have the policy global-management",
+    "2 of 3 tokens have the global-management policy",
   );
 });
 
 test("answers who may do what, with the reason", () => {
   const question = { accessor: "", resource: "key", name: "app/x", access: "write" } as const;
   const explanation = { AccessorID: "", Description: "", Allowed: false, Policy: "", Rule: "" };
-  expect(answerTitle(question, explanation)).toBe("No, you may not write the key app/x");
+  expect(answerTitle(question, explanation)).toBe("No, you may not write the app/x key");
   expect(answerReason(explanation)).toBe(
     "No policy of the token has a rule for it, and the default policy denies it.",
   );
   const allowed = { ...explanation, Allowed: true, Policy: "ops", Rule: 'operator = "write"' };
   const ofToken = { accessor: "1", resource: "operator", name: "", access: "write" } as const;
   expect(answerTitle(ofToken, allowed)).toBe("Yes, this token may write operator");
-  expect(answerReason(allowed)).toBe('Policy ops decides, with `operator = "write"`.');
+  expect(answerReason(allowed)).toBe('The ops policy decides, with `operator = "write"`.');
 });

@@ -1,8 +1,9 @@
 /**
- * Tokens, policies and roles: their common parts, their editable fields as text, and who may do
- * what in sentences.
+ * Tokens, policies, roles and auth methods: their editable fields as text, and their permissions
+ * in sentences.
  */
 import type {
+  ACLAuthMethod,
   ACLExplanation,
   ACLNodeIdentity,
   ACLPolicy,
@@ -11,13 +12,29 @@ import type {
   ACLToken,
   ACLTokenListStub,
 } from "@rollcall/client";
+import type { AccessKind } from "../app/routes.ts";
+import { parseTimeMs, wallMs } from "../browser.ts";
+import { duration } from "../components/time.ts";
+import { formatConfig, parseConfig } from "./auth-config.ts";
 
-export const ACCESS_KINDS = { tokens: "Tokens", policies: "Policies", roles: "Roles" } as const;
-export type AccessKind = keyof typeof ACCESS_KINDS;
+export const ACCESS_KINDS = {
+  tokens: "Tokens",
+  policies: "Policies",
+  roles: "Roles",
+  "auth-methods": "Auth methods",
+} as const;
 export const SINGULAR: Readonly<Record<AccessKind, string>> = {
   tokens: "token",
   policies: "policy",
   roles: "role",
+  "auth-methods": "auth method",
+};
+
+export const PURPOSES: Readonly<Record<AccessKind, string>> = {
+  tokens: "A token is the credential that an app or a person sends with each request.",
+  policies: "A policy is a set of rules that you attach to tokens and roles.",
+  roles: "A role is a named set of permissions that several tokens share.",
+  "auth-methods": "An auth method issues tokens to people and workloads that log in.",
 };
 
 /** The ID of the built-in anonymous token. */
@@ -32,7 +49,17 @@ export const tokenName = ({
   AccessorID,
 }: Pick<ACLToken, "Description" | "AccessorID">): string => Description || AccessorID;
 
-/** Fields of all three kinds. Lists have one item per line. */
+/** Returns the time until a moment, such as `in 6 days`. */
+export const untilText = (time: string): string =>
+  `in ${duration(Math.max(0, parseTimeMs(time) - wallMs()))}`;
+
+export const AUTH_TYPES: Readonly<Record<string, string>> = {
+  oidc: "OpenID Connect",
+  jwt: "JWT",
+  kubernetes: "Kubernetes",
+};
+
+/** Fields of all kinds. Lists have one item per line. */
 export interface AccessDraft {
   readonly name: string;
   readonly description: string;
@@ -42,11 +69,17 @@ export interface AccessDraft {
   readonly nodes: string;
   readonly datacenters: string;
   readonly rules: string;
+  readonly type: string;
+  readonly displayName: string;
+  readonly lifetime: string;
+  readonly locality: string;
+  readonly config: string;
 }
 export interface AccessField {
   readonly label: string;
-  /** The height of the input field in lines. Undefined for a field with a single line. */
-  readonly rows?: number;
+  readonly isMultiline?: boolean;
+  /** The values to choose from, with their labels. */
+  readonly options?: Readonly<Record<string, string>>;
   readonly hint?: string;
   /** Shown while the field is empty. */
   readonly example?: string;
@@ -56,24 +89,38 @@ export const ACCESS_FIELDS: Readonly<Record<keyof AccessDraft, AccessField>> = {
   description: { label: "Description" },
   rules: {
     label: "Rules",
-    rows: 14,
+    isMultiline: true,
     example: 'key_prefix "app/" { policy = "write" }\nservice "web" { policy = "read" }',
   },
-  policies: { label: "Policies", rows: 1 },
-  roles: { label: "Roles", rows: 1 },
-  services: { label: "Service identities", rows: 2, hint: "one per line: web, or web:dc1,dc2" },
-  nodes: { label: "Node identities", rows: 2, hint: "one per line: web-1:dc1" },
-  datacenters: { label: "Valid in the datacenters", hint: "with commas; empty: in all" },
+  policies: { label: "Policies", isMultiline: true },
+  roles: { label: "Roles", isMultiline: true },
+  services: {
+    label: "Service identities",
+    isMultiline: true,
+    hint: "One per line, such as web or web:dc1,dc2.",
+  },
+  nodes: { label: "Node identities", isMultiline: true, hint: "One per line, such as web-1:dc1." },
+  datacenters: { label: "Datacenters", hint: "Separate them with commas, or leave empty for all." },
+  type: { label: "Type", options: AUTH_TYPES },
+  displayName: { label: "Display name" },
+  lifetime: { label: "Token lifetime", hint: "Such as 8h. Without one, tokens never expire." },
+  locality: {
+    label: "Token scope",
+    options: { local: "This datacenter", global: "All datacenters" },
+  },
+  config: { label: "Configuration", isMultiline: true },
 };
 export const FIELDS_OF: Readonly<Record<AccessKind, readonly (keyof AccessDraft)[]>> = {
   tokens: ["description", "policies", "roles", "services", "nodes"],
   policies: ["name", "description", "rules", "datacenters"],
   roles: ["name", "description", "policies", "services", "nodes"],
+  "auth-methods": ["name", "type", "displayName", "description", "lifetime", "locality", "config"],
 };
 
 export type AccessRecord = Partial<Omit<ACLToken, "Policies" | "Roles" | "Rules">> &
   Partial<Pick<ACLToken, "Policies" | "Roles">> &
   Partial<Pick<ACLPolicy, "ID" | "Name" | "Rules" | "Datacenters">> &
+  Partial<ACLAuthMethod> &
   Partial<Pick<ACLRole, "ServiceIdentities" | "NodeIdentities">>;
 
 type Named = readonly { readonly Name: string }[] | null | undefined;
@@ -91,7 +138,13 @@ export function draftOfRecord(record: AccessRecord): AccessDraft {
     services: (record.ServiceIdentities ?? []).map(serviceText).join("\n"),
     nodes: (record.NodeIdentities ?? []).map(nodeText).join("\n"),
     datacenters: (record.Datacenters ?? []).join(","),
-    rules: record.Rules ?? "",
+    // The editor would replace carriage returns, which would look like an edit.
+    rules: (record.Rules ?? "").replace(/\r\n?/g, "\n"),
+    type: record.Type ?? "oidc",
+    displayName: record.DisplayName ?? "",
+    lifetime: record.MaxTokenTTL ?? "",
+    locality: record.TokenLocality || "local",
+    config: formatConfig(record.Config ?? {}),
   };
 }
 
@@ -107,8 +160,8 @@ function identityOf(text: string): readonly [name: string, datacenters: readonly
   return [name, itemsOf(datacenters, ",")];
 }
 
-/** Returns the fields of the API that the kind has. */
-export function fieldsOfDraft(kind: AccessKind, draft: AccessDraft) {
+/** Returns the fields of the API that the kind has. Hidden secrets come from `stored`. */
+export function fieldsOfDraft(kind: AccessKind, draft: AccessDraft, stored: AccessRecord = {}) {
   const all = {
     name: { Name: draft.name.trim() },
     description: { Description: draft.description.trim() },
@@ -128,6 +181,11 @@ export function fieldsOfDraft(kind: AccessKind, draft: AccessDraft) {
     },
     datacenters: { Datacenters: itemsOf(draft.datacenters, ",") },
     rules: { Rules: draft.rules },
+    type: { Type: draft.type },
+    displayName: { DisplayName: draft.displayName.trim() },
+    lifetime: { MaxTokenTTL: draft.lifetime.trim() || undefined },
+    locality: { TokenLocality: draft.locality },
+    config: { Config: parseConfig(draft.config, stored.Config ?? {}) },
   };
   return Object.assign({}, ...FIELDS_OF[kind].map((field) => all[field])) as Partial<
     (typeof all)["name"] & (typeof all)["policies"]
@@ -139,16 +197,19 @@ export function draftText(kind: AccessKind, draft: AccessDraft): string {
   return FIELDS_OF[kind]
     .filter((field) => draft[field].trim() !== "")
     .map((field) => {
-      const { label, rows } = ACCESS_FIELDS[field];
+      const { label, isMultiline } = ACCESS_FIELDS[field];
       const value = draft[field].trim();
-      return rows === undefined ? `${label}: ${value}` : `${label}:\n${value.replace(/^/gm, "  ")}`;
+      return isMultiline ? `${label}:\n${value.replace(/^/gm, "  ")}` : `${label}: ${value}`;
     })
     .join("\n");
 }
 
 /** Returns a summary of the permissions of a token or a role. */
 export function grantsText(
-  record: Pick<ACLTokenListStub, "Policies" | "ServiceIdentities" | "NodeIdentities"> & {
+  record: Pick<
+    ACLTokenListStub,
+    "Policies" | "ServiceIdentities" | "NodeIdentities" | "TemplatedPolicies"
+  > & {
     readonly Roles?: Named;
   },
 ): string {
@@ -157,6 +218,9 @@ export function grantsText(
     ...(record.Roles ?? []).map(({ Name }) => `role ${Name}`),
     ...(record.ServiceIdentities ?? []).map((identity) => `service ${serviceText(identity)}`),
     ...(record.NodeIdentities ?? []).map((identity) => `node ${nodeText(identity)}`),
+    ...(record.TemplatedPolicies ?? []).map(({ TemplateName, TemplateVariables }) =>
+      `${TemplateName} ${TemplateVariables?.Name ?? ""}`.trim(),
+    ),
   ].join(", ");
 }
 
@@ -165,7 +229,7 @@ const isManager = ({ Policies }: Grants): boolean =>
   (Policies ?? []).some(({ ID }) => ID === GLOBAL_MANAGEMENT_ID);
 
 /**
- * Returns the heading of the list: how many tokens have the management policy, by themselves or
+ * Returns the summary of the list: how many tokens have the management policy, by themselves or
  * through a role. Other policies can allow as much.
  */
 export function managersTitle(
@@ -176,7 +240,7 @@ export function managersTitle(
   const count = tokens.filter(
     (token) => isManager(token) || (token.Roles ?? []).some(({ ID }) => managing.has(ID)),
   ).length;
-  return `${count} of ${tokens.length} tokens have the policy global-management`;
+  return `${count} of ${tokens.length} tokens ${count === 1 ? "has" : "have"} the global-management policy`;
 }
 
 /** Resources of ACL rules, and whether their rules have names. */
@@ -203,7 +267,11 @@ export interface AccessQuestion {
 }
 
 const objectOf = ({ resource, name }: AccessQuestion): string =>
-  RESOURCES[resource] ? `the ${resource} ${name === "" ? "with any name" : name}` : resource;
+  RESOURCES[resource]
+    ? name === ""
+      ? `the ${resource} with an empty name`
+      : `the ${name} ${resource}`
+    : resource;
 
 /** Returns the answer to the question, for the heading. */
 export function answerTitle(question: AccessQuestion, { Allowed }: ACLExplanation): string {
@@ -216,5 +284,5 @@ export function answerReason({ Policy, Rule, Allowed }: ACLExplanation): string 
   if (Policy === "") {
     return `No policy of the token has a rule for it, and the default policy ${Allowed ? "allows" : "denies"} it.`;
   }
-  return `Policy ${Policy} decides, with \`${Rule}\`.`;
+  return `The ${Policy} policy decides, with \`${Rule}\`.`;
 }

@@ -13,12 +13,13 @@ interface LinkListProps {
   readonly kind: "policies" | "roles";
   /** The selected names, one per line. */
   readonly value: string;
+  readonly isReadOnly: boolean;
   readonly change: (value: string) => void;
 }
 
 type Records = readonly Readonly<{ Name: string; Description: string }>[];
 
-export function LinkList({ kind, value, change }: LinkListProps) {
+export function LinkList({ kind, value, isReadOnly, change }: LinkListProps) {
   const { acl } = client.value;
   const { value: all, error } = useLoaded<Records>(
     () => (kind === "policies" ? acl.policy.list() : acl.role.list()),
@@ -61,11 +62,12 @@ export function LinkList({ kind, value, change }: LinkListProps) {
           onKeyDown={(event) => event.key === "Enter" && event.preventDefault()}
         />
       )}
-      <div>
+      <div tabIndex={isReadOnly ? 0 : undefined}>
         {matches.slice(0, SHOWN_MAX).map(({ Name, Description }) => (
           <label key={Name} class="check">
             <input
               type="checkbox"
+              disabled={isReadOnly}
               checked={selected.includes(Name)}
               onChange={() => toggle(Name)}
             />

@@ -79,6 +79,7 @@ test.each([
 
 test.each([
   ['key_prefix "" { policy = "write" }', ["write access to every key"]],
+  ['key "a" { policy = "read"', ["cannot be checked"]],
   ['key "secret/" { policy = "deny" }', ['Did you mean key_prefix "secret/"?']],
   ['node "web-*" { policy = "deny" }', ['Did you mean node_prefix "web-"?']],
   ['service "a" { policy = "read" } node "a" { policy = "deny" }', ["read access to nodes"]],

@@ -3,7 +3,7 @@
  * report a line only for syntax errors, and silently ignore words that they don't know.
  */
 import { similarNames } from "../../../src/status/index.ts";
-import { settingsOf, type Setting, type Token } from "./rule-settings.ts";
+import { parseSettings, type Setting, type Token } from "./rule-settings.ts";
 
 export interface RuleFault {
   readonly line: number;
@@ -151,7 +151,7 @@ function findOverridden(settings: readonly Setting[]): readonly RuleFault[] {
 
 /** Returns one fault for each word that the servers refuse or ignore, in the order of the text. */
 export function findRuleFaults(rules: string): readonly RuleFault[] {
-  const settings = settingsOf(rules);
+  const { settings } = parseSettings(rules);
   const complete = new Set(grantsOf(settings).map(({ name }) => name));
   const faults = settings.flatMap((setting) => faultOf(setting, complete) ?? []);
 
@@ -180,7 +180,12 @@ function riskOf({ kind, name, level }: Grant): RuleFault | undefined {
 
 /** Returns warnings about valid rules that probably grant more or less than their author wants. */
 export function findRuleRisks(rules: string): readonly RuleFault[] {
-  const grants = grantsOf(settingsOf(rules));
+  const { settings, stoppedAt } = parseSettings(rules);
+  if (stoppedAt !== undefined) {
+    return [warning(stoppedAt, "The rules cannot be checked. Look for a missing quote or brace.")];
+  }
+
+  const grants = grantsOf(settings);
   const risks = grants.flatMap((grant) => riskOf(grant) ?? []);
 
   const lookup = grants.find(

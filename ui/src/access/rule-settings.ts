@@ -29,8 +29,10 @@ function tokensOf(rules: string): readonly Token[] {
   return tokens;
 }
 
-/** Extracts the settings from the text of ACL rules. Returns nothing after a syntax error. */
-export function settingsOf(rules: string): readonly Setting[] {
+/** Returns the settings of ACL rules, or none and the token at which the syntax goes wrong. */
+export function parseSettings(
+  rules: string,
+): Readonly<{ settings: readonly Setting[]; stoppedAt: Token | undefined }> {
   const settings: Setting[] = [];
   const blocks: Token[][] = [];
   let keys: Token[] = [];
@@ -46,9 +48,11 @@ export function settingsOf(rules: string): readonly Setting[] {
       if (keys.length > 0) settings.push({ keys: blocks.flat() });
       keys = [];
     } else if (mark === "}" || mark === "]") {
-      if (keys.length > 0 || blocks.pop() === undefined) return [];
-    } else if (!"=:,".includes(mark)) return [];
+      if (keys.length > 0 || blocks.pop() === undefined) return { settings: [], stoppedAt: token };
+    } else if (!"=:,".includes(mark)) return { settings: [], stoppedAt: token };
     isValue = mark === "=" || mark === ":";
   }
-  return blocks.length === 0 && keys.length === 0 ? settings : [];
+
+  const stoppedAt = keys[0] ?? blocks.flat()[0];
+  return { settings: stoppedAt === undefined ? settings : [], stoppedAt };
 }

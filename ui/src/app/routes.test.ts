@@ -56,9 +56,8 @@ test.each([
   expect(pathOf(pageOf(path, "dc1"))).toBe(expected);
 });
 
-test("says what to use instead of a missing page", () => {
-  expect(pageOf("dc1/acls/auth-methods", "dc1")).toMatchObject({
-    name: "missing",
-    note: "Use the command rollcall acl auth-method.",
-  });
+test("opens an auth method for each of Consul's tabs", () => {
+  expect(pageOf("dc1/acls/auth-methods", "dc1")).toMatchObject({ section: "auth-methods" });
+  expect(pageOf("dc1/acls/auth-methods/ci/binding-rules", "dc1")).toMatchObject({ id: "ci" });
+  expect(pageOf("dc1/acls/other", "dc1")).toMatchObject({ name: "missing" });
 });

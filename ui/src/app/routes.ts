@@ -1,9 +1,10 @@
 /**
  * The pages and their paths, relative to `ui_content_path`. Paths of Consul's UI lead to the page
- * with the same content. A page that does not exist leads to `missing`, with a note about what to
- * use instead.
+ * with the same content. A page that does not exist leads to `missing`.
  */
-import { ACCESS_KINDS, type AccessKind } from "../access/access.ts";
+
+const ACCESS_KINDS = ["tokens", "policies", "roles", "auth-methods"] as const;
+export type AccessKind = (typeof ACCESS_KINDS)[number];
 
 export interface InstanceKey {
   readonly node: string;
@@ -43,7 +44,7 @@ export type Page =
   | Readonly<{ name: "cluster"; dc: string }>
   | Readonly<{ name: "datacenters"; dc: string }>
   | Readonly<{ name: "preferences"; dc: string }>
-  | Readonly<{ name: "missing"; dc: string; path: string; note: string }>;
+  | Readonly<{ name: "missing"; dc: string; path: string }>;
 
 /** Our tab for each of Consul's. Those of its gateways are `upstreams` and `services`. */
 const SERVICE_TABS = new Map<string, ServiceTab>([
@@ -97,18 +98,15 @@ export function pageOf(path: string, localDc: string): Page {
   // Consul's UI lists the servers at `overview/server-status`.
   if (["cluster", "status", "overview"].includes(section)) return { name: "cluster", dc };
   if (section === "preferences") return { name: "preferences", dc };
-  return { name: "missing", dc, path, note: "" };
+  return { name: "missing", dc, path };
 }
 
 function accessPage(dc: string, section: string, id: string, path: string): Page {
   if (section === "" || section === "check") {
     return { name: "access", dc, section: section === "" ? "tokens" : "check" };
   }
-  if (!Object.hasOwn(ACCESS_KINDS, section)) {
-    const note = `Use the command rollcall acl ${section.replace(/s$/, "")}.`;
-    return { name: "missing", dc, path, note };
-  }
-  const kind = section as AccessKind;
+  const kind = ACCESS_KINDS.find((each) => each === section);
+  if (kind === undefined) return { name: "missing", dc, path };
   if (id === "") return { name: "access", dc, section: kind };
   return { name: "access-record", dc, kind, id: id === "create" ? "" : id };
 }

@@ -59,7 +59,7 @@ export function trailOf(page: Page): readonly Crumb[] {
       return [
         section("Access"),
         [labelOf(page.kind), { name: "access", dc, section: page.kind }],
-        [page.id === "" ? "New" : "Details"],
+        [page.id === "" ? "New" : page.kind === "auth-methods" ? page.id : "Details"],
       ];
 
     case "cluster":

@@ -12,19 +12,18 @@ import {
   type ChangeWindow,
   type RecordedChanges,
 } from "./changes.ts";
-import { columnWidths } from "../components/column-widths.ts";
 import { commandLine } from "../components/command-line.ts";
 import { reloadQueries } from "../api/live-query.ts";
-import { hrefOf, queryValue, setQueryValue, urlOf } from "../app/location.ts";
+import { queryValue, setQueryValue, urlOf } from "../app/location.ts";
 import { CopyButton } from "../components/copy-button.tsx";
 import { TextFilter } from "../components/filters.tsx";
 import { FirstStep, shownTarget } from "../components/first-step.tsx";
 import { useHold } from "../components/held-order.ts";
-import { copy } from "../components/messages.tsx";
-import { Rows } from "../components/rows.tsx";
 import { Failure, Loading } from "../components/states.tsx";
-import { StatusIcon } from "../components/status-icon.tsx";
-import { UndoButton } from "./undo-button.tsx";
+import { agentSettings } from "../api/agent-settings.ts";
+import { useAllowed } from "../api/permission.ts";
+import { PageHeader } from "../components/page-header.tsx";
+import { ChangeTable } from "./change-table.tsx";
 import { useRecentChanges } from "./read-history.ts";
 import { momentOf } from "../components/time.ts";
 
@@ -113,43 +112,34 @@ function ChangeList({ dc, recorded, loadOlder, isSearching }: ChangeListProps) {
   const earlierCount =
     countOf(matching.filter(({ atMs }) => !(atMs < startOf(LONGEST)))) - countOf(lines);
 
+  const hidden = useHiddenKinds();
+  const isComplete = coversWindow(shown.current);
   const title = isSearching
     ? `Searching the last ${WINDOWS[window][0]}`
-    : changesTitle(countOf(lines), window, coversWindow(shown.current), `${filter}${kind}` !== "");
-  const widths = columnWidths(lines, {
-    name: ({ subject }) => subject,
-    "name-and-node": ({ subject, node }) =>
-      node === undefined ? subject : `${subject} on ${node}`,
-    action: ({ text, count }) => (count > 1 ? `${text} ${count} times` : text),
-  });
+    : countOf(lines) === 0 && isComplete && hidden.length > 0
+      ? `No visible changes in the last ${WINDOWS[window][0]}`
+      : changesTitle(countOf(lines), window, isComplete, `${filter}${kind}` !== "");
   const text = (): string => textOf(lines, `${title} in ${dc}`);
 
   return (
     <>
-      <div class="heading">
-        <h1>{title}</h1>
+      <PageHeader title={title} detail={originOf(recorded)}>
         <CopyButton label="Copy as text" what="List" text={text} />
-      </div>
-      <p class="detail">{originOf(recorded)}</p>
+      </PageHeader>
+      {hidden.length > 0 && (
+        <p class="finding">
+          This list is incomplete, because your token may not read all{" "}
+          {new Intl.ListFormat("en").format(hidden)}.
+        </p>
+      )}
       <Filters window={window} />
-      <div class="table" {...handlers}>
+      <div hidden={lines.length + waiting === 0} {...handlers}>
         {waiting > 0 && (
           <button type="button" class="moved" onClick={showNew}>
             {waiting} new
           </button>
         )}
-        {lines.length > 0 && (
-          <Rows
-            label="Changes"
-            columns={["Time", "", "Subject", "Change", ["Details and author", "double"]]}
-            items={lines}
-            keyOf={({ key }) => key}
-            class="changes"
-            widths={widths}
-          >
-            {(line) => <Cells line={line} isMarked={at === String(line.index)} />}
-          </Rows>
-        )}
+        {lines.length > 0 && <ChangeTable lines={lines} changes={shown.current.changes} />}
       </div>
       {lines.length === 0 && `${filter}${kind}` === "" && next !== "loading" && <FirstChange />}
       <p class="actions">
@@ -166,6 +156,17 @@ function ChangeList({ dc, recorded, loadOlder, isSearching }: ChangeListProps) {
       </p>
     </>
   );
+}
+
+/** Returns the kinds of records for which the token has no rule that covers all names. */
+function useHiddenKinds(): readonly string[] {
+  const kinds = {
+    services: useAllowed("service", "", "read"),
+    nodes: useAllowed("node", "", "read"),
+    keys: useAllowed("key", "", "read"),
+    "ACL records": useAllowed("acl", "", "read"),
+  };
+  return Object.entries(kinds).flatMap(([kind, isVisible]) => (isVisible ? [] : [kind]));
 }
 
 function FirstChange() {
@@ -189,8 +190,8 @@ const windowOf = (text: string): ChangeWindow => (text in WINDOWS ? (text as Cha
 function originOf({ server, sinceMs }: RecordedChanges): string {
   const since = momentOf(sinceMs);
   return server === ""
-    ? `Observed since ${since}, when this tab was opened: servers of Consul have no history, no authors and no undo.`
-    : `Recorded since ${since} by server ${server}. The list has only the changes that your token may read.`;
+    ? `Observed since ${since}, when this tab was opened: Consul servers keep no history, so there are no authors and no Undo.`
+    : `Recorded since ${since} by server ${server}.${agentSettings.hasAcls ? " You see the changes that your token may read." : ""}`;
 }
 
 function Filters({ window }: { readonly window: ChangeWindow }) {
@@ -203,7 +204,7 @@ function Filters({ window }: { readonly window: ChangeWindow }) {
       >
         {Object.entries(WINDOWS).map(([value, [label]]) => (
           <option key={value} value={value} selected={value === window}>
-            last {label}
+            Last {label}
           </option>
         ))}
       </select>
@@ -225,54 +226,6 @@ export function KindSelect() {
         </option>
       ))}
     </select>
-  );
-}
-
-export function Subject({ line: { page, subject, node } }: { readonly line: ChangeLine }) {
-  return (
-    <>
-      {page === undefined ? <b>{subject}</b> : <a href={hrefOf(page)}>{subject}</a>}
-      {node !== undefined && <small> on {node}</small>}
-    </>
-  );
-}
-
-function Cells({ line, isMarked }: { readonly line: ChangeLine; readonly isMarked: boolean }) {
-  const { index, atMs, status, subject, text, detail, count, author, canUndo } = line;
-  const share = (): void => {
-    setQueryValue("at", String(index));
-    void copy(urlOf(location.href), "Link");
-  };
-  return (
-    <>
-      <span role="cell" class={isMarked ? "time marked" : "time"}>
-        <button type="button" class="plain" title="Copy a link to this change" onClick={share}>
-          {momentOf(atMs)}
-        </button>
-      </span>
-      {status === undefined ? <span /> : <StatusIcon status={status} label="" />}
-      <span role="cell" class="name">
-        <Subject line={line} />
-      </span>
-      <span role="cell" class="text">
-        {text}
-        {count > 1 && <small> {count.toLocaleString("en")} times</small>}
-      </span>
-      <span role="cell" class="reason" title={`${detail}\n${author}`.trim()}>
-        {detail}
-      </span>
-      {/* The output of a check needs the space, and its author is nearly always the agent. */}
-      {(status === undefined || detail === "") && (
-        <>
-          <span role="cell" class="author" title={author}>
-            {author}
-          </span>
-          <span role="cell" class="undo">
-            {canUndo && <UndoButton index={index} subject={subject} />}
-          </span>
-        </>
-      )}
-    </>
   );
 }
 

@@ -39,7 +39,10 @@ export interface ChangeLine {
   readonly page: Page | undefined;
   /** Number of equal changes that the line stands for. */
   readonly count: number;
+  /** Such as `by deploy from app-12`. */
   readonly author: string;
+  /** Such as `deploy`, for a column. */
+  readonly shortAuthor: string;
   readonly canUndo: boolean;
   /** The keys of a request that the line stands for, if they are known. */
   readonly keys?: readonly string[];
@@ -180,6 +183,7 @@ export function changeLines(
       atMs,
       count: 1,
       author,
+      shortAuthor: authorName(change) || author,
       canUndo,
       isPrefix: Kind === "key" && Count > 1 && keys === undefined,
       ...description,
@@ -220,6 +224,7 @@ function gapLine([key, gap]: readonly [string, HistoryGap]): ChangeLine {
     page: undefined,
     count: 1,
     author: "",
+    shortAuthor: "",
     canUndo: false,
     isPrefix: false,
   };

@@ -2,8 +2,10 @@
  * Opens the preview of an undo. The dialog belongs to the address, so that it outlasts the line of
  * a live list.
  */
+import { Undo2 } from "lucide-static";
 import { writeObstacle } from "../api/connection.ts";
 import { queryValue, setQueryValue } from "../app/location.ts";
+import { Icon } from "../components/icon.tsx";
 import { lazy } from "../components/lazy.tsx";
 
 /** @param index of the request in the history */
@@ -17,12 +19,14 @@ export function UndoButton({
   return (
     <button
       type="button"
+      class="small"
       aria-label={`Undo the change of ${subject}`}
       disabled={writeObstacle.value !== ""}
       title={writeObstacle.value}
       onClick={() => setQueryValue("undo", String(index))}
     >
-      Undo...
+      <Icon of={Undo2} />
+      <span>Undo</span>
     </button>
   );
 }

@@ -5,12 +5,10 @@
 import type { UndoPlan } from "@rollcall/client";
 import { useState } from "preact/hooks";
 import { client } from "../api/connection.ts";
-import { textOf } from "../kv/kv-value.ts";
 import { reloadQueries, useLoaded } from "../api/live-query.ts";
 import { setQueryValue } from "../app/location.ts";
-import { preferences } from "../app/preferences.ts";
 import { Dialog, DialogHeading } from "../components/dialog.tsx";
-import { DiffView } from "../editor/diff-view.tsx";
+import { ValueDiff } from "../kv/value-view.tsx";
 import { sayChanged } from "../components/messages.tsx";
 
 const [SHOWN_MAX, OPEN_MAX] = [20, 3];
@@ -47,15 +45,15 @@ export function UndoDialog({ index }: { readonly index: number }) {
           : `Undo the change of ${object}?`;
 
   return (
-    <Dialog title="Undo" class={steps.length > 0 ? "wide undo" : "undo"} onClose={close}>
+    <Dialog title="Undo" class={steps.length > 0 ? "wide" : ""} onClose={close}>
       <DialogHeading text={title} close={close} />
       {steps.length > 0 && (
-        <div class="steps">
+        <div class="diff-list">
           {steps.slice(0, SHOWN_MAX).map((step) => (
             <Step key={step.name} step={step} isOpen={steps.length <= OPEN_MAX} />
           ))}
           {steps.length > SHOWN_MAX && (
-            <p>
+            <p class="pad">
               And {(steps.length - SHOWN_MAX).toLocaleString("en")} more:{" "}
               <code>rollcall undo {index}</code> lists all.
             </p>
@@ -64,7 +62,7 @@ export function UndoDialog({ index }: { readonly index: number }) {
       )}
       {failure !== undefined && (
         <p role="alert" class="field-error">
-          {failure.message}
+          {failure.message.charAt(0).toUpperCase() + failure.message.slice(1)}
         </p>
       )}
       {plan !== undefined && steps.length > 0 && (
@@ -101,21 +99,14 @@ function Step({
   readonly isOpen: boolean;
 }) {
   const { kind, name, current, restored, currentFlags, restoredFlags } = step;
-  const [before, after] = [current, restored].map((bytes) =>
-    bytes === undefined ? "" : textOf(bytes),
-  );
   const verb = restored === undefined ? "Delete" : current === undefined ? "Create" : "Change";
   return (
-    <details open={isOpen && !preferences.value.hidesValues}>
+    <details open={isOpen}>
       <summary>
         {verb} {kind === "acl" ? "ACL" : kind.replace("-", " ")} <b>{name}</b>
         {currentFlags !== restoredFlags && `, flags ${currentFlags} → ${restoredFlags}`}
       </summary>
-      {before === undefined || after === undefined ? (
-        <p class="detail">The value is binary.</p>
-      ) : (
-        <DiffView before={before} after={after} />
-      )}
+      <ValueDiff name={kind === "key" ? name : "this record"} before={current} after={restored} />
     </details>
   );
 }

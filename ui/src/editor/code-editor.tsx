@@ -5,10 +5,10 @@
 import { history, historyKeymap, standardKeymap } from "@codemirror/commands";
 import { jsonLanguage } from "@codemirror/lang-json";
 import { yamlLanguage } from "@codemirror/lang-yaml";
-import { HighlightStyle, syntaxHighlighting } from "@codemirror/language";
+import { HighlightStyle, StreamLanguage, syntaxHighlighting } from "@codemirror/language";
 import { lintGutter, setDiagnostics, type Diagnostic } from "@codemirror/lint";
-import { Compartment } from "@codemirror/state";
-import { EditorView, keymap, lineNumbers } from "@codemirror/view";
+import { Compartment, EditorState } from "@codemirror/state";
+import { EditorView, keymap, lineNumbers, placeholder } from "@codemirror/view";
 import { tags } from "@lezer/highlight";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import {
@@ -17,14 +17,33 @@ import {
   type SyntaxFault,
 } from "../../../src/encoding/syntax/index.ts";
 import { after } from "../browser.ts";
+import { StatusIcon } from "../components/status-icon.tsx";
+import "./editor.css";
 
 /** The pause in typing after which the text is checked. The check of a large text is slow. */
 const CHECK_DELAY_MS = 300;
 
-const LANGUAGES = { JSON: jsonLanguage, YAML: yamlLanguage };
-const language = new Compartment();
+const hclLanguage = StreamLanguage.define({
+  startState: () => ({ isInComment: false }),
+  token(stream, state) {
+    if (state.isInComment || stream.match("/*")) {
+      state.isInComment = !stream.match(/^.*?\*\//);
+      if (state.isInComment) stream.skipToEnd();
+      return "comment";
+    }
+    if (stream.match(/^(#|\/\/).*/)) return "comment";
+    if (stream.match(/^"(\\.|[^"\\])*"?/)) return "string";
+    if (stream.match(/^[\w.-]+/)) return "propertyName";
+    stream.next();
+    return null;
+  },
+});
 
-/** The colors are those of styles/tokens.css, which follow the light or the dark theme. */
+const LANGUAGES = { JSON: jsonLanguage, YAML: yamlLanguage, HCL: hclLanguage };
+/** The extensions that follow the props. */
+const settings = new Compartment();
+
+/** The colors are design tokens, which follow the light or the dark theme. */
 const COLORS = HighlightStyle.define([
   { tag: tags.propertyName, color: "var(--accent)" },
   { tag: [tags.string, tags.content], color: "var(--ok)" },
@@ -43,8 +62,8 @@ const THEME = EditorView.theme({
     borderRadius: "6px",
     overflow: "hidden",
   },
-  "&.cm-focused": { outline: "2px solid var(--accent)", outlineOffset: "2px" },
-  ".cm-scroller": { font: "13px/18px var(--mono)" },
+  "&.cm-focused": { outline: "2px solid var(--accent)", outlineOffset: "-1px" },
+  ".cm-scroller": { font: "var(--font-code)" },
   ".cm-content": { minHeight: "168px", padding: "12px 0", caretColor: "var(--text)" },
   ".cm-gutters": { color: "var(--muted)", background: "var(--surface)", border: "none" },
   ".cm-lineNumbers": { minWidth: "32px" },
@@ -52,23 +71,46 @@ const THEME = EditorView.theme({
     background: "var(--crit-tint)",
     textDecoration: "underline wavy var(--crit)",
   },
+  ".cm-lintRange-warning": {
+    background: "var(--warn-tint)",
+    textDecoration: "underline wavy var(--warn-mark)",
+  },
+  ".cm-placeholder": { color: "var(--muted)" },
   ".cm-tooltip": { background: "var(--surface)", border: "1px solid var(--edge)" },
 });
+
+export interface Finding {
+  readonly line: number;
+  /** The offsets of the marked text. Without them, the whole line is marked. */
+  readonly range?: readonly [from: number, to: number];
+  readonly text: string;
+  /** Whether it prevents saving. Otherwise it is a warning. */
+  readonly isRefused: boolean;
+}
 
 interface CodeEditorProps {
   readonly text: string;
   /** Selects the colors and the check; undefined for plain text. */
-  readonly syntax: Syntax | undefined;
+  readonly syntax: Syntax | "HCL" | undefined;
+  /** The caller's findings in HCL, which the editor cannot check itself. */
+  readonly findings?: readonly Finding[];
+  readonly label?: string;
+  /** Shown while the text is empty. */
+  readonly example?: string;
+  readonly isReadOnly?: boolean;
   readonly onInput: (text: string) => void;
   readonly takesFocus?: boolean;
 }
 
-export function CodeEditor({ text, syntax, onInput, takesFocus = false }: CodeEditorProps) {
+export function CodeEditor(props: CodeEditorProps) {
+  const { text, syntax, findings, onInput, takesFocus } = props;
+  const { label = "Value", example = "", isReadOnly = false } = props;
   const host = useRef<HTMLDivElement>(null);
   const view = useRef<EditorView | undefined>(undefined);
   const latest = useRef({ text, onInput });
   latest.current = { text, onInput };
   const [warning, setWarning] = useState("");
+  const [marked, setMarked] = useState<readonly Finding[]>([]);
 
   useLayoutEffect(() => {
     const created = createView(host.current as HTMLElement, text, (typed) => {
@@ -87,18 +129,28 @@ export function CodeEditor({ text, syntax, onInput, takesFocus = false }: CodeEd
   }, [text]);
 
   useLayoutEffect(() => {
-    view.current?.dispatch({ effects: language.reconfigure(syntax ? LANGUAGES[syntax] : []) });
-  }, [syntax]);
+    const effects = settings.reconfigure([
+      syntax ? LANGUAGES[syntax] : [],
+      example ? placeholder(example) : [],
+      EditorState.readOnly.of(isReadOnly),
+      EditorView.contentAttributes.of({ "aria-label": label }),
+    ]);
+    view.current?.dispatch({ effects });
+  }, [syntax, label, example, isReadOnly]);
 
   useEffect(() => {
     return after(CHECK_DELAY_MS, () => {
-      if (view.current !== undefined) setWarning(markFault(view.current, syntax));
+      if (view.current === undefined) return;
+      if (syntax === "HCL") markFindings(view.current, findings ?? []);
+      else setWarning(markFault(view.current, syntax));
+      setMarked(findings ?? []);
     });
-  }, [text, syntax]);
+  }, [text, syntax, findings]);
 
   return (
     <>
       <div ref={host} />
+      <FindingList findings={marked} />
       {warning !== "" && (
         <p class="warning syntax-fault" role="status">
           {warning}
@@ -106,6 +158,31 @@ export function CodeEditor({ text, syntax, onInput, takesFocus = false }: CodeEd
       )}
     </>
   );
+}
+
+export function FindingList({ findings }: { readonly findings: readonly Finding[] }) {
+  return (
+    <div class="editor-findings" role="status">
+      {findings
+        .toSorted((a, b) => a.line - b.line)
+        .map(({ line, text, isRefused }, at) => (
+          <p key={at} class={isRefused ? "critical" : "warning"}>
+            <StatusIcon status={isRefused ? "critical" : "warning"} label="" />
+            Line {line}: {text}
+          </p>
+        ))}
+    </div>
+  );
+}
+
+function markFindings(view: EditorView, findings: readonly Finding[]): void {
+  const { doc } = view.state;
+  const marks = findings.map(({ line, range, text, isRefused }): Diagnostic => {
+    const whole = doc.line(Math.min(line, doc.lines));
+    const [from, to] = range && range[1] <= doc.length ? range : [whole.from, whole.to];
+    return { from, to, severity: isRefused ? "error" : "warning", message: text };
+  });
+  view.dispatch(setDiagnostics(view.state, marks));
 }
 
 function createView(host: HTMLElement, doc: string, onChange: (text: string) => void): EditorView {
@@ -122,11 +199,10 @@ function createView(host: HTMLElement, doc: string, onChange: (text: string) => 
       history(),
       // Unlike the default keymap, this one leaves Ctrl Enter and Esc to the page.
       keymap.of([...standardKeymap, ...historyKeymap]),
-      language.of([]),
+      settings.of([]),
       syntaxHighlighting(COLORS),
       THEME,
       EditorView.lineWrapping,
-      EditorView.contentAttributes.of({ "aria-label": "Value" }),
       EditorView.updateListener.of(({ docChanged, state }) => {
         if (docChanged) onChange(state.doc.toString());
       }),

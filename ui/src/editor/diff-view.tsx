@@ -1,5 +1,6 @@
 /** The changed lines of a text, marked with + and - and with colors. */
 import { diffLines, withoutDistantLines } from "./diff.ts";
+import "./editor.css";
 
 const MARKS = { same: " ", removed: "-", added: "+" } as const;
 
@@ -10,7 +11,7 @@ export function DiffView({ before, after }: { readonly before: string; readonly 
       {lines.map((line, at) =>
         line === undefined ? (
           <span key={at} class="gap">
-            {"...\n"}
+            {"…\n"}
           </span>
         ) : (
           <span key={at} class={line.kind}>

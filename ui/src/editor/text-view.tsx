@@ -1,6 +1,7 @@
 /** Shows the text of a key or a config entry, and loads its editor when that is first opened. */
 import { formatOf, jsonTokens } from "../kv/kv-value.ts";
 import { lazy } from "../components/lazy.tsx";
+import "./editor.css";
 
 export const LazyTextEditor = lazy(
   "The editor",

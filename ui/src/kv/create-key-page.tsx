@@ -7,6 +7,7 @@ import { hrefOf, open, queryValue } from "../app/location.ts";
 import { CodeEditor, syntaxWarning } from "../editor/code-editor.tsx";
 import { Dialog } from "../components/dialog.tsx";
 import { say, sayChanged } from "../components/messages.tsx";
+import { PageHeader } from "../components/page-header.tsx";
 import { SaveButtons } from "../editor/text-editor.tsx";
 import type { Page } from "../app/routes.ts";
 
@@ -22,7 +23,7 @@ export function CreateKeyPage({ page }: { readonly page: Extract<Page, { name: "
     const api = client.peek();
     try {
       if (!(await saveKey(api, key, value, undefined))) {
-        say(`${key} exists already`, { isError: true });
+        say(`${key} already exists`, { isError: true });
         return;
       }
       const created = await api.kv.get(key);
@@ -35,12 +36,9 @@ export function CreateKeyPage({ page }: { readonly page: Extract<Page, { name: "
 
   return (
     <>
-      <nav class="crumbs" aria-label="Path">
-        <a href={hrefOf({ name: "kv", dc, path: folder })}>{folder.slice(0, -1) || "Key/Value"}</a>
-      </nav>
-      <h1>Create a key</h1>
+      <PageHeader title="New key" detail="Each slash in the name makes a folder." />
       <form
-        class="editor"
+        class="card form-card"
         onSubmit={(event) => {
           event.preventDefault();
           const found = syntaxWarning(value, syntax);
@@ -49,7 +47,7 @@ export function CreateKeyPage({ page }: { readonly page: Extract<Page, { name: "
         }}
       >
         <label>
-          Name, with its folders
+          Name
           <input
             required
             autofocus
@@ -72,6 +70,9 @@ export function CreateKeyPage({ page }: { readonly page: Extract<Page, { name: "
           >
             Create
           </button>
+          <a class="button" href={hrefOf({ name: "kv", dc, path: folder })}>
+            Cancel
+          </a>
         </p>
       </form>
       {warning !== "" && (

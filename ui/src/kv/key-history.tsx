@@ -2,13 +2,17 @@
  * The earlier versions of a key, which the servers keep: what changed when, and how to return to
  * it.
  */
-import type { KvEntry, KvVersion } from "@rollcall/client";
+import type { KvEntry, KvVersion, StateChange } from "@rollcall/client";
 import { useEffect, useState } from "preact/hooks";
-import { parseTimeMs, wallMs } from "../browser.ts";
 import { client } from "../api/connection.ts";
+import { hrefOf } from "../app/location.ts";
+import { parseTimeMs, wallMs } from "../browser.ts";
+import { authorName } from "../changes/changes.ts";
+import { Card } from "../components/card.tsx";
+import { duration, momentOf } from "../components/time.ts";
 import { textOf } from "./kv-value.ts";
-import { dayOf, duration, timeOfDay } from "../components/time.ts";
-import { DiffView } from "../editor/diff-view.tsx";
+import { useWrites } from "./read-folder.ts";
+import { ValueDiff } from "./value-view.tsx";
 
 /**
  * Returns the versions, latest first; none if the servers keep none, or the token may not write the
@@ -38,7 +42,28 @@ export function useVersions(name: string, index: number): readonly KvVersion[] {
 export const agoText = (time: string): string =>
   `${duration(Math.max(0, wallMs() - parseTimeMs(time)))} ago`;
 
+/** Returns `deploy · 5 min ago`, or the part of it that is known. */
+export function bylineOf({ index, time }: KvVersion, writes: readonly StateChange[]): string {
+  const write = writes.find(({ Index }) => Index === index);
+  return [write && authorName(write), time && agoText(time)].filter(Boolean).join(" · ");
+}
+
+export const actionOf = ({ entry, index }: KvVersion): string =>
+  entry === undefined ? "Deleted" : entry.CreateIndex === index ? "Created" : "";
+
+export function HiddenVersions({ dc, name }: Readonly<{ dc: string; name: string }>) {
+  return (
+    <p class="pad detail">
+      Earlier values are shown only to tokens that may write this key.{" "}
+      <a href={hrefOf({ name: "changes", dc }, { kind: "keys", filter: name, since: "30d" })}>
+        See when it changed
+      </a>
+    </p>
+  );
+}
+
 interface KeyHistoryProps {
+  readonly name: string;
   readonly versions: readonly KvVersion[];
   /**
    * The history lacks some deletions, such as that of an expired key. The first version is then not
@@ -50,70 +75,40 @@ interface KeyHistoryProps {
 }
 
 /** Shows the versions of a key, each as its difference from the one before. */
-export function KeyHistory({ versions, keyExists, restore }: KeyHistoryProps) {
+export function KeyHistory({ name, versions, keyExists, restore }: KeyHistoryProps) {
+  const writes = useWrites(name, String(versions[0]?.index));
   return (
-    <section class="history">
-      <h2>
-        History <small>{versions.length}</small>
-      </h2>
+    <Card title="History" note={String(versions.length)} class="key-history">
       <ol>
-        {versions.map((version, at) => (
-          <li key={version.index}>
-            <VersionHeading
-              version={version}
-              earlier={versions[at + 1]}
-              isCurrent={at === 0 && keyExists}
-              restore={restore}
-            />
-            <Difference before={versions[at + 1]?.entry} after={version.entry} />
-          </li>
-        ))}
+        {versions.map((version, at) => {
+          const { entry, index, time } = version;
+          const isCurrent = at === 0 && keyExists;
+          const tag = isCurrent ? "Current" : actionOf(version);
+          return (
+            <li key={index}>
+              <div class="inline">
+                <b>Version {index}</b>
+                {tag !== "" && <span class="tag">{tag}</span>}
+                <small class="grow truncate" title={time && momentOf(parseTimeMs(time))}>
+                  {bylineOf(version, writes)}
+                </small>
+                {!isCurrent && restore && entry && textOf(entry.Value) !== undefined && (
+                  <button type="button" class="small" onClick={() => restore(entry)}>
+                    {keyExists ? "Restore…" : "Restore"}
+                  </button>
+                )}
+              </div>
+              {entry && (
+                <ValueDiff
+                  name={name}
+                  before={versions[at + 1]?.entry?.Value}
+                  after={entry.Value}
+                />
+              )}
+            </li>
+          );
+        })}
       </ol>
-    </section>
+    </Card>
   );
-}
-
-interface VersionHeadingProps {
-  readonly version: KvVersion;
-  readonly earlier: KvVersion | undefined;
-  readonly isCurrent: boolean;
-  readonly restore: KeyHistoryProps["restore"];
-}
-
-function VersionHeading({ version, earlier, isCurrent, restore }: VersionHeadingProps) {
-  const { entry, time, index } = version;
-  const action =
-    entry === undefined ? "Deleted" : earlier?.entry === undefined ? "Written" : "Changed";
-  const when =
-    time === undefined
-      ? `at index ${index}`
-      : `${agoText(time)}, ${dayOf(parseTimeMs(time))} ${timeOfDay(parseTimeMs(time))}`;
-  const isText = entry !== undefined && textOf(entry.Value) !== undefined;
-  return (
-    <div class="heading">
-      <h3>
-        {action} {when}
-      </h3>
-      {!isCurrent && isText && restore !== undefined && (
-        <button type="button" onClick={() => restore(entry)}>
-          Restore...
-        </button>
-      )}
-    </div>
-  );
-}
-
-interface DifferenceProps {
-  readonly before: KvEntry | undefined;
-  readonly after: KvEntry | undefined;
-}
-
-function Difference({ before, after }: DifferenceProps) {
-  if (after === undefined) return null;
-  const old = before === undefined ? "" : textOf(before.Value);
-  const text = textOf(after.Value);
-  if (old === undefined || text === undefined) {
-    return <p class="detail">Binary, {after.Value.length.toLocaleString("en")} bytes</p>;
-  }
-  return <DiffView before={old} after={text} />;
 }

@@ -1,23 +1,28 @@
 /** The open key: its value, the holder of its lock, and its history. */
 import { KvEntry, type DirEntry, type KvReplicationState } from "@rollcall/client";
+import { Pencil } from "lucide-static";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { download } from "../browser.ts";
-import { asArguments, commandLine } from "../components/command-line.ts";
 import { client, writeObstacle } from "../api/connection.ts";
-import { draftOf, setDraft } from "../app/drafts.ts";
-import { createKeys, deleteKey, deleteKeys, restoreValue, saveKey } from "./kv-changes.ts";
-import { formatOf, hexLines, textOf } from "./kv-value.ts";
 import { useLive } from "../api/live-query.ts";
-import { hrefOf, queryValue, setQueryValue, urlOf } from "../app/location.ts";
 import { useAllowed } from "../api/permission.ts";
-import { preferences } from "../app/preferences.ts";
-import { ConfirmButton } from "../components/confirm-button.tsx";
+import { draftOf, setDraft } from "../app/drafts.ts";
+import { hrefOf, urlOf } from "../app/location.ts";
+import { Card } from "../components/card.tsx";
 import { CopyButton } from "../components/copy-button.tsx";
-import { shownTarget } from "../components/first-step.tsx";
-import { copy, say, sayChanged } from "../components/messages.tsx";
-import { agoText, KeyHistory, useVersions } from "./key-history.tsx";
+import { Icon } from "../components/icon.tsx";
+import { Menu } from "../components/menu.tsx";
+import { say, sayChanged } from "../components/messages.tsx";
+import { PageHeader } from "../components/page-header.tsx";
 import { Failure, Loading } from "../components/states.tsx";
-import { LazyTextEditor, TextView } from "../editor/text-view.tsx";
+import { LazyTextEditor } from "../editor/text-view.tsx";
+import { FolderReaders, RunStateNote } from "./folder-readers.tsx";
+import { KeyActions } from "./key-actions.tsx";
+import { agoText, HiddenVersions, KeyHistory, useVersions } from "./key-history.tsx";
+import { createKeys, deleteKey, deleteKeys, restoreValue, saveKey } from "./kv-changes.ts";
+import { countOf, formatOf, textOf } from "./kv-value.ts";
+import { folderOf } from "./read-entries.ts";
+import { useReplication, useRollouts } from "./read-folder.ts";
+import { ValueView } from "./value-view.tsx";
 
 interface KeyProps {
   readonly dc: string;
@@ -48,7 +53,7 @@ export function KeyView({ dc, name }: KeyProps) {
 }
 
 function NoKey({ dc, name }: KeyProps) {
-  const folder = name.slice(0, name.lastIndexOf("/") + 1);
+  const folder = folderOf(name);
   const versions = useVersions(name, 0);
   const isWritable = useAllowed("key", name, "write");
   const deletedAt = versions[0]?.entry === undefined ? versions[0]?.time : undefined;
@@ -65,40 +70,35 @@ function NoKey({ dc, name }: KeyProps) {
   };
 
   return (
-    <section class="key-view">
-      <h1>
-        {deletedAt === undefined
-          ? `The key ${name} does not exist`
-          : `The key ${name} was deleted ${agoText(deletedAt)}`}
-      </h1>
-      {!isWritable && <HiddenVersions dc={dc} name={name} />}
+    <>
+      <PageHeader
+        title={
+          deletedAt === undefined
+            ? `${name} does not exist`
+            : `${name} was deleted ${agoText(deletedAt)}`
+        }
+      >
+        <a
+          class="button primary"
+          href={hrefOf({ name: "create-key", dc, folder }, { name: name.slice(folder.length) })}
+        >
+          Create key
+        </a>
+      </PageHeader>
+      {!isWritable && (
+        <Card title="History">
+          <HiddenVersions dc={dc} name={name} />
+        </Card>
+      )}
       {versions.length > 0 && (
         <KeyHistory
+          name={name}
           versions={versions}
           keyExists={false}
           restore={(entry) => void restore(entry)}
         />
       )}
-      <p class="actions">
-        <a
-          class="button"
-          href={hrefOf({ name: "create-key", dc, folder }, { name: name.slice(folder.length) })}
-        >
-          Create it
-        </a>
-      </p>
-    </section>
-  );
-}
-
-function HiddenVersions({ dc, name }: KeyProps) {
-  return (
-    <p class="empty detail">
-      Earlier values are shown only to tokens that may write this key.
-      <a href={hrefOf({ name: "changes", dc }, { kind: "keys", filter: name, since: "30d" })}>
-        When did it change?
-      </a>
-    </p>
+    </>
   );
 }
 
@@ -135,17 +135,24 @@ function Entry({ dc, name, entry, isDeleted }: EntryProps) {
   const obstacle =
     writeObstacle.value || (text === undefined ? "Binary values cannot be edited here." : "");
   const versions = useVersions(name, isDeleted ? 0 : entry.ModifyIndex);
-  const isHistoryOpen = queryValue("history") !== "";
-  const command = commandLine(
-    "kv put",
-    ["-cas", `-modify-index=${entry.ModifyIndex}`, ...asArguments(name, "@value")],
-    shownTarget(),
-  );
+  const folder = folderOf(name);
+  const readers = useRollouts(folder, String(entry.ModifyIndex));
 
   return (
-    <section class={isDeleted ? "key-view deleted" : "key-view"}>
-      <div class="heading">
-        <h1>{name.slice(name.lastIndexOf("/") + 1)}</h1>
+    <>
+      <PageHeader
+        title={name.slice(folder.length)}
+        detail={<Facts entry={entry} format={formatOf(text, name)} changedAt={versions[0]?.time} />}
+      >
+        {!isWritable && (
+          <a
+            class="button"
+            href={hrefOf({ name: "access", dc, section: "check" }, { resource: "key", name })}
+          >
+            Check write access
+          </a>
+        )}
+        <CopyButton label="Copy link" what="Link" text={() => urlOf(location.href)} />
         {draft === undefined && canChange && (
           <button
             type="button"
@@ -155,58 +162,40 @@ function Entry({ dc, name, entry, isDeleted }: EntryProps) {
             title={obstacle}
             onClick={() => edit(entry)}
           >
-            Edit <kbd>e</kbd>
+            <Icon of={Pencil} /> Edit
           </button>
         )}
-        <button type="button" onClick={() => void copy(command, "Command")}>
-          Copy command
-        </button>
-        <CopyButton label="Copy link" what="Link" text={() => urlOf(location.href)} />
-        {versions.length > 1 && (
-          <button
-            type="button"
-            aria-expanded={isHistoryOpen}
-            onClick={() => setQueryValue("history", isHistoryOpen ? "" : "1")}
-          >
-            History ({versions.length})
-          </button>
-        )}
-        {canChange && <DeleteButton entry={entry} />}
-        {!isWritable && (
-          <a
-            class="button"
-            href={hrefOf({ name: "access", dc, section: "check" }, { resource: "key", name })}
-          >
-            Read only: why?
-          </a>
-        )}
-      </div>
+        <Menu label="Key actions">
+          <KeyActions entry={entry} canDelete={canChange} />
+        </Menu>
+      </PageHeader>
       {isDeleted && (
         <p class="finding">This key was deleted while it was open. This is its last value.</p>
       )}
       {source !== undefined && <Copied dc={dc} name={name} source={source} />}
-      <Facts entry={entry} format={formatOf(text, name)} changedAt={versions[0]?.time} />
+      <RunStateNote path={name} />
+      <FolderReaders folder={folder} {...readers} />
       {draft === undefined ? (
-        <Value entry={entry} text={text} />
+        <Card title="Value" note={isWritable ? "" : "Read only"}>
+          <ValueView entry={entry} />
+        </Card>
       ) : (
-        <LazyTextEditor
-          id={id}
-          noun="key"
-          name={name}
-          draft={draft}
-          current={current}
-          write={write}
-        />
+        <LazyTextEditor noun="key" {...{ id, name, draft, current, write }} />
       )}
-      {!isWritable && <HiddenVersions dc={dc} name={name} />}
-      {isHistoryOpen && versions.length > 1 && (
+      {!isWritable && (
+        <Card title="History">
+          <HiddenVersions dc={dc} name={name} />
+        </Card>
+      )}
+      {versions.length > 1 && (
         <KeyHistory
+          name={name}
           versions={versions}
           keyExists={!isDeleted}
           restore={canChange && obstacle === "" ? edit : undefined}
         />
       )}
-    </section>
+    </>
   );
 }
 
@@ -223,26 +212,6 @@ function Copied({
   );
 }
 
-/** Returns the replication that owns the key. Consul's servers have none. */
-function useReplication(name: string): KvReplicationState | undefined {
-  const [source, setSource] = useState<KvReplicationState>();
-  useEffect(() => {
-    const stopped = new AbortController();
-    const search = async (): Promise<void> => {
-      const all = await client.peek().operator.replication({ signal: stopped.signal });
-      setSource(
-        all.find(
-          ({ Type, Prefix, Writable }) => Type === "keys" && !Writable && name.startsWith(Prefix),
-        ),
-      );
-    };
-    // Without `operator:read`, the agent itself refuses the write.
-    search().catch(() => {});
-    return () => stopped.abort();
-  }, [name]);
-  return source;
-}
-
 interface FactsProps {
   readonly entry: KvEntry;
   readonly format: string;
@@ -252,15 +221,16 @@ interface FactsProps {
 
 function Facts({ entry, format, changedAt }: FactsProps) {
   const { Value: bytes, ModifyIndex, exactFlags, Session } = entry;
-  const size = bytes.length === 1 ? "1 byte" : `${bytes.length.toLocaleString("en")} bytes`;
   return (
-    <p class="detail">
-      {format === "invalid JSON" ? <strong class="warning">Invalid JSON</strong> : format}, {size},
-      index {ModifyIndex.toLocaleString("en")}
+    <>
+      <span class={format === "invalid JSON" ? "warning" : ""}>
+        {format.charAt(0).toUpperCase() + format.slice(1)}
+      </span>
+      , {countOf(bytes.length, "byte")}, version {ModifyIndex}
       {changedAt !== undefined && `, changed ${agoText(changedAt)}`}
       {exactFlags !== 0n && `, flags ${exactFlags}`}.
       {Session !== undefined && <LockHolder session={Session} />}
-    </p>
+    </>
   );
 }
 
@@ -275,51 +245,4 @@ function LockHolder({ session }: { readonly session: string }) {
     describe().catch(() => {});
   }, [session]);
   return <> Locked by session {holder || session}.</>;
-}
-
-function Value({ entry, text }: { readonly entry: KvEntry; readonly text: string | undefined }) {
-  const [isShown, setShown] = useState(!preferences.value.hidesValues);
-  if (!isShown) {
-    return (
-      <p class="actions">
-        <button type="button" onClick={() => setShown(true)}>
-          Show the value
-        </button>
-      </p>
-    );
-  }
-  if (text === undefined) return <Binary entry={entry} />;
-  return <TextView text={text} />;
-}
-
-function Binary({ entry }: { readonly entry: KvEntry }) {
-  const save = (): void =>
-    download(entry.Key.slice(entry.Key.lastIndexOf("/") + 1), new Blob([entry.Value as BlobPart]));
-  return (
-    <>
-      <p class="actions">
-        <button type="button" onClick={save}>
-          Download
-        </button>
-      </p>
-      <pre class="value hex" tabIndex={0}>
-        {hexLines(entry.Value).join("\n")}
-      </pre>
-    </>
-  );
-}
-
-function DeleteButton({ entry }: { readonly entry: KvEntry }) {
-  const remove = async (): Promise<void> => {
-    const api = client.peek();
-    if (!(await deleteKey(api, entry))) throw new Error("somebody else has changed this key");
-    sayChanged(`Deleted ${entry.Key}`, () => createKeys(api, [entry]));
-  };
-  return (
-    <ConfirmButton action="Delete" object={entry.Key} run={remove}>
-      {entry.Session !== undefined && (
-        <p>A session holds its lock. The lock is lost, also with Undo.</p>
-      )}
-    </ConfirmButton>
-  );
 }

@@ -3,6 +3,7 @@
  * reversal.
  */
 import type { Client, KvEntry } from "@rollcall/client";
+import { parseRunKey } from "../../../src/status/index.ts";
 
 /** The number of operations in each transaction. An agent accepts up to 128. */
 const BATCH_MAX = 64;
@@ -60,7 +61,21 @@ export async function deleteKey(api: Client, seen: KeyRecord): Promise<boolean> 
 export const createKeys = (
   api: Client,
   entries: readonly KeyRecord[],
-): Promise<readonly KeyRecord[]> => writeKeys(api, entries, "create");
+): Promise<readonly KeyRecord[]> =>
+  putKeys(
+    api,
+    entries.map(({ Key, Value, exactFlags }) => ({ Key, Value, exactFlags, ModifyIndex: 0 })),
+  );
+
+/**
+ * Writes the keys that still have the given `ModifyIndex`, where 0 stands for no key.
+ *
+ * @returns the written keys, with their new indexes
+ */
+export const putKeys = (
+  api: Client,
+  entries: readonly KeyRecord[],
+): Promise<readonly KeyRecord[]> => writeKeys(api, entries, "put");
 
 /**
  * Deletes the keys that have not changed since they were read.
@@ -73,11 +88,11 @@ export const deleteKeys = (
 ): Promise<readonly KeyRecord[]> => writeKeys(api, entries, "delete");
 
 /**
- * Copies all keys of a folder to another one, but no locks. Keys that exist there are kept. Both
- * names end with a slash.
+ * Copies all keys of a folder to another one, but no locks and no state of rollouts. Keys that
+ * exist there are kept. Both names end with a slash.
  */
 export async function copyFolder(api: Client, from: string, to: string): Promise<FolderCopy> {
-  const originals = await api.kv.list(from);
+  const originals = (await api.kv.list(from)).filter(({ Key }) => parseRunKey(Key) === undefined);
   const target = (key: string): string => to + key.slice(from.length);
   const copies = await createKeys(
     api,
@@ -103,7 +118,7 @@ export interface FolderCopy {
   readonly keptCount: number;
 }
 
-type Write = "create" | "delete";
+type Write = "put" | "delete";
 
 async function writeKeys(
   api: Client,
@@ -140,8 +155,8 @@ async function writeBatch(
     if (rest.length === 1 && only !== undefined) return writeOne(api, only, write);
     const outcome = await api.txn(
       rest.map(({ Key, Value, exactFlags: Flags, ModifyIndex }) =>
-        write === "create"
-          ? { KV: { Verb: "cas", Key, Value, Flags, Index: 0 } }
+        write === "put"
+          ? { KV: { Verb: "cas", Key, Value, Flags, Index: ModifyIndex } }
           : { KV: { Verb: "delete-cas", Key, Index: ModifyIndex } },
       ),
     );
@@ -157,7 +172,7 @@ async function writeBatch(
 }
 
 /**
- * Creates or deletes one key outside a transaction, because the largest values do not fit into one.
+ * Writes or deletes one key outside a transaction, because the largest values do not fit into one.
  */
 async function writeOne(
   api: Client,
@@ -166,7 +181,7 @@ async function writeOne(
 ): Promise<readonly KeyRecord[]> {
   if (write === "delete") return (await deleteKey(api, entry)) ? [entry] : [];
   const { Key, Value, exactFlags: flags } = entry;
-  if (!(await api.kv.cas(Key, Value, undefined, { flags }))) return [];
-  const created = await api.kv.get(Key);
-  return created === undefined ? [] : [created];
+  if (!(await api.kv.cas(Key, Value, entry, { flags }))) return [];
+  const written = await api.kv.get(Key);
+  return written === undefined ? [] : [written];
 }

@@ -1,6 +1,7 @@
 /** Reads the names in a folder, and the values of selected keys. */
-import type { CallOptions, KvEntry } from "@rollcall/client";
+import { KvEntry, type CallOptions, type DirEntry } from "@rollcall/client";
 import { client } from "../api/connection.ts";
+import type { ReadOptions } from "../api/live-query.ts";
 
 /** Older Consul agents accept no more operations in one transaction. */
 const BATCH_MAX = 64;
@@ -21,7 +22,7 @@ export async function readEntries(
 
 /**
  * A missing key fails the whole transaction, which is then repeated without that key. Unlike the
- * `get-or-empty` verb, this works with all Consul servers, and is always a pure read.
+ * `get-or-empty` verb, this works with all Consul servers.
  */
 async function readBatch(keys: readonly string[], options: CallOptions): Promise<KvEntry[]> {
   if (keys.length === 0) return [];
@@ -35,3 +36,33 @@ async function readBatch(keys: readonly string[], options: CallOptions): Promise
   if (rest.length === keys.length) throw new Error("The values cannot be read");
   return readBatch(rest, options);
 }
+
+export const isFolder = (path: string): boolean => path === "" || path.endsWith("/");
+/** Returns the folder that contains a key. A folder is its own. */
+export const folderOf = (path: string): string => path.slice(0, path.lastIndexOf("/") + 1);
+/** Returns `a/` and `a/b/` for `a/b/c`. */
+export const foldersOf = (path: string): readonly string[] =>
+  [...path.matchAll(/\//g)].map(({ index }) => path.slice(0, index + 1));
+
+/** Lists one level of a folder: subfolders first, and without the state of rollouts. */
+export async function readNames(folder: string, options: ReadOptions) {
+  const request = { ...options, path: folder, keys: true, separator: "/" };
+  const answer = await client.peek().call("GET /v1/kv/:key", request);
+  const all = (answer.value ?? []) as readonly string[];
+
+  const names = all
+    .filter((name) => name !== folder && !name.endsWith("/.run/"))
+    .toSorted((a, b) => Number(isFolder(b)) - Number(isFolder(a)) || (a < b ? -1 : 1));
+  return { ...answer, value: { names, exists: all.length > 0, index: answer.index } };
+}
+
+/** Reads all keys under a prefix. `isPartial` says whether the token may not read some. */
+export async function readTree(prefix: string, options: CallOptions = {}) {
+  const request = { ...options, path: prefix, recurse: true };
+  const { value, isPartial } = await client.peek().call("GET /v1/kv/:key", request);
+  const entries = ((value ?? []) as readonly DirEntry[]).map((record) => new KvEntry(record));
+  return { entries, isPartial };
+}
+
+export const sizeOf = (entries: Iterable<KvEntry>): number =>
+  [...entries].reduce((sum, { Value }) => sum + Value.length, 0);

@@ -21,7 +21,8 @@ import { StatusIcon } from "../components/status-icon.tsx";
 import { UndoButton } from "../changes/undo-button.tsx";
 import { readHistory, useHistory } from "../changes/read-history.ts";
 import { duration, momentOf } from "../components/time.ts";
-import { KindSelect, Subject } from "../changes/changes-page.tsx";
+import { Subject } from "../changes/change-table.tsx";
+import { KindSelect } from "../changes/changes-page.tsx";
 import "./timeline-page.css";
 
 const HOUR_MS = 3_600_000;

@@ -1,11 +1,10 @@
-/**
- * The heading of a folder of keys, with its actions: create a key, copy, move and delete the
- * folder.
- */
+/** The dialogs that copy, move and delete a folder of keys. */
 import { useState } from "preact/hooks";
 import { asArguments, commandLine } from "../components/command-line.ts";
-import { client, writeObstacle } from "../api/connection.ts";
+import { client } from "../api/connection.ts";
 import { copyFolder, createKeys, deleteKeys } from "./kv-changes.ts";
+import { countOf } from "./kv-value.ts";
+import { sizeOf } from "./read-entries.ts";
 import { useLive } from "../api/live-query.ts";
 import { hrefOf, open } from "../app/location.ts";
 import { useUsage } from "../usage/read-usage.ts";
@@ -17,40 +16,6 @@ import { say, sayChanged } from "../components/messages.tsx";
 import { Command } from "../components/states.tsx";
 import { RecentUsers } from "../usage/used-by.tsx";
 
-export function FolderHeading({
-  dc,
-  folder,
-  count,
-}: {
-  readonly dc: string;
-  readonly folder: string;
-  readonly count: number;
-}) {
-  const [opened, setOpened] = useState<"copy" | "delete" | undefined>(undefined);
-  const close = (): void => setOpened(undefined);
-  const action = { disabled: writeObstacle.value !== "", title: writeObstacle.value };
-  return (
-    <div class="heading">
-      <h1>{folder === "" ? `Keys in ${dc}` : folder}</h1>
-      <a class="button" href={hrefOf({ name: "create-key", dc, folder })}>
-        Create key
-      </a>
-      {folder !== "" && count > 0 && (
-        <>
-          <button type="button" {...action} onClick={() => setOpened("copy")}>
-            Copy or move...
-          </button>
-          <button type="button" {...action} onClick={() => setOpened("delete")}>
-            Delete folder...
-          </button>
-        </>
-      )}
-      {opened === "copy" && <CopyFolder dc={dc} folder={folder} close={close} />}
-      {opened === "delete" && <DeleteFolder folder={folder} close={close} />}
-    </div>
-  );
-}
-
 /**
  * The largest number of keys that need no confirmation. For more, the user types the name of the
  * folder.
@@ -59,7 +24,13 @@ const UNCONFIRMED_MAX = 20;
 /** The values stay in this tab for Undo, up to this size. */
 const UNDO_MAX_BYTES = 10 * 1024 * 1024;
 
-function DeleteFolder({ folder, close }: { readonly folder: string; readonly close: () => void }) {
+export function DeleteFolder({
+  folder,
+  close,
+}: {
+  readonly folder: string;
+  readonly close: () => void;
+}) {
   const [typed, setTyped] = useState("");
   const api = client.value;
   const { value: entries, error } = useLive(`delete ${folder}`, async (options) => {
@@ -78,7 +49,7 @@ function DeleteFolder({ folder, close }: { readonly folder: string; readonly clo
   const remove = async (): Promise<void> => {
     try {
       const before = await api.kv.list(folder);
-      const sizeBytes = before.reduce((sum, { Value }) => sum + Value.length, 0);
+      const sizeBytes = sizeOf(before);
       if (sizeBytes > UNDO_MAX_BYTES) {
         say(
           `The folder has ${Math.round(sizeBytes / 1e6)} MB, too much for Undo. Export and delete it with the commands.`,
@@ -87,9 +58,8 @@ function DeleteFolder({ folder, close }: { readonly folder: string; readonly clo
         return;
       }
       await api.kv.deleteTree(folder);
-      sayChanged(
-        `Deleted ${folder} with ${before.length === 1 ? "1 key" : `${before.length} keys`}`,
-        () => createKeys(api, before),
+      sayChanged(`Deleted ${folder} with ${countOf(before.length, "key")}`, () =>
+        createKeys(api, before),
       );
       close();
     } catch (failure) {
@@ -111,10 +81,10 @@ function DeleteFolder({ folder, close }: { readonly folder: string; readonly clo
       {!folder.startsWith("/") && <Command text={`${exportLine} > backup.json && ${deleteLine}`} />}
       <p class="actions">
         <button type="button" class="danger" disabled={!isConfirmed} onClick={() => void remove()}>
-          Delete {count === 1 ? "1 key" : `${count} keys`}
+          Delete {countOf(count, "key")}
         </button>
         <button type="button" onClick={close}>
-          Keep
+          Cancel
         </button>
       </p>
     </Dialog>
@@ -127,7 +97,7 @@ interface CopyFolderProps {
   readonly close: () => void;
 }
 
-function CopyFolder({ dc, folder, close }: CopyFolderProps) {
+export function CopyFolder({ dc, folder, close }: CopyFolderProps) {
   const [typed, setTyped] = useState(folder);
   const [isBusy, setBusy] = useState(false);
   const target = typed === "" || typed.endsWith("/") ? typed : `${typed}/`;
@@ -138,7 +108,7 @@ function CopyFolder({ dc, folder, close }: CopyFolderProps) {
     try {
       const { copies, copied, keptCount } = await copyFolder(api, folder, target);
       const removed = isMove ? await deleteKeys(api, copied) : [];
-      const count = copies.length === 1 ? "1 key" : `${copies.length} keys`;
+      const count = countOf(copies.length, "key");
       const kept =
         keptCount === 0
           ? ""

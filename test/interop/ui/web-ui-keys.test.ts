@@ -1,0 +1,232 @@
+/**
+ * Key/Value and Changes: values and authors, masked secrets, rollouts, import and export.
+ *
+ * @module-tag chromium
+ */
+import { readFileSync } from "node:fs";
+import type { UsageReport } from "@rollcall/client";
+import type { Browser, Page } from "playwright-core";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { RUN_META, runCheckId, runKeyOf, settingsOf } from "../../../src/status/index.ts";
+import { eventually } from "../harness/index.ts";
+import { openBrowser } from "./browser.ts";
+import { faultsOfLooks, LargeCluster } from "./large-cluster.ts";
+
+const TARGET = { prefix: "config/payments/", service: "payments" };
+const { prefix: FOLDER } = TARGET;
+const limits = (size: number): string => `{\n  "max_amount": 5000,\n  "pool_size": ${size}\n}`;
+const SETTINGS = {
+  api_key: "hunter2",
+  currency: "USD",
+  "features.yaml": "refunds: true\nwallets: false\n",
+  "limits.json": limits(20),
+  log_level: "info",
+  "providers/default": "bank",
+  webhook_url: "https://shop.example.com/hooks/payments",
+};
+
+let browser: Browser;
+let cluster: LargeCluster;
+let deploy = "";
+
+function versionWith(poolSize: number): string {
+  const pairs = Object.entries({ ...SETTINGS, "limits.json": limits(poolSize) });
+  return settingsOf(
+    "",
+    pairs.map(([Key, text]) => ({ Key, Value: Buffer.from(text) })),
+  ).version;
+}
+
+function register(number: number, poolSize: number, Status = "passing") {
+  const ID = `payments-${number}`;
+  const Meta = { [RUN_META.prefix]: FOLDER, [RUN_META.version]: versionWith(poolSize) };
+  return cluster.send("PUT catalog/register", {
+    Node: `web-${number}`,
+    Address: `10.0.0.${number}`,
+    Service: { ID, Service: "payments", Meta },
+    Check: { CheckID: runCheckId(ID), Name: "App", ServiceID: ID, Status },
+  });
+}
+
+beforeAll(async () => {
+  browser = await openBrowser();
+  cluster = await LargeCluster.start(browser);
+  deploy = await cluster.createToken("deploy", 'key_prefix "" { policy = "write" }');
+
+  await cluster.writeKeys(["config/checkout/limit", "jobs/leader", "shop/discount"]);
+  await Promise.all([register(1, 0), register(2, 0), register(3, 20)]);
+  for (const [name, value] of [
+    ["api_key", "hunter1"],
+    ...Object.entries(SETTINGS),
+    ["limits.json", limits(0)],
+  ]) {
+    await cluster.send(`PUT kv/${FOLDER}${name}`, value, deploy);
+  }
+  await cluster.send(`PUT kv/${runKeyOf(TARGET, "good")}`, "{}");
+});
+afterAll(() => Promise.all([browser?.close(), cluster?.[Symbol.asyncDispose]()]));
+
+const row = (page: Page, name: RegExp) => page.getByRole("row", { name }).first();
+const click = (page: Page, name: string) =>
+  page.getByRole("button", { name, exact: true }).last().click();
+
+test("lists values with their times and authors, and expands a row with the keyboard", async () => {
+  await using opened = await cluster.visit(`kv/${FOLDER}`);
+  const { page } = opened;
+  await page.getByText(/^6 keys and 1 folder\. Last changed .* ago by deploy\.$/).waitFor();
+  await row(page, /^currency USD \d+ (s|min) ago deploy/).waitFor();
+  await row(page, /^features.yaml refunds: true … YAML · 2 lines/).waitFor();
+
+  await page.getByRole("link", { name: "limits.json" }).press("Enter");
+  await page.getByText('-   "pool_size": 20').waitFor();
+  await page.getByText("Applied by 2 of 3").waitFor();
+  const versions = page.getByRole("region", { name: "History" }).getByRole("listitem");
+  await versions.first().getByText("On 2 instances").waitFor();
+  await versions.last().getByText("On 1 instance").waitFor();
+  expect(await page.getByRole("main").innerText()).not.toContain(".run");
+  expect(await faultsOfLooks(opened, "keys")).toEqual([]);
+
+  await page.keyboard.press("e");
+  await page.getByRole("textbox", { name: "Value" }).waitFor();
+  await page.getByRole("button", { name: "Restore…" }).waitFor();
+  expect(await faultsOfLooks(opened, "key-editor")).toEqual([]);
+});
+
+test("shows a rejected rollout in its folder, but not as a change", async () => {
+  await using opened = await cluster.visit(`kv/${FOLDER}`);
+  const { page } = opened;
+  const turn = { Node: "web-3", Instance: "payments-3", Nonce: "a", LimitMs: 1 };
+  await cluster.send(`PUT kv/${runKeyOf(TARGET, "turn")}`, {
+    ...turn,
+    Version: versionWith(0),
+    Reason: "exit status 3",
+  });
+  await register(3, 20, "critical");
+  await page.getByText("Rejected by payments-3 on web-3: exit status 3").waitFor();
+  expect(await faultsOfLooks(opened, "keys-rejected")).toEqual([]);
+
+  await page.goto(cluster.urlOf("changes"));
+  await row(page, /limits.json 20 → 0 deploy/).waitFor();
+  expect(await page.getByRole("main").innerText()).not.toContain(".run");
+  // A check result has no author.
+  expect(await row(page, /App: passing/).innerText()).toMatch(/passing → critical\s*$/);
+  expect(await faultsOfLooks(opened, "changes-incident")).toEqual([]);
+});
+
+test("masks a secret in the table, its versions, Changes and Undo, until a click", async () => {
+  await using opened = await cluster.visit(`kv/${FOLDER}?open=api_key`);
+  const { page } = opened;
+  await page.getByRole("button", { name: "Last change" }).waitFor();
+  expect(await page.content()).not.toContain("hunter");
+
+  await page.getByRole("link", { name: "All versions" }).click();
+  await page.getByRole("button", { name: "Restore…" }).waitFor();
+  expect(await page.content()).not.toContain("hunter");
+  expect(await faultsOfLooks(opened, "key-secret")).toEqual([]);
+
+  await page.goto(cluster.urlOf("changes"));
+  await row(page, /api_key •+ → •+/)
+    .getByRole("button", { name: /^Undo/ })
+    .click();
+  await page.getByText(`Change key ${FOLDER}api_key`).waitFor();
+  expect(await page.content()).not.toContain("hunter");
+  await click(page, `Show the value of ${FOLDER}api_key`);
+  await page.getByText("+ hunter1").waitFor();
+  expect(await faultsOfLooks(opened, "undo-secret")).toEqual([]);
+
+  await page.evaluate(`localStorage.setItem("rollcall-preferences", '{"hidesValues":true}')`);
+  await page.goto(cluster.urlOf(`kv/${FOLDER}`));
+  await page.getByRole("button", { name: `Show the value of ${FOLDER}currency` }).waitFor();
+  expect(await page.getByRole("main").innerText()).not.toContain("USD");
+});
+
+test("tells a weak token what it cannot see, and does not count its visit as a use", async () => {
+  const rules = `key_prefix "config/" { policy = "read" } key "${FOLDER}api_key" { policy = "deny" } service "payments" { policy = "read" }`;
+  await using opened = await cluster.visit(
+    `kv/${FOLDER}?open=currency`,
+    await cluster.createToken("support", rules),
+  );
+  const { page } = opened;
+  await page.getByText("Earlier values are shown only to tokens that may write").waitFor();
+  await page.getByText(/^Unknown: .* needs/).waitFor();
+  await click(page, "Export");
+  await page.getByText("Not exported: your token may not read all keys").waitFor();
+  expect(await faultsOfLooks(opened, "keys-weak")).toEqual([]);
+  for (const subject of [`key/${FOLDER}`, "service/payments"]) {
+    expect(JSON.stringify(await cluster.send(`GET usage/${subject}`))).not.toContain("support");
+  }
+
+  await page.goto(cluster.urlOf("kv/shop/"));
+  await page.getByText("No keys are visible").waitFor();
+  expect(await faultsOfLooks(opened, "keys-denied")).toEqual([]);
+  await page.goto(cluster.urlOf("changes?kind=access"));
+  await page.getByRole("heading", { name: /^No visible changes/ }).waitFor();
+  expect(await faultsOfLooks(opened, "changes-weak")).toEqual([]);
+});
+
+test("names who watches a folder, and follows a new value", async () => {
+  const path = "kv/config/checkout/";
+  const [entry] = await cluster.send<{ ModifyIndex: number }[]>(`GET ${path}limit`);
+  const watch = cluster.send(`GET ${path}?recurse&index=${entry?.ModifyIndex}`, "", deploy);
+  const read = () => cluster.send<UsageReport>("GET usage/key/config/checkout/");
+  await eventually("the watch", read, ({ Uses }) => Uses?.some((use) => use.IsWatching) === true);
+
+  await using opened = await cluster.visit(path);
+  await opened.page.getByText("deploy is watching keys in this folder.").waitFor();
+  await row(opened.page, /^limit 500/).waitFor();
+  await Promise.all([cluster.send(`PUT ${path}limit`, "7", deploy), watch]);
+  await row(opened.page, /^limit 7 .* deploy/).waitFor();
+  expect(opened.faults).toEqual([]);
+});
+
+test("pages through a large folder, and deletes a key from its row", async () => {
+  await cluster.writeKeys(Array.from({ length: 60 }, (_, at) => `many/k${at + 10}`));
+  await using opened = await cluster.visit("kv/many/");
+  const { page } = opened;
+  await click(page, "Next");
+  await row(page, /^k69 500/).waitFor();
+  await click(page, "Actions for k69");
+  await click(page, "Delete key…");
+  expect(await faultsOfLooks(opened, "key-delete")).toEqual([]);
+  await click(page, "Delete");
+  await page.getByText("51–59 of 59").waitFor();
+});
+
+test("imports an export after a preview, keeps a later change, and undoes the import", async () => {
+  await cluster.writeKeys(["file/a", "file/b", "file/c"]);
+  await using opened = await cluster.visit("kv/file/");
+  const { page } = opened;
+  const [download] = await Promise.all([page.waitForEvent("download"), click(page, "Export")]);
+  const file = {
+    name: "keys.json",
+    mimeType: "application/json",
+    buffer: readFileSync(await download.path()),
+  };
+  const values = async () =>
+    (await cluster.send<{ Value: string }[]>("GET kv/file/?recurse")).map(({ Value }) =>
+      atob(Value),
+    );
+
+  for (const request of ["PUT kv/file/a", "PUT kv/file/b", "DELETE kv/file/c"])
+    await cluster.send(request, "1");
+  await click(page, "Import…");
+  await page.getByLabel("File", { exact: true }).setInputFiles(file);
+  await page.getByText("Create file/c").waitFor();
+  expect(await faultsOfLooks(opened, "keys-import")).toEqual([]);
+
+  await cluster.send("PUT kv/file/b", "later");
+  await click(page, "Import 3 keys");
+  await page.getByText(/^Skipped 1 key/).waitFor();
+  expect(await values()).toEqual(["500", "later", "500"]);
+  await click(page, "Cancel");
+  await click(page, "Undo");
+  await page.getByText("Undone: Imported 2 keys").waitFor();
+  expect(await values()).toEqual(["1", "later"]);
+
+  await page.goto(cluster.urlOf("kv/empty/"));
+  await page.getByText("This folder has no keys").waitFor();
+  expect(await faultsOfLooks(opened, "keys-empty")).toEqual([]);
+  await click(page, "Import…");
+  await page.getByLabel("File", { exact: true }).setInputFiles(file);
+  await page.getByText("file/a is outside empty/.").waitFor();
+});

@@ -1,0 +1,103 @@
+/** Reads and writes tokens, policies, roles and auth methods, and finds who depends on them. */
+import type {
+  ACLAuthMethodInput,
+  ACLPolicyInput,
+  ACLRoleInput,
+  ACLTokenInput,
+  Client,
+} from "@rollcall/client";
+import type { AccessKind } from "../app/routes.ts";
+import { tokenName, type AccessRecord } from "./access.ts";
+
+/** The requests of each kind. The records have different types, and nearly the same fields. */
+interface Requests {
+  readonly read: (api: Client, id: string) => Promise<AccessRecord | undefined>;
+  readonly write: (api: Client, id: string, record: AccessRecord) => Promise<AccessRecord>;
+  readonly remove: (api: Client, id: string) => Promise<void>;
+}
+export const REQUESTS: Readonly<Record<AccessKind, Requests>> = {
+  tokens: {
+    read: ({ acl }, id) => acl.token.get(id),
+    write: ({ acl }, id, record) =>
+      id === ""
+        ? acl.token.create(record as ACLTokenInput)
+        : acl.token.update(id, record as ACLTokenInput),
+    remove: ({ acl }, id) => acl.token.delete(id),
+  },
+  policies: {
+    read: ({ acl }, id) => acl.policy.get(id),
+    write: ({ acl }, id, record) =>
+      id === ""
+        ? acl.policy.create(record as ACLPolicyInput)
+        : acl.policy.update(id, record as ACLPolicyInput),
+    remove: ({ acl }, id) => acl.policy.delete(id),
+  },
+  roles: {
+    read: ({ acl }, id) => acl.role.get(id),
+    write: ({ acl }, id, record) =>
+      id === ""
+        ? acl.role.create(record as ACLRoleInput)
+        : acl.role.update(id, record as ACLRoleInput),
+    remove: ({ acl }, id) => acl.role.delete(id),
+  },
+  "auth-methods": {
+    read: ({ acl }, name) => acl.authMethod.get(name),
+    write: async ({ acl }, name, record) => {
+      // The API would replace a method with the same name.
+      if (name === "" && (await acl.authMethod.get(record.Name ?? "")) !== undefined) {
+        throw new Error(`an auth method named ${record.Name} already exists.`);
+      }
+      return acl.authMethod.set(record as ACLAuthMethodInput);
+    },
+    remove: ({ acl }, name) => acl.authMethod.delete(name),
+  },
+};
+
+export interface Dependent {
+  readonly kind: "tokens" | "roles";
+  readonly id: string;
+  readonly name: string;
+  readonly note: string;
+}
+
+/** Returns the roles that have a record, and the tokens that have it directly or through a role. */
+export async function readDependents(
+  { acl }: Client,
+  kind: AccessKind,
+  id: string,
+): Promise<readonly Dependent[]> {
+  if (kind === "tokens") return [];
+
+  const filter = {
+    policies: { policy: id },
+    roles: { role: id },
+    "auth-methods": { authmethod: id },
+  };
+  const roles = kind === "policies" ? await acl.role.list({ policy: id }) : [];
+  const lists = await Promise.all([
+    ...roles.map(({ ID }) => acl.token.list({ role: ID })),
+    acl.token.list(filter[kind]),
+  ]);
+
+  const tokens = new Map<string, Dependent>();
+  for (const [at, list] of lists.entries()) {
+    const note = at < roles.length ? `via ${roles[at]?.Name}` : "";
+    for (const token of list) {
+      tokens.set(token.AccessorID, {
+        kind: "tokens",
+        id: token.AccessorID,
+        name: tokenName(token),
+        note,
+      });
+    }
+  }
+  return [
+    ...roles.map(({ ID, Name }): Dependent => ({
+      kind: "roles",
+      id: ID,
+      name: Name,
+      note: "role",
+    })),
+    ...[...tokens.values()].toSorted((a, b) => a.name.localeCompare(b.name)),
+  ];
+}

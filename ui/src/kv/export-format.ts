@@ -1,0 +1,52 @@
+/** The JSON format of `rollcall kv export`: a list of `{ key, flags, value }` with Base64 values. */
+import type { KvEntry } from "@rollcall/client";
+import { parseRunKey } from "../../../src/status/index.ts";
+import { decodeBase64 } from "./kv-value.ts";
+
+export type ExportedKey = Pick<KvEntry, "Key" | "Value" | "exactFlags">;
+
+/** A copy of a rollout's state would block or mislead the instances at the destination. */
+const isSetting = ({ Key }: ExportedKey): boolean => parseRunKey(Key) === undefined;
+
+export function formatExport(entries: readonly ExportedKey[]): string {
+  const items = entries.filter(isSetting).map(({ Key, Value, exactFlags }) => {
+    const value = btoa(Array.from(Value, (byte) => String.fromCharCode(byte)).join(""));
+    return `\t{ "key": ${JSON.stringify(Key)}, "flags": ${exactFlags}, "value": "${value}" }`;
+  });
+  return `[\n${items.join(",\n")}\n]\n`;
+}
+
+/**
+ * Returns the keys of an export. Of several items for one key, the last one counts.
+ *
+ * @throws {Error} if the text has another format
+ */
+export function parseExport(text: string): readonly ExportedKey[] {
+  try {
+    // Flags have 64 bits, which a JSON number would round.
+    const items = JSON.parse(text.replace(/("flags"\s*:\s*)(\d+)/g, '$1"$2"')) as Record<
+      string,
+      unknown
+    >[];
+    return [...new Map(items.map(parseItem).map((one) => [one.Key, one])).values()].filter(
+      isSetting,
+    );
+  } catch (cause) {
+    throw new Error(
+      "This file is not an export. Create one with Export or with rollcall kv export.",
+      { cause },
+    );
+  }
+}
+
+function parseItem({ key, flags = "0", value }: Record<string, unknown>): ExportedKey {
+  if (
+    typeof key !== "string" ||
+    key === "" ||
+    typeof value !== "string" ||
+    typeof flags !== "string"
+  ) {
+    throw new Error("An item needs a key and a value");
+  }
+  return { Key: key, Value: decodeBase64(value), exactFlags: BigInt(flags) };
+}

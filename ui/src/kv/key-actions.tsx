@@ -1,0 +1,121 @@
+/** The menu items of keys and folders, and the dialog that one of them has opened. */
+import { signal } from "@preact/signals";
+import type { KvEntry } from "@rollcall/client";
+import type { ComponentChildren } from "preact";
+import { useEffect } from "preact/hooks";
+import { client, datacenter, writeObstacle } from "../api/connection.ts";
+import { hrefOf } from "../app/location.ts";
+import { download } from "../browser.ts";
+import { asArguments, commandLine } from "../components/command-line.ts";
+import { Dialog } from "../components/dialog.tsx";
+import { shownTarget } from "../components/first-step.tsx";
+import { copy, say, sayChanged } from "../components/messages.tsx";
+import { CopyFolder, DeleteFolder } from "./folder-dialogs.tsx";
+import { createKeys, deleteKey } from "./kv-changes.ts";
+import { textOf } from "./kv-value.ts";
+import { folderOf } from "./read-entries.ts";
+
+type RenderDialog = (close: () => void) => ComponentChildren;
+
+/** The dialog lives outside its menu, because it must outlast the row of a live table. */
+const opened = signal<RenderDialog | undefined>(undefined);
+const closeDialog = (): void => void (opened.value = undefined);
+
+export function OpenKeyDialog() {
+  useEffect(() => closeDialog, []);
+  return <>{opened.value?.(closeDialog)}</>;
+}
+
+export function DialogButton({
+  dialog,
+  children,
+}: Readonly<{ dialog: RenderDialog; children: ComponentChildren }>) {
+  return (
+    <button
+      type="button"
+      disabled={writeObstacle.value !== ""}
+      title={writeObstacle.value}
+      onClick={() => (opened.value = dialog)}
+    >
+      {children}
+    </button>
+  );
+}
+
+export function FolderActions({ folder }: { readonly folder: string }) {
+  const dc = datacenter.value;
+  return (
+    <>
+      <a href={hrefOf({ name: "kv", dc, path: folder }, { tab: "usage" })}>Usage</a>
+      <DialogButton dialog={(close) => <CopyFolder {...{ dc, folder, close }} />}>
+        Copy or move…
+      </DialogButton>
+      <DialogButton dialog={(close) => <DeleteFolder {...{ folder, close }} />}>
+        Delete folder…
+      </DialogButton>
+    </>
+  );
+}
+
+export function KeyActions({ entry, canDelete }: Readonly<{ entry: KvEntry; canDelete: boolean }>) {
+  const { Key, Value, ModifyIndex } = entry;
+  const text = textOf(Value);
+  const command = commandLine(
+    "kv put",
+    ["-cas", `-modify-index=${ModifyIndex}`, ...asArguments(Key, "@value")],
+    shownTarget(),
+  );
+  const save = (): void => download(Key.slice(folderOf(Key).length), new Blob([Value as BlobPart]));
+
+  return (
+    <>
+      {text !== undefined && (
+        <button type="button" onClick={() => void copy(text, "Value")}>
+          Copy value
+        </button>
+      )}
+      <button type="button" onClick={() => void copy(command, "Command")}>
+        Copy command
+      </button>
+      <button type="button" onClick={save}>
+        Download
+      </button>
+      {canDelete && (
+        <DialogButton dialog={(close) => <DeleteKey {...{ entry, close }} />}>
+          Delete key…
+        </DialogButton>
+      )}
+    </>
+  );
+}
+
+function DeleteKey({ entry, close }: Readonly<{ entry: KvEntry; close: () => void }>) {
+  const remove = async (): Promise<void> => {
+    const api = client.peek();
+    try {
+      if (!(await deleteKey(api, entry))) throw new Error("somebody else has changed this key");
+      sayChanged(`Deleted ${entry.Key}`, () => createKeys(api, [entry]));
+    } catch (failure) {
+      say(`Not deleted: ${(failure as Error).message}`, { isError: true });
+    }
+    close();
+  };
+
+  return (
+    <Dialog title={`Delete ${entry.Key}`} onClose={close}>
+      <h2>Delete {entry.Key}?</h2>
+      <p>
+        Apps that watch this key see the change at once.
+        {entry.Session !== undefined && " A session holds its lock, which Undo cannot restore."}
+      </p>
+      <p class="actions">
+        <button type="button" class="danger" onClick={() => void remove()}>
+          Delete
+        </button>
+        <button type="button" autofocus onClick={close}>
+          Cancel
+        </button>
+      </p>
+    </Dialog>
+  );
+}

@@ -179,6 +179,24 @@ test("names who watches a folder, and follows a new value", async () => {
   expect(opened.faults).toEqual([]);
 });
 
+test("shows values if the agent accepts only GET requests from the browser", async () => {
+  await using opened = await cluster.visit("kv/");
+  const { page } = opened;
+  await page.route(/v1\/txn/, (route) =>
+    route.fulfill({ status: 403, body: "Access is restricted" }),
+  );
+  await page
+    .getByRole("navigation", { name: "Folders" })
+    .getByRole("link", { name: "shop" })
+    .click();
+
+  expect(
+    await row(page, /^discount/)
+      .locator("code")
+      .innerText(),
+  ).toBe("500");
+});
+
 test("pages through a large folder, and deletes a key from its row", async () => {
   await cluster.writeKeys(Array.from({ length: 60 }, (_, at) => `many/k${at + 10}`));
   await using opened = await cluster.visit("kv/many/");
@@ -208,7 +226,7 @@ test("imports an export after a preview, keeps a later change, and undoes the im
     );
 
   for (const request of ["PUT kv/file/a", "PUT kv/file/b", "DELETE kv/file/c"])
-    await cluster.send(request, "1");
+    {await cluster.send(request, "1");}
   await click(page, "Import…");
   await page.getByLabel("File", { exact: true }).setInputFiles(file);
   await page.getByText("Create file/c").waitFor();

@@ -151,9 +151,9 @@ async function saveRule({ BindVars, ...rule }: ACLBindingRule): Promise<void> {
   };
 
   if (rule.ID === "") await bindingRule.create(fields);
-  else if ((await bindingRule.get(rule.ID))?.ModifyIndex === rule.ModifyIndex)
+  else if ((await bindingRule.get(rule.ID))?.ModifyIndex === rule.ModifyIndex) {
     await bindingRule.update(rule.ID, fields);
-  else throw new Error("somebody else has changed this rule. Open it again.");
+  } else throw new Error("somebody else has changed this rule. Open it again.");
   sayChanged(`Saved a binding rule of ${rule.AuthMethod}`);
 }
 

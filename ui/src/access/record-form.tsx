@@ -209,8 +209,9 @@ interface FieldProps {
 
 function Field({ field, value, faults, isReadOnly, change }: FieldProps) {
   const { label, isMultiline, hint, example = "", options } = ACCESS_FIELDS[field];
-  if (field === "policies" || field === "roles")
+  if (field === "policies" || field === "roles") {
     return <LinkList kind={field} {...{ value, change, isReadOnly }} />;
+  }
 
   if (field === "rules" || field === "config") {
     return (

@@ -82,8 +82,9 @@ function faultOf({ keys, value }: Setting, complete: ReadonlySet<Token>): RuleFa
   const [resource, name, field] = keys;
   const kind = wordOf(resource);
   if (resource === undefined) return undefined;
-  if (CLUSTER_RESOURCES.includes(kind))
+  if (CLUSTER_RESOURCES.includes(kind)) {
     return faultOfClusterRule(resource, name ? undefined : value);
+  }
   if (!NAMED_RESOURCES.includes(kind)) return faultOfUnknownResource(resource);
 
   if (field === undefined && value !== undefined) {
@@ -118,7 +119,7 @@ const grantsOf = (settings: readonly Setting[]): readonly Grant[] =>
     return isGrant && name && level ? [{ kind, name, level }] : [];
   });
 
-/** Finds the levels that lose to a later value of the same field, or to a rule for the same name. */
+/** Finds the levels that lose to a later value of their field, or to a rule for the same name. */
 function findOverridden(settings: readonly Setting[]): readonly RuleFault[] {
   const winners = new Map<Token, Token>();
   const latest = new Map<string, Token>();

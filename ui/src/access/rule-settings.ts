@@ -1,4 +1,4 @@
-/** Splits the rules of a policy, in HCL or JSON, into settings that know their place in the text. */
+/** Splits the rules of a policy, in HCL or JSON, into settings with their places in the text. */
 
 export interface Token {
   /** The text of the token, without its quotes. */

@@ -10,7 +10,7 @@ export interface ShortChange {
 const WORD = /[\p{L}\p{N}_.-]+|\s+|./gsu;
 const CHARS_MAX = 24;
 
-/** Returns the part of a value that differs, masked if it may be secret, or undefined if none does. */
+/** Returns the part of a value that differs, if any. A possible secret is masked. */
 export function shortChange(key: string, before: string, after: string): ShortChange | undefined {
   if (before === after) return undefined;
   if (isMasked(key, before, after)) return { before: MASK.slice(0, 4), after: MASK.slice(0, 4) };

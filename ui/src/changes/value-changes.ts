@@ -50,8 +50,9 @@ async function readValueChanges(after: number): Promise<Found> {
     texts.set(`${ModifyIndex} ${Key}`, textOf(Value));
   }
   for (const { Name, Previous } of writes) {
-    if (Previous)
+    if (Previous) {
       texts.set(`${Previous.Index} ${Name}`, textOf(decodeBase64(Previous.Value ?? "")));
+    }
   }
 
   return edits.flatMap(({ Index, Name, Previous }) => {

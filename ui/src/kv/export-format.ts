@@ -1,4 +1,4 @@
-/** The JSON format of `rollcall kv export`: a list of `{ key, flags, value }` with Base64 values. */
+/** The format of `rollcall kv export`: a list of `{ key, flags, value }` with Base64 values. */
 import type { KvEntry } from "@rollcall/client";
 import { parseRunKey } from "../../../src/status/index.ts";
 import { decodeBase64 } from "./kv-value.ts";

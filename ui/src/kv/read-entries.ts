@@ -1,5 +1,5 @@
 /** Reads the names in a folder, and the values of selected keys. */
-import { KvEntry, type CallOptions, type DirEntry } from "@rollcall/client";
+import { ApiError, KvEntry, type CallOptions, type DirEntry } from "@rollcall/client";
 import { client } from "../api/connection.ts";
 import type { ReadOptions } from "../api/live-query.ts";
 
@@ -13,9 +13,13 @@ export async function readEntries(
 ): Promise<ReadonlyMap<string, KvEntry>> {
   const entries = new Map<string, KvEntry>();
   for (let at = 0; at < keys.length; at += BATCH_MAX) {
-    for (const entry of await readBatch(keys.slice(at, at + BATCH_MAX), options)) {
-      entries.set(entry.Key, entry);
-    }
+    const batch = keys.slice(at, at + BATCH_MAX);
+    const found = await readBatch(batch, options).catch((error: unknown) => {
+      // A transaction is a PUT, which a read-only proxy or `allow_write_http_from` refuses.
+      if (!(error instanceof ApiError) || ![403, 405].includes(error.status)) throw error;
+      return Promise.all(batch.map((key) => client.peek().kv.get(key, options)));
+    });
+    for (const entry of found) if (entry !== undefined) entries.set(entry.Key, entry);
   }
   return entries;
 }

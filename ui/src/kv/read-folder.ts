@@ -112,8 +112,9 @@ async function readRollout(target: RolloutTarget, options: CallOptions): Promise
     entries,
     ...rolloutOf(target.prefix, (health.value ?? []) as readonly CheckServiceNode[], keys),
   };
-  if (rollout.state === "rejected" || (rollout.instances.length > 0 && !health.isPartial))
+  if (rollout.state === "rejected" || (rollout.instances.length > 0 && !health.isPartial)) {
     return rollout;
+  }
 
   const text = health.isPartial
     ? "unknown: your token needs service:read and node:read"

@@ -53,10 +53,12 @@ interface ValueDiffProps {
 
 export function ValueDiff({ name, before, after }: ValueDiffProps) {
   const [old, text] = [before, after].map((bytes) => (bytes === undefined ? "" : textOf(bytes)));
-  if (old === undefined || text === undefined)
+  if (old === undefined || text === undefined) {
     return <p class="pad detail">The value is binary.</p>;
-  if (old === text)
+  }
+  if (old === text) {
     return <p class="pad detail">The value is {text === "" ? "empty" : "the same"}.</p>;
+  }
 
   return (
     <Masked name={name} texts={[old, text]}>

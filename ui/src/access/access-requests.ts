@@ -44,7 +44,12 @@ export const REQUESTS: Readonly<Record<AccessKind, Requests>> = {
     read: ({ acl }, name) => acl.authMethod.get(name),
     write: async ({ acl }, name, record) => {
       // The API would replace a method with the same name.
-      if (name === "" && (await acl.authMethod.get(record.Name ?? "")) !== undefined) {
+      if (
+        name === "" &&
+        (await acl.authMethod.list()).some(
+          ({ Name }) => Name.toLowerCase() === record.Name?.toLowerCase(),
+        )
+      ) {
         throw new Error(`an auth method named ${record.Name} already exists.`);
       }
       return acl.authMethod.set(record as ACLAuthMethodInput);

@@ -92,7 +92,7 @@ function Cells({ line, values }: Readonly<{ line: ChangeLine; values: ShortChang
           text
         ) : (
           <>
-            <code class="detail">{values.before} →</code> <code>{values.after}</code>
+            <code class="detail">{values.before}</code> → <code>{values.after}</code>
           </>
         )}{" "}
         {count > 1 && (

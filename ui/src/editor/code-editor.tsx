@@ -65,6 +65,8 @@ const THEME = EditorView.theme({
   "&.cm-focused": { outline: "2px solid var(--accent)", outlineOffset: "-1px" },
   ".cm-scroller": { font: "var(--font-code)" },
   ".cm-content": { minHeight: "168px", padding: "12px 0", caretColor: "var(--text)" },
+  // When new text replaces a selection, Chromium can copy the old text's color onto the line.
+  ".cm-line": { color: "inherit !important" },
   ".cm-gutters": { color: "var(--muted)", background: "var(--surface)", border: "none" },
   ".cm-lineNumbers": { minWidth: "32px" },
   ".cm-lintRange-error": {

@@ -308,7 +308,7 @@ describe("web UI for administrators", () => {
     await click(page, "Review");
     await shows(page, "+ Expires: in 7 days");
     await click(page, "Create");
-    await shows(page, /^Expires in [67] days\.$/);
+    await shows(page, /^Global token\. Expires in [67] days\.$/);
     const guest = await send(`acl/token/${page.url().split("/").at(-1)}`);
     expect(guest).toMatchObject({ Policies: [{ Name: "read-web" }], Roles: [{ Name: "on-call" }] });
 

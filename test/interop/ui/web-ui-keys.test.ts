@@ -225,8 +225,9 @@ test("imports an export after a preview, keeps a later change, and undoes the im
       atob(Value),
     );
 
-  for (const request of ["PUT kv/file/a", "PUT kv/file/b", "DELETE kv/file/c"])
-    {await cluster.send(request, "1");}
+  for (const request of ["PUT kv/file/a", "PUT kv/file/b", "DELETE kv/file/c"]) {
+    await cluster.send(request, "1");
+  }
   await click(page, "Import…");
   await page.getByLabel("File", { exact: true }).setInputFiles(file);
   await page.getByText("Create file/c").waitFor();

@@ -105,7 +105,12 @@ export function AccessRecordPage({ page }: { readonly page: RecordPage }) {
             <DependentList title="Used by" dependents={dependents} hasLinks />
           ))}
       </div>
-      {exists && kind === "tokens" && <UsedBy question="token" name={id} />}
+      {exists && kind === "tokens" && (
+        <>
+          <h2>Recent use</h2>
+          <UsedBy question="token" name={id} />
+        </>
+      )}
     </>
   );
 }

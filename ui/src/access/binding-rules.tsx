@@ -177,7 +177,11 @@ function RuleDialog({ rule: stored, targets, close }: RuleProps & { readonly clo
   return (
     <Dialog title={title} onClose={close}>
       <h2>{title}</h2>
-      <form autocomplete="off" onSubmit={submit}>
+      <form
+        autocomplete="off"
+        onSubmit={submit}
+        onInput={() => state instanceof Error && setState("ready")}
+      >
         <label>
           Selector
           <input placeholder={'"admins" in list.groups'} {...bind("Selector")} />

@@ -63,8 +63,9 @@ function OwnChanges() {
       <h2>My changes</h2>
       {ownChanges.value.map((change) => (
         <div key={change.id} class="inline">
-          <small>{timeOfDay(change.atMs)}</small>
-          <span class="grow">{change.text}</span>
+          <span class="grow">
+            {timeOfDay(change.atMs)} {change.text}
+          </span>
           {change.undo !== undefined && (
             <button type="button" class="small" onClick={() => void undo(change)}>
               Undo

@@ -140,7 +140,7 @@ export function AccessList(props: ListsProps) {
   const items = all
     .filter(({ name, grants, detail, id }) => matchesFilter(name, grants, detail, id))
     .filter(({ id }) => !isTokens || matchesUnused(verdictOf(id)))
-    .toSorted((a, b) => a.name.localeCompare(b.name));
+    .toSorted((a, b) => (a.name < b.name ? -1 : 1));
   const note = (
     <UnknownNote
       usage={usage}

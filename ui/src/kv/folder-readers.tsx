@@ -1,4 +1,4 @@
-/** Who watches a folder, and how far its settings have been rolled out. */
+/** The watchers of a folder, and how far its settings have been rolled out. */
 import type { Use } from "@rollcall/client";
 import { Radio } from "lucide-static";
 import { Fragment } from "preact";

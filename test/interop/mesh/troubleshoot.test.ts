@@ -48,8 +48,10 @@ for (const consul of ["consul-1.8", "consul-1.16"] as const) {
       );
     await expectAnswer('"registration" fails');
     await register("api", {}, "critical");
+    await expectAnswer('Outside the mesh: web cannot reach api: the step "instances" fails');
+    await sidecar("web");
     await expectAnswer('"sidecar" fails');
-    await Promise.all([sidecar("web"), sidecar("api")]);
+    await sidecar("api");
     await expectAnswer('"route" fails');
     await sidecar("web", [{ DestinationName: "api", LocalBindPort: 9191 }]);
     await expectAnswer('"instances" fails');

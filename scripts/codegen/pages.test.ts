@@ -163,7 +163,8 @@ function isCommandLine(words: string): boolean {
   const [name, flags = []] =
     COMMAND_FLAGS.findLast(([one]) => `${words} `.startsWith(`${one} `)) ?? [];
   if (name === undefined) return COMMAND_FLAGS.some(([one]) => one.startsWith(`${words} `));
-  return findAll(words, / (-[a-z][\w-]*)/g).every(
+  // The flags after `--` are those of the app that the command starts.
+  return findAll(words.replace(/ -- .*/, ""), / (-[a-z][\w-]*)/g).every(
     (flag) => flags.includes(flag) || SHARED_FLAGS.includes(flag),
   );
 }

@@ -64,6 +64,17 @@ const SMALL_QUOTA_FLAGS = [
  */
 const SMALL_MEMORY_FLAGS = ["--scavenger-max-new-space-capacity-mb=4"];
 
+/**
+ * A small heap and no optimizing compilers for `rollcall run`, which runs beside every app and does
+ * little work. With V8's defaults, its private memory grows from 17 to 30 MB in ten minutes.
+ */
+const WRAPPER_FLAGS = [
+  "--semi-space-growth-factor=1",
+  "--optimize-for-size",
+  "--no-turbofan",
+  "--no-maglev",
+];
+
 /** Only the V8 of Node 24 is known to have all flags of this file. */
 const HAS_FLAGS_OF_NODE_24 = process.versions.v8.startsWith("13.");
 /**
@@ -126,6 +137,8 @@ function heapFlagsOf(state: HeapState): readonly string[] {
  */
 export function tuneV8(args: readonly string[], readQuota: () => number = readCpuQuota): void {
   const [command = ""] = args;
+  if (command === "run" && HAS_FLAGS_OF_NODE_24) return setFlags(WRAPPER_FLAGS);
+
   const hasSmallQuota = command === "agent" && readQuota() < SMALL_QUOTA_CORES;
 
   if (command === "agent" && HAS_FLAGS_OF_NODE_24) {

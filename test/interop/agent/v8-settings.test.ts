@@ -62,6 +62,10 @@ test.for(["-server", "-dev"])(
   },
 );
 
+test("rollcall run keeps its heap small from the start", async () => {
+  expect(await listFlags(Infinity, "run")).toMatchObject({ "--optimize-for-size": 0 });
+});
+
 test("a development agent and a short command change no flag", async () => {
   expect(await listFlags(Infinity, "agent", "-dev")).toEqual({});
   expect(await listFlags(0.1, "kv", "get")).toEqual({});

@@ -116,7 +116,10 @@ describe("bad settings", () => {
 
   test.each([
     ["NODE_OPTIONS", { "node/options": "--require=evil" }],
-    ["base64 copy", Object.fromEntries([..."abcd"].map((name) => [name, "x".repeat(100_000)]))],
+    [
+      "base64 copy",
+      Object.fromEntries(["a", "b", "c", "d"].map((name) => [name, "x".repeat(100_000)])),
+    ],
   ])("are rejected before any drain because of %s", async (reason, settings) => {
     await using cluster = await startOrders(2);
     for (const [name, value] of Object.entries(settings)) await cluster.set(name, value);

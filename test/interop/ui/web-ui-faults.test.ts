@@ -23,6 +23,34 @@ async function screenshots(page: Page, name: string): Promise<void> {
   }
 }
 
+test("shows a denied token only on the pages of its service and its node", async () => {
+  await using cluster = await startCluster({ serverFlags: ["-ui"] });
+  const server = cluster.agent("s1");
+  for (const Name of ["orders", "payments"]) {
+    const body = JSON.stringify({ Name, Check: { TTL: "1h", Status: "passing" } });
+    await server.request("/v1/agent/service/register", { method: "PUT", body });
+  }
+
+  await using browser = await openBrowser();
+  const origin = `http://${server.address}:8500`;
+  await using opened = await openPage(browser, origin, OPTIONS);
+  const { page } = opened;
+  const json = [{ Name: "s1", Status: 1, Tags: { sync_error: "token-denied:orders" } }];
+  await page.route(/agent\/members\?.*filter/, (route) => route.fulfill({ json }));
+
+  const finding = page.getByText(/token of orders is denied/);
+  for (const path of ["services/orders", "nodes/s1"]) {
+    await page.goto(`${origin}/ui/dc1/${path}`);
+    await finding.waitFor();
+  }
+  await page.goto(`${origin}/ui/dc1/services/payments`);
+  await page
+    .getByText(/the only instance is healthy/i)
+    .first()
+    .waitFor();
+  expect(await finding.count()).toBe(0);
+});
+
 test("shows an agent that cannot update the catalog, a pair of nodes, and the result of an HTTP check", async () => {
   await using cluster = await startCluster({ clients: [{ name: "app-12" }], serverFlags: ["-ui"] });
   const [server, client] = [cluster.agent("s1"), cluster.agent("app-12")];

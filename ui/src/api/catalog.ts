@@ -5,12 +5,14 @@
 import type { CatalogSummary } from "@rollcall/client";
 import { computed, signal } from "@preact/signals";
 import { agentSettings } from "./agent-settings.ts";
+import { page } from "../app/location.ts";
 import { wallMs } from "../browser.ts";
 import { client, datacenter } from "./connection.ts";
 import { LiveQuery, polled, type ReadOptions } from "./live-query.ts";
 import {
   faultReason,
   FAULTS_FILTER,
+  faultsForService,
   memberFaultsOf,
   NO_FAULTS,
   overviewOf,
@@ -65,9 +67,14 @@ export const catalog = query.state;
  * The faults that agents report. Undefined until the agent has responded, because no page may call
  * a node healthy before that.
  */
-export const faults = computed(() => {
+const clusterFaults = computed(() => {
   const { value, error } = faultsQuery.state.value;
   return value ?? (error === undefined ? undefined : NO_FAULTS);
+});
+/** The faults for the open page. On a service's pages, they include its denied token. */
+export const faults = computed(() => {
+  const [all, open] = [clusterFaults.value, page.value];
+  return all !== undefined && "service" in open ? faultsForService(all, open.service) : all;
 });
 /** A sentence if the faults that agents report are unknown; otherwise "". */
 export const faultsNote = computed(() => {
@@ -79,11 +86,11 @@ export const faultsNote = computed(() => {
 });
 export const overview = computed(() => {
   const { value } = catalog.value;
-  return value && faults.value && overviewOf(value, faults.value);
+  return value && clusterFaults.value && overviewOf(value, clusterFaults.value);
 });
 /** Names of the nodes with failing checks of their own, or with a fault. */
 export const brokenNodes = computed(() => {
-  const reported = faults.value ?? NO_FAULTS;
+  const reported = clusterFaults.value ?? NO_FAULTS;
   return (catalog.value.value?.Nodes ?? [])
     .filter(
       ({ Node, Status }) =>

@@ -12,6 +12,7 @@ import {
   clockTexts,
   dnsTexts,
   faultReason,
+  faultsForService,
   conflictTexts,
   indirectTexts,
   isMaintenanceCheck,
@@ -101,7 +102,9 @@ function NodeSections({
       service: Service,
       address: `${own || Address}${Port === 0 ? "" : `:${Port}`}`,
       tags: (Tags ?? []).join(", "),
-      status: reported.unsynced.has(name) ? worstOf([last, "warning"]) : last,
+      status: faultsForService(reported, Service).unsynced.has(name)
+        ? worstOf([last, "warning"])
+        : last,
     };
   });
 
@@ -143,6 +146,9 @@ function NodeSections({
         texts={[
           ...conflictTexts(reported, name),
           ...unsyncedTexts(reported, [name]),
+          ...(reported.denied.get(name) ?? []).map(
+            (service) => `The token of ${service} is denied, so its checks here may be outdated.`,
+          ),
           ...indirectTexts(reported, name),
           ...clockTexts(reported, name),
           ...dnsTexts(reported, name),

@@ -68,6 +68,13 @@ test("-calls limits lookups, follows a query to its service, and keeps the rest"
   expect(await cluster.secret()).toBe(first);
 });
 
+test("-calls takes the DNS names that the app looks up", async () => {
+  await using cluster = await startCluster();
+  await cluster.add("-calls=pay.query.consul,v2.ledger.service.dc1.consul");
+  expect((await cluster.send("query/pay/execute")).body).toContain("10.0.0.9");
+  expect((await cluster.send("health/service/ledger")).body).toContain("10.0.0.9");
+});
+
 test("-rotate keeps all permissions, and prints how to delete the old token", async () => {
   await using cluster = await startCluster();
   await cluster.add("-config=a/");

@@ -3,10 +3,10 @@
  *
  * A token exists before its secret reaches the file, because running instances read that file.
  */
-import { validateUuid } from "../../model/index.ts";
+import { parseQueryName, validateUuid } from "../../model/index.ts";
 import type { Policy } from "../acl/policy-kind.ts";
 import { Failure, prefixErrors, type Command, type CommandContext } from "../command.ts";
-import { flag, parseCommandFlags, type CommandFlags } from "../flags.ts";
+import { flag, type CommandFlags } from "../flags.ts";
 import { AclConnection, connectionFlags } from "./acl-connection.ts";
 import { findClusterDirectory, readOptionalFile } from "./cluster-directory.ts";
 import { createSecret } from "./cluster-files.ts";
@@ -14,6 +14,8 @@ import { descriptionOf, writeServicePolicy, type ServiceAccess } from "./service
 
 /** With its `service-` prefix, such a name is also a valid policy name. */
 const SERVICE_NAME = /^[a-z\d][\w-]{0,119}$/i;
+/** `[TAG.]NAME.service[.DATACENTER].consul`. A rule with the whole name would grant nothing. */
+const SERVICE_DNS_NAME = /([^.]+)\.service(?:\.[\w-]+)?\.consul\.?$/;
 /** Text that stands for itself in an HCL string. It has no `*`, which rules take literally. */
 const LITERAL = /^[^"\\$*\p{C}]*$/u;
 
@@ -48,8 +50,9 @@ Usage: rollcall secure add-service NAME [options]
     flag("text", "output", "File for the token's secret. Default: NAME.token.", { value: "file" }),
     flag("bool", "rotate", "Create a new token, and print the command that deletes the old one."),
   ],
-  async run(given) {
-    const { service, context } = parseCommandLine(given);
+  acceptsLateFlags: true,
+  async run(context) {
+    const service = readServiceName(context);
     const { flags, stdout } = context;
     const wanted = readAccess(flags);
     const path = flags.text("output") || `${service}.token`;
@@ -88,15 +91,8 @@ Usage: rollcall secure add-service NAME [options]
   },
 };
 
-/** Parses the flags again, because they may also follow the name. */
-function parseCommandLine(context: CommandContext): { service: string; context: CommandContext } {
-  const { argv, args } = context;
-  const [service] = args;
-  const rest = parseCommandFlags(
-    secureAddService.flags,
-    argv.toSpliced(argv.length - args.length, 1),
-  );
-  if (service === undefined || rest.args.length > 0) {
+function readServiceName({ args: [service, ...rest] }: CommandContext): string {
+  if (service === undefined || rest.length > 0) {
     throw new Failure("Name one service, as in: rollcall secure add-service orders");
   }
   if (!SERVICE_NAME.test(service) || service.toLowerCase() === "consul") {
@@ -104,11 +100,14 @@ function parseCommandLine(context: CommandContext): { service: string; context: 
       `Invalid service name ${JSON.stringify(service)}. Use up to 120 letters, digits, dashes and underscores. The name consul is reserved.`,
     );
   }
-  return { service, context: { ...context, flags: rest.flags } };
+  return service;
 }
 
 function readAccess(flags: CommandFlags): Partial<ServiceAccess> {
-  const calls = flags.list("calls").flatMap((names) => names.match(/[^,\s]+/g) ?? []);
+  const calls = flags
+    .list("calls")
+    .flatMap((names) => names.match(/[^,\s]+/g) ?? [])
+    .map((name) => parseQueryName(name)?.name ?? SERVICE_DNS_NAME.exec(name)?.[1] ?? name);
   // Without the slash, `config/orders` would also cover another team's `config/orders-admin`.
   const config = flags.text("config").replace(/[^/]$/, "$&/");
   if (!LITERAL.test(config) || /^\/|\/\//.test(config)) {

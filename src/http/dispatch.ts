@@ -343,6 +343,15 @@ export class Dispatcher {
   /** Logs unexpected errors with their stack. */
   #logError(logged: LoggedRequest, error: unknown): void {
     const text = messageOf(error);
+    // Like a missing key, this is routine: `rollcall health` tries each service's name as a query.
+    if (
+      text.endsWith("Query not found") &&
+      error instanceof RollcallError &&
+      error.status === 404
+    ) {
+      return;
+    }
+
     if (error instanceof RollcallError && error.code === "request/forbidden") {
       this.#logDenied(logged, text);
       return;

@@ -248,3 +248,13 @@ test("reports a query that hangs as unknown, and still prints the rest", async (
   expect(await fixture.platform.clock.until(command.exitCode)).toBe(0);
   expect(command.stdout()).toMatch(/^Instance .*Unknown: no response within 5 s\n$/s);
 });
+
+test("still prints the instances if the queries cannot be listed", async () => {
+  await using fixture = await startCommandFixture();
+  fixture.fault = (method) => (method === "PreparedQuery.List" ? "no response" : undefined);
+  const command = fixture.run("health", "consul");
+
+  await fixture.waitFor(() => fixture.calls.some(({ method }) => method === "PreparedQuery.List"));
+  expect(await fixture.platform.clock.until(command.exitCode)).toBe(0);
+  expect(command.stdout()).toMatch(/^Instance .*Unknown: no response within 5 s\n$/s);
+});

@@ -27,7 +27,7 @@ export interface QueryAnswer {
  * `query:read`.
  *
  * @param service a service's name, or a query's name or DNS name
- * @throws {RollcallError} if the queries cannot be listed
+ * @throws {RollcallError} if `signal` aborts
  */
 export async function readQueryAnswers(
   api: ApiClient,
@@ -35,8 +35,22 @@ export async function readQueryAnswers(
   { clock, signal }: Readonly<{ clock: Clock; signal: AbortSignal }>,
 ): Promise<readonly QueryAnswer[]> {
   const isService = (name: string): boolean => foldCase(name) === foldCase(service);
-  const { queries } = await listQueries(api, { signal });
-  const candidates = queries.flatMap(({ Name, Template, Service }) => {
+  using deadline = deadlineSignal(clock, TIMEOUT_MS, { signal });
+  const answers: QueryAnswer[] = [];
+  const reportError = (Name: string, error: unknown): void => {
+    if (!(error instanceof RollcallError) || signal.aborted) throw error;
+    const reason = deadline.signal.aborted
+      ? `no response within ${TIMEOUT_MS / 1000} s`
+      : error.message;
+    answers.push({ Name, Answer: `Unknown: ${reason}` });
+  };
+
+  const listed = await listQueries(api, { signal: deadline.signal }).catch((error: unknown) =>
+    reportError("*.query.consul", error),
+  );
+  if (listed === undefined) return answers;
+
+  const candidates = listed.queries.flatMap(({ Name, Template, Service }) => {
     if (isService(Service.Service)) return [Name];
     return Template.Type !== "" && Service.Service.includes("${") ? [Name + service] : [];
   });
@@ -44,8 +58,6 @@ export async function readQueryAnswers(
     ? []
     : candidates.filter((name) => name && !isService(name));
 
-  using deadline = deadlineSignal(clock, TIMEOUT_MS, { signal });
-  const answers: QueryAnswer[] = [];
   for (const name of new Set([service, ...others])) {
     const Name = parseQueryName(name) ? name : `${name}.query.consul`;
     try {
@@ -56,11 +68,7 @@ export async function readQueryAnswers(
       const place = { Datacenter: result.Datacenter, Peer: result.PeerName };
       answers.push({ Name, Answer: describeAnswer(result), Healthy, ...(Healthy > 0 && place) });
     } catch (error) {
-      if (!(error instanceof RollcallError) || signal.aborted) throw error;
-      const reason = deadline.signal.aborted
-        ? `no response within ${TIMEOUT_MS / 1000} s`
-        : error.message;
-      answers.push({ Name, Answer: `Unknown: ${reason}` });
+      reportError(Name, error);
     }
   }
   return answers;

@@ -113,6 +113,39 @@ test("works with least-privilege tokens, and keeps a query's hidden token", asyn
   await run(`query update pay -file=- -service=pay ${owner}`, { Token: ROOT });
   expect((await run(`query update pay -tag=a ${owner}`)).stderr).toContain("its own token");
   expect(await print(`query read pay -token=${ROOT}`)).toMatch(/Token: +its own\n/);
+
+  const file = { Service: { Service: "pay" } };
+  expect((await run(`query update pay -file=- ${owner}`, file)).stderr).toContain("its own token");
+  expect((await run("query run pay")).exitCode).toBe(0);
+  await run(`query update pay -file=- ${owner}`, { ...file, Token: "" });
+  expect((await run("query run pay")).exitCode).toBe(2);
+});
+
+test("health leaves no error in the agent's log for a service without a query", async () => {
+  const { dc1, run } = await startDatacenter();
+  expect((await run("health pay")).exitCode).toBe(0);
+  expect(dc1.agent.lines.join()).not.toContain("Request error");
+});
+
+test("never prints a query's token, and keeps it through an update from a file", async () => {
+  const { dc1, run, print } = await startDatacenter();
+  await run("query create pay -file=-", { Token: ROOT });
+  const json = await print("query read pay -format=json");
+  expect(json + (await print("query list -format=json"))).not.toContain(ROOT);
+
+  for (const file of [JSON.parse(json) as object, { Service: { Service: "pay" } }]) {
+    expect((await run("query update pay -file=-", file)).exitCode).toBe(0);
+    expect(await dc1.json("GET", "query")).toMatchObject([{ Token: ROOT }]);
+  }
+});
+
+test("update takes the file that create took, and the name that it printed", async () => {
+  const { run } = await startDatacenter();
+  const file = { DNS: { TTL: "5s" } };
+  await run("query create pay -file=-", file);
+  expect((await run("query update pay -file=-", file)).stderr).toBe("");
+  expect((await run("query update pay.query.consul -tag=a")).stderr).toBe("");
+  expect((await run("query delete pay.query.dc2.consul")).exitCode).toBe(1);
 });
 
 test.each([
@@ -124,6 +157,7 @@ test.each([
   ["query create a -file=b.json", 'defines the "b" query'],
   ["query create a -file=typo.json", "Failovr"],
   ["query update a", "Nothing to change"],
+  ["query update a -tag=b -stale", "Remove -stale"],
   ["query run a -format=yaml", "-format must be"],
   ["watch -type=service -service=a.query.consul -tag=b", "has its own filters"],
 ])("refuses %s", async (line, message) => {

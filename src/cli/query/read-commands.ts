@@ -1,5 +1,5 @@
 /** `rollcall query list`, `read` and `run`. */
-import type { PreparedQuery } from "../../model/index.ts";
+import { REDACTED_SECRET, type PreparedQuery } from "../../model/index.ts";
 import { instanceOf } from "../../status/index.ts";
 import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
@@ -55,7 +55,7 @@ Usage: rollcall query list [options]
       ID,
     ]);
 
-    if (isJson) stdout(formatJson(queries));
+    if (isJson) stdout(formatJson(queries.map(hideToken)));
     else if (rows.length > 0) stdout(formatRows([["Name", "Service", "Failover", "ID"], ...rows]));
 
     if (isPartial) stderr("Some queries are hidden. To see them, the token needs query:read.\n");
@@ -81,7 +81,7 @@ Usage: rollcall query read NAME [options]
 
     using api = await createApiClient(context);
     const query = await findQuery(api, name);
-    context.stdout(isJson ? formatJson(query) : formatRows(settingsOf(query)));
+    context.stdout(isJson ? formatJson(hideToken(query)) : formatRows(settingsOf(query)));
     return 0;
   },
 };
@@ -129,6 +129,12 @@ function wantsJson({ flags }: CommandContext): boolean {
   if (!["", "pretty", "json"].includes(format)) throw new Failure("-format must be pretty or json");
   return format === "json";
 }
+
+/** Hides the secret even from an admin, because the output often ends up in Git or a CI log. */
+const hideToken = (query: PreparedQuery): PreparedQuery => ({
+  ...query,
+  Token: query.Token && REDACTED_SECRET,
+});
 
 const formatJson = (value: unknown): string => `${JSON.stringify(value, null, 2)}\n`;
 const formatRows = (rows: Rows): string =>

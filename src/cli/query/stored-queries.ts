@@ -35,13 +35,13 @@ export async function listQueries(
 }
 
 /**
- * Returns the query with exactly this name or ID, and never a template that only matches the name.
+ * Returns the query with exactly this name, DNS name or ID, and never a template that only matches.
  *
  * @throws {Failure} if the token sees no such query
  */
 export async function findQuery(api: ApiClient, nameOrId: string): Promise<PreparedQuery> {
   const { queries } = await prefixErrors("Error reading the queries", listQueries(api));
-  const wanted = foldCase(nameOrId);
+  const wanted = foldCase(nameOrId).replace(/(?<=.)\.query\.consul$/, "");
   const found = queries.find(({ ID, Name }) => ID === wanted || foldCase(Name) === wanted);
   if (found !== undefined) return found;
 

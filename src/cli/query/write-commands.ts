@@ -1,11 +1,13 @@
 /** `rollcall query create`, `update` and `delete`. */
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import {
+  any,
   jsonDecoder,
   jsonEncoder,
   parseQueryName,
   PreparedQuery,
   REDACTED_SECRET,
+  struct,
   ZERO_QUERY,
 } from "../../model/index.ts";
 import { createApiClient, type ApiClient } from "../api/api-client.ts";
@@ -17,6 +19,7 @@ import { applyQueryFlags, queryFlags } from "./query-flags.ts";
 import { findQuery, nameArgument } from "./stored-queries.ts";
 
 const decodeQuery = jsonDecoder(PreparedQuery, { unknown: "refuse" });
+const decodeToken = jsonDecoder(struct("Query", { Token: any() }), { unknown: "ignore" });
 const encodeQuery = jsonEncoder(PreparedQuery);
 
 export const queryCreate: Command = {
@@ -37,9 +40,8 @@ Usage: rollcall query create NAME [options]
       throw new Failure('NAME must be a short name that works in DNS, such as "payments"');
     }
 
-    const base = (await readQueryFile(context, Name)) ?? ZERO_QUERY;
-    const Service = { ...base.Service, Service: base.Service.Service || Name };
-    const query = applyQueryFlags({ ...base, ID: "", Name, Service }, context.flags);
+    const Service = { ...ZERO_QUERY.Service, Service: Name };
+    const query = await defineQuery(context, { ...ZERO_QUERY, Name, Service });
 
     using api = await createApiClient(context);
     const body = encodeQuery(query);
@@ -64,8 +66,9 @@ export const queryUpdate: Command = {
 Usage: rollcall query update NAME [options]
 
   Changes the settings that you pass, and keeps the others. An empty -failover
-  or -tag clears that list, and -file replaces all settings. NAME can also be
-  the query's ID. Needs query:write.
+  or -tag clears that list, and -file replaces all settings. The query keeps its
+  service and its token unless the file sets them. NAME can also be the query's
+  ID. Needs query:write.
 
       $ rollcall query update payments -failover=dc2,dc3`,
   flags: [...clientFlags, ...serverFlags, ...queryFlags],
@@ -75,20 +78,20 @@ Usage: rollcall query update NAME [options]
     if (!queryFlags.some((one) => context.flags.has(one.name))) {
       throw new Failure("Nothing to change. Pass a flag such as -failover=dc2.");
     }
+    if (context.flags.bool("stale")) {
+      throw new Failure("Remove -stale, because the update could write outdated settings back.");
+    }
 
     using api = await createApiClient(context);
-    const stored = await findQuery(api, name);
-    const { ID, Name } = stored;
-    const base = (await readQueryFile(context, Name)) ?? stored;
-    const query = applyQueryFlags({ ...base, ID, Name }, context.flags);
+    const query = await defineQuery(context, await findQuery(api, name));
     if (query.Token === REDACTED_SECRET) {
       throw new Failure(
-        "The query runs with its own token, which is hidden from you. Use a token with acl:write, or pass the whole query with -file.",
+        'The query runs with its own token, and keeping that token needs acl:write. To replace it, pass -file with a "Token" field. An empty value removes it.',
       );
     }
 
-    const body = encodeQuery(query);
-    await prefixErrors("Error updating the query", api.fetch("PUT", `/v1/query/${ID}`, { body }));
+    const update = api.fetch("PUT", `/v1/query/${query.ID}`, { body: encodeQuery(query) });
+    await prefixErrors("Error updating the query", update);
     context.stdout(`Updated query: ${name}\n`);
     await warnOfUnusableTargets(context, api, query);
     return 0;
@@ -118,20 +121,25 @@ Usage: rollcall query delete NAME [options]
   },
 };
 
-/** Returns the query in `-file`, or undefined without that flag. */
-async function readQueryFile(
-  context: CommandContext,
-  name: string,
-): Promise<PreparedQuery | undefined> {
-  if (!context.flags.has("file")) return undefined;
+/** Returns `base` with the changes from `-file` and the other flags. */
+async function defineQuery(context: CommandContext, base: PreparedQuery): Promise<PreparedQuery> {
+  const { flags } = context;
+  if (!flags.has("file")) return applyQueryFlags(base, flags);
 
-  const path = context.flags.text("file");
+  const path = flags.text("file");
   const reading = readText(path === "-" ? path : `@${path}`, context);
-  const query = await prefixErrors(`Error reading ${path}`, reading.then(decodeQuery));
-  if (query.Name !== "" && query.Name !== name) {
-    throw new Failure(`The file defines the "${query.Name}" query, not "${name}"`);
+  const file = await prefixErrors(`Error reading ${path}`, reading.then(decodeQuery));
+  const { ID, Name } = base;
+  if (file.Name !== "" && file.Name !== Name) {
+    throw new Failure(`The file defines the "${file.Name}" query, not "${Name}"`);
   }
-  return query;
+
+  // Files rarely hold secrets. Dropping the token would leave callers without instances.
+  const given = decodeToken(await reading).Token ?? null;
+  const keepsToken = given === null || (given === REDACTED_SECRET && base.Token !== "");
+  const Token = keepsToken ? base.Token : file.Token;
+  const Service = { ...file.Service, Service: file.Service.Service || base.Service.Service };
+  return applyQueryFlags({ ...file, ID, Name, Token, Service }, flags);
 }
 
 /**
@@ -143,7 +151,7 @@ async function warnOfUnusableTargets(
   api: ApiClient,
   { Service: { Failover } }: PreparedQuery,
 ): Promise<void> {
-  const warn = (text: string): void => stderr(`Warning: ${printable(text)}\n`);
+  const warn = (message: string): void => stderr(`Warning: ${printable(message)}\n`);
   const targets = [
     ...(Failover.Datacenters ?? []).map((Datacenter) => ({ Datacenter, Peer: "" })),
     ...(Failover.Targets ?? []),
@@ -157,7 +165,7 @@ async function warnOfUnusableTargets(
     for (const { Datacenter, Peer } of targets) {
       if (Peer === "" && !others.includes(Datacenter)) {
         warn(
-          `failover skips ${Datacenter}. The other datacenters are: ${others.join(", ") || "none"}`,
+          `failover skips ${Datacenter}, because it is not a known remote datacenter (known: ${others.join(", ") || "none"})`,
         );
       } else if (Peer !== "" && (await api.fetchIfFound(`/v1/peering/${Peer}`)) === undefined) {
         warn(`failover skips ${Peer}, because there is no peering with that name`);

@@ -17,7 +17,7 @@ export const troubleshootServices: Command = {
 Usage: rollcall troubleshoot <subcommand> [options]
 Usage: rollcall troubleshoot [options] SOURCE DESTINATION
 
-  Tells why one service cannot reach another. It checks registration,
+  Shows why one service cannot reach another. It checks registration,
   sidecar, certificate, intention, route, instances and the problems that the
   nodes report, and names the first step that fails. It sends no request. The
   exit code is 0 if all steps pass, 2 if all or some requests can fail, and 3 if

@@ -38,22 +38,33 @@ export class SettingsDirectory {
    * @throws {RunError}
    */
   async write({ values }: Settings): Promise<void> {
-    const { disk } = this.#platform;
     try {
       for (const name of await this.#readOwnFiles()) await this.#remove(name);
 
-      const manifest: Manifest = { Instance: this.#instanceId, Files: [...values.keys()] };
-      for (const [name, value] of [
-        [MANIFEST, Buffer.from(JSON.stringify(manifest))] as const,
-        ...values,
-      ]) {
-        const path = join(this.#path, name);
-        await disk.makeDirectory(dirname(path), PRIVATE_DIRECTORY);
-        await disk.replace(path, value, { mode: 0o600 });
+      const names = [...values.keys()];
+      await this.#writeManifest(names);
+      for (const [name, value] of values) {
+        await this.#writeFile(name, value).catch(async (error: unknown) => {
+          // A path that can't be written may not be removable either, which would block a restore.
+          await this.#writeManifest(names.slice(0, names.indexOf(name)));
+          throw error;
+        });
       }
     } catch (error) {
       throw new RunError(`cannot write the settings to ${this.#path}: ${messageOf(error)}`);
     }
+  }
+
+  #writeManifest(Files: readonly string[]): Promise<void> {
+    const manifest: Manifest = { Instance: this.#instanceId, Files };
+    return this.#writeFile(MANIFEST, Buffer.from(JSON.stringify(manifest)));
+  }
+
+  async #writeFile(name: string, value: Uint8Array): Promise<void> {
+    const { disk } = this.#platform;
+    const path = join(this.#path, name);
+    await disk.makeDirectory(dirname(path), PRIVATE_DIRECTORY);
+    await disk.replace(path, value, { mode: 0o600 });
   }
 
   /**

@@ -66,6 +66,20 @@ describe("a settings directory", () => {
     expect(await list()).toEqual(["file .rollcall-run", "file app.pid", "file db"]);
   });
 
+  test.each(["cache", "cache/item/size"])(
+    "takes the previous settings again after failing to write %s",
+    async (name) => {
+      const { disk, open, list } = setUp();
+      await open().write(settings({ old: "a" }));
+      await disk.makeDirectory("/d/cache");
+      await disk.replace("/d/cache/item", Buffer.from("the app's"));
+      await expect(open().write(settings({ a: "b", [name]: "c" }))).rejects.toThrow("cannot write");
+
+      await open().write(settings({ old: "a" }));
+      expect(await list()).toEqual(["file .rollcall-run", "directory cache", "file old"]);
+    },
+  );
+
   test("must not have other files at first", async () => {
     const { disk, open } = setUp();
     await disk.makeDirectory("/d");

@@ -17,6 +17,8 @@ const UPDATE_INTERVAL_MS = 1000;
 const UPDATE_TIMEOUT_MS = 3000;
 /** Removes the instance of a killed wrapper. A running wrapper would register it again. */
 const DEREGISTER_CRITICAL_AFTER = "10m";
+/** How long a starting app must fail in the same way before the catalog gets the reason. */
+const LASTING_FAILURE_MS = 3000;
 /** Consul refuses longer metadata values. */
 const META_VALUE_BYTES = 512;
 
@@ -31,6 +33,9 @@ export class Registration {
   readonly #ended = new AbortController();
   #wake = new AbortController();
   #failure: string | undefined = "The app is starting";
+  #failedAt = Infinity;
+  #hasPassed = false;
+  #registeredNotes = "";
   #meta: Readonly<Record<string, string | undefined>>;
   /** The metadata that the agent has; undefined if the agent lacks the instance. */
   #registeredMeta: object | undefined;
@@ -71,6 +76,8 @@ export class Registration {
   setFailure(failure: string | undefined): void {
     if (failure === this.#failure) return;
     this.#failure = failure;
+    this.#failedAt = this.#options.platform.clock.now();
+    this.#hasPassed ||= failure === undefined;
     this.#wake.abort();
   }
 
@@ -134,7 +141,7 @@ export class Registration {
   }
 
   /**
-   * Registers again if the token or the metadata has changed, or the agent has lost the instance.
+   * Registers again if the token, metadata or notes have changed, or the agent lacks the instance.
    * An agent syncs an instance with the token of its registration, so it would otherwise fail to
    * report a sick instance once the old token is deleted.
    */
@@ -144,7 +151,7 @@ export class Registration {
       void problems.push(`${subject}: ${messageOf(error)}`);
 
     await this.#rotateToken().catch(note("keeping the previous token"));
-    if (this.#registeredMeta !== this.#meta) {
+    if (this.#registeredMeta !== this.#meta || this.#registeredNotes !== this.#notes) {
       await this.#register(this.#api.token).catch(note("cannot register"));
     }
 
@@ -165,12 +172,13 @@ export class Registration {
 
   async #register(token: string): Promise<void> {
     const { service } = this.#options;
-    const [Meta, Status] = [this.#meta, this.#status];
+    const [Meta, Status, Notes] = [this.#meta, this.#status, this.#notes];
     const Check = {
       CheckID: runCheckId(service.ID),
       Name: `Service '${service.Name}' check`,
       TTL: `${TTL_MS}ms`,
       Status,
+      Notes,
       DeregisterCriticalServiceAfter: DEREGISTER_CRITICAL_AFTER,
     };
     const body = JSON.stringify({ ...service, Meta, Check });
@@ -178,8 +186,19 @@ export class Registration {
     await this.#api.call({ method: "PUT", path, body, token, needs: this.#needs });
 
     this.#registeredMeta = Meta;
+    this.#registeredNotes = Notes;
     // This request may have overwritten a newer status.
     if (Status !== this.#status) this.#wake.abort();
+  }
+
+  /**
+   * Why the app has never been healthy. While a check stays critical, an agent delays its output by
+   * minutes, but new notes make it sync the whole check at once.
+   */
+  get #notes(): string {
+    if (this.#hasPassed || this.#failure === undefined) return "";
+    const isLasting = this.#options.platform.clock.now() - this.#failedAt >= LASTING_FAILURE_MS;
+    return isLasting ? this.#failure : this.#registeredNotes;
   }
 
   get #status(): "passing" | "critical" {

@@ -56,6 +56,19 @@ describe("a running instance", () => {
     expect([await statuses(cluster), wrapper.modes]).toEqual([["passing"], ["v1"]]);
   });
 
+  test("publishes why its app has never been healthy", async () => {
+    await using cluster = await startOrdersCluster();
+    const check = async () => (await cluster.instances())[0]?.Checks?.find((one) => one.ServiceID);
+    const wrapper = cluster.start({ flags: [] });
+    wrapper.interpret = () => "sick";
+    await cluster.clock.run(5000);
+    expect((await check())?.Output).toContain("/health returned 503");
+
+    wrapper.interpret = (mode) => mode;
+    await cluster.clock.run(2000);
+    expect(await check()).toMatchObject({ Status: "passing", Output: "", Notes: "" });
+  });
+
   test("lets inherited variables win", async () => {
     await using cluster = await startOrdersCluster();
     await cluster.set("db/url", "postgres://db\n");

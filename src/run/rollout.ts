@@ -26,6 +26,8 @@ import { Warning } from "./warning.ts";
 const QUIET_MS = 1000;
 /** The time in which an instance must create its turn, confirm it and leave discovery. */
 const CLAIM_MS = 10_000;
+/** The number of failed claims at which a rollout is stuck. An election can cause one or two. */
+const STUCK_CLAIM_COUNT = 3;
 /** The time that a turn allows for spawning processes, and for reporting its result. */
 const REPORT_MS = 10_000;
 /** The wait before a retry, and for conditions that no change of a key announces. */
@@ -65,6 +67,8 @@ export class Rollout {
   #running: Settings;
   #verdict: Verdict | undefined;
   #mayHoldTurn = false;
+  /** Counted apart from other obstacles, because cleaning up after a claim looks like progress. */
+  #failedClaimCount = 0;
 
   constructor(parts: RolloutParts, options: RunOptions) {
     this.#parts = parts;
@@ -123,6 +127,7 @@ export class Rollout {
     const { current, good, turnIndex } = state;
     const quietMs = this.#ageOf("version", current.version);
     const isCurrent = current.version === this.#running.version;
+    if (isCurrent) this.#failedClaimCount = 0;
     if (await this.#endOwnTurn(this.#store, state)) return 0;
 
     const needsCopy =
@@ -204,7 +209,13 @@ export class Rollout {
     const { instance, registration } = this.#parts;
     const { log } = this.#options;
     const { version } = settings;
-    if (!(await this.#claim(settings))) return;
+    const isClaimed = await this.#claim(settings).catch((error: unknown) => {
+      // A lasting error, such as a missing permission, is reported with its own message.
+      if (error instanceof RunError && error.isTransient) this.#failedClaimCount += 1;
+      throw error;
+    });
+    if (!isClaimed) return;
+    this.#failedClaimCount = 0;
 
     log(`Trying settings ${version}`);
     registration.setMeta("problem", undefined);
@@ -245,7 +256,9 @@ export class Rollout {
       await pause(platform.clock, READ_GAP_MS, signal);
       const instances = await store.readInstances();
       if (platform.clock.now() + READ_GAP_MS >= endAt) {
-        throw new RunError("the agent has not taken the instance out of discovery");
+        throw new RunError("the agent has not taken the instance out of discovery", {
+          isTransient: true,
+        });
       }
       if (!instances.some((one) => this.#isOwn(one) && isDiscoverable(one))) return true;
     }
@@ -254,14 +267,17 @@ export class Rollout {
   #reportProgress({ current, turn }: PrefixState): void {
     this.#seen.delete("obstacle");
     const isRejected = turn?.Reason !== undefined && turn.Version === current.version;
-    const problem = isRejected ? describeRejection(turn) : undefined;
+    if (!isRejected && this.#failedClaimCount >= STUCK_CLAIM_COUNT) {
+      return this.#publishStuck(`it cannot begin its turn within ${CLAIM_MS / 1000}s`);
+    }
 
+    const problem = isRejected ? describeRejection(turn) : undefined;
     this.#parts.registration.setMeta("problem", problem);
     if (problem === undefined) this.#warning.clear();
     else this.#warning.raise(`settings ${current.version} were ${problem}`);
   }
 
-  /** Restarts all timers, because the holder of a turn could not report during the outage either. */
+  /** Restarts all timers, because a turn's holder could not report during the outage either. */
   #reportOutage({ message }: RunError): void {
     this.#seen.clear();
     this.#warning.raise(`keeping the current settings: ${message}`);
@@ -269,10 +285,13 @@ export class Rollout {
 
   /** Logs an obstacle at once, and publishes it if it outlasts the start of an instance. */
   #reportObstacle({ message }: RunError): void {
-    const { registration } = this.#parts;
-    const { service, timeoutMs } = this.#options;
     this.#warning.raise(`keeping the current settings: ${message}`);
-    if (this.#ageOf("obstacle", true) < timeoutMs) return;
+    if (this.#ageOf("obstacle", true) >= this.#options.timeoutMs) this.#publishStuck(message);
+  }
+
+  #publishStuck(message: string): void {
+    const { registration } = this.#parts;
+    const { service } = this.#options;
     registration.setMeta("problem", `stuck at ${service.ID} on ${registration.node}: ${message}`);
   }
 
@@ -315,7 +334,7 @@ export class Rollout {
 const isDiscoverable = ({ Checks }: CheckServiceNode): boolean =>
   !Checks?.some(({ Status }) => Status === "critical");
 
-/** Treats an app that cannot be started, such as with too large an environment, as a failed trial. */
+/** Treats an app that cannot start, such as with too large an environment, as a failed trial. */
 function reasonOf(error: unknown): string {
   if (error instanceof RunError) return error.message;
   throw error;

@@ -228,6 +228,21 @@ describe("a turn", () => {
     expect((await cluster.rollout()).text).toBe("applied by 2 of 2");
   });
 
+  test("is reported while the servers are too slow for it to begin", async () => {
+    await using cluster = await startOrders(1);
+    const slowLink = cluster.world.network.links.between("10.0.0.1", "10.0.0.2", {
+      latency: { kind: "uniform", minMs: 3500, maxMs: 3600 },
+    });
+    await cluster.set("mode", "v2");
+    // Each of the three attempts takes about 50 s on this link.
+    await cluster.clock.run(240_000);
+    expect(await cluster.problems()).toEqual([expect.stringContaining("cannot begin its turn")]);
+
+    slowLink[Symbol.dispose]();
+    await cluster.clock.run(30_000);
+    expect([histories(cluster), await cluster.problems()]).toEqual([["v1 v2"], []]);
+  });
+
   test("is deleted if it is malformed", async () => {
     await using cluster = await startOrders(1);
     await cluster.request("PUT", TURN, '{"Node":1}');

@@ -90,7 +90,7 @@ export const ACCESS_FIELDS: Readonly<Record<keyof AccessDraft, AccessField>> = {
   rules: {
     label: "Rules",
     isMultiline: true,
-    example: 'key_prefix "app/" { policy = "write" }\nservice "web" { policy = "read" }',
+    example: 'key_prefix "app/" { policy = "write" }\nservice "web" { policy = "write" }',
   },
   policies: { label: "Policies", isMultiline: true },
   roles: { label: "Roles", isMultiline: true },

@@ -59,5 +59,7 @@ test.each([
 test("opens an auth method for each of Consul's tabs", () => {
   expect(pageOf("dc1/acls/auth-methods", "dc1")).toMatchObject({ section: "auth-methods" });
   expect(pageOf("dc1/acls/auth-methods/ci/binding-rules", "dc1")).toMatchObject({ id: "ci" });
+  const named = { name: "access-record", dc: "dc1", kind: "auth-methods", id: "create" } as const;
+  expect(pageOf(pathOf(named), "dc1")).toEqual(named);
   expect(pageOf("dc1/acls/other", "dc1")).toMatchObject({ name: "missing" });
 });

@@ -108,7 +108,7 @@ function accessPage(dc: string, section: string, id: string, path: string): Page
   const kind = ACCESS_KINDS.find((each) => each === section);
   if (kind === undefined) return { name: "missing", dc, path };
   if (id === "") return { name: "access", dc, section: kind };
-  return { name: "access-record", dc, kind, id: id === "create" ? "" : id };
+  return { name: "access-record", dc, kind, id: /\/create\/?$/.test(path) ? "" : id };
 }
 
 /**
@@ -150,6 +150,8 @@ export function pathOf(page: Page): string {
     case "access":
       return `${dc}/acls/${page.section}`;
     case "access-record":
+      // An auth method can have this name.
+      if (page.id === "create") return `${dc}/acls/${page.kind}/create/auth-method`;
       return `${dc}/acls/${page.kind}/${encodeURIComponent(page.id || "create")}`;
     case "overview":
     case "changes":

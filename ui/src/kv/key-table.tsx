@@ -51,7 +51,10 @@ export function KeyTable(props: KeyTableProps) {
           class="key-table"
           role="table"
           aria-label="Keys"
-          style={columnWidths(shown, { name: (name) => name.slice(folder.length) })}
+          style={{
+            ...columnWidths(shown, { name: (name) => name.slice(folder.length) }),
+            ...columnWidths(props.writes, { author: authorName }),
+          }}
         >
           <div class="key-row key-headings" role="row">
             {["Key", "Value", "Last change", "Author"].map((text) => (

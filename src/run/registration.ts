@@ -4,7 +4,7 @@
  */
 import type { HealthCheck } from "@rollcall/client";
 import { messageOf } from "../errors/index.ts";
-import { alignedDelayMs, pause } from "../platform/index.ts";
+import { alignedDelayMs, pause, waitAtMost } from "../platform/index.ts";
 import { RUN_META, runCheckId } from "../status/index.ts";
 import { parseResponse, type AgentApi } from "./agent-api.ts";
 import { RunError, type RunOptions } from "./run-options.ts";
@@ -13,7 +13,8 @@ import { Warning } from "./warning.ts";
 /** The time after which the instance of a killed wrapper leaves discovery. */
 export const TTL_MS = 5000;
 const UPDATE_INTERVAL_MS = 1000;
-/** Short enough that the next update still arrives within the TTL. */
+/** These two are short enough that the next update still arrives within the TTL. */
+const REFRESH_WAIT_MS = 500;
 const UPDATE_TIMEOUT_MS = 3000;
 /** Removes the instance of a killed wrapper. A running wrapper would register it again. */
 const DEREGISTER_CRITICAL_AFTER = "10m";
@@ -113,11 +114,14 @@ export class Registration {
     const { clock } = this.#options.platform;
     while (!this.#ended.signal.aborted) {
       this.#wake = new AbortController();
-      await this.#updateCheck();
+
+      // This comes first, because Consul takes a minute to retry a status that a deleted token has
+      // lost. But a registration can wait for the servers for longer than the TTL.
+      this.#refreshing ??= this.#refresh().finally(() => (this.#refreshing = undefined));
+      await waitAtMost(clock, REFRESH_WAIT_MS, this.#refreshing);
       if (this.#ended.signal.aborted) return;
 
-      // A registration can wait for the servers for longer than the TTL, so it is not awaited.
-      this.#refreshing ??= this.#refresh().finally(() => (this.#refreshing = undefined));
+      await this.#updateCheck();
       await pause(clock, alignedDelayMs(clock, UPDATE_INTERVAL_MS), this.#wake.signal);
     }
   }
@@ -162,8 +166,7 @@ export class Registration {
   /** Adopts a new token only once it has worked, so that a bad file takes no instance down. */
   async #rotateToken(): Promise<void> {
     const token = await this.#options.readToken();
-    // A file that is overwritten in place is empty for a moment.
-    if (token === this.#api.token || token === "") return;
+    if (token === this.#api.token) return;
 
     await this.#register(token);
     this.#api.token = token;

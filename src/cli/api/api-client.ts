@@ -66,6 +66,11 @@ export class ApiClient implements Disposable {
     return this.#config.tokenFile;
   }
 
+  /** Returns the token that a request would get now, or "" for none. */
+  async readToken(): Promise<string> {
+    return (await this.tokenFile?.read(0)) ?? this.#config.headers["X-Consul-Token"] ?? "";
+  }
+
   /**
    * Returns the response, whatever its status. Follows redirects on the same host.
    *

@@ -110,39 +110,26 @@ export function parseApiAddress(
 
 type Setting = (flag: string, variable: string) => string;
 
-/**
- * Returns the ACL token that the flags and the environment select now, or "" for none.
- *
- * @throws {RollcallError} `config/invalid` if the token file cannot be read
- */
-export async function readToken(
-  { flags, platform: { disk, host } }: CommandContext,
-  setting: Setting = (flag, variable) =>
-    flags.has(flag) ? flags.text(flag) : (host.env(variable) ?? ""),
-): Promise<string> {
+async function readCredentials(
+  context: CommandContext,
+  setting: Setting,
+): Promise<Pick<ApiConfig, "headers" | "tokenFile">> {
+  const { flags } = context;
+  const { disk, host } = context.platform;
+
   let token = setting("token", "CONSUL_HTTP_TOKEN") || (host.env("CONSUL_HTTP_TOKEN") ?? "");
-  const tokenFile = tokenPathOf(flags, setting);
+  // Each of `-token` and `-token-file` overrides both environment variables.
+  const tokenFile =
+    flags.text("token") === ""
+      ? setting("token-file", "CONSUL_HTTP_TOKEN_FILE")
+      : flags.text("token-file");
   if (tokenFile !== "") {
     const reading = readNamedFile(tokenFile, disk);
     const text = await prefixed(`Error loading token file ${tokenFile} : `, reading);
     token = Buffer.from(text).toString("utf8").trim() || token;
   }
-  return token;
-}
 
-/** Returns the token file, or "". Each of `-token` and `-token-file` overrides both variables. */
-const tokenPathOf = (flags: CommandContext["flags"], setting: Setting): string =>
-  flags.text("token") === ""
-    ? setting("token-file", "CONSUL_HTTP_TOKEN_FILE")
-    : flags.text("token-file");
-
-async function readCredentials(
-  context: CommandContext,
-  setting: Setting,
-): Promise<Pick<ApiConfig, "headers" | "tokenFile">> {
-  const { host } = context.platform;
   const headers: Record<string, string> = {};
-  const token = await readToken(context, setting);
   if (token !== "") headers["X-Consul-Token"] = token;
   const auth = host.env("CONSUL_HTTP_AUTH") ?? "";
   if (auth !== "") {
@@ -155,7 +142,6 @@ async function readCredentials(
     }
   }
 
-  const tokenFile = tokenPathOf(context.flags, setting);
   if (tokenFile === "") return { headers };
   return { headers, tokenFile: new TokenFile(context, tokenFile, token) };
 }

@@ -1,4 +1,5 @@
 /** The app of `rollcall run`: a child process in its own process group, without a shell. */
+// oxlint-disable-next-line no-restricted-imports -- The numbers of signals are constants.
 import { constants } from "node:os";
 import { RunError, type App, type AppEnd, type AppProcess } from "../../run/index.ts";
 import type { Settings } from "../../status/index.ts";

@@ -1,7 +1,6 @@
 /** `rollcall run`: runs any app as a service. The `run` module does the work. */
 import { RunError, runService } from "../../run/index.ts";
 import { createApiClient } from "../api/api-client.ts";
-import { readToken } from "../api/api-config.ts";
 import { clientFlags } from "../client-flags.ts";
 import { abortOnSignal, Failure, type Command, type CommandContext } from "../command.ts";
 import { flag, type CommandFlags } from "../flags.ts";
@@ -83,7 +82,7 @@ async function runApp(context: CommandContext): Promise<number> {
     app,
     log,
     send: (request) => api.send(request),
-    readToken: () => readToken(context),
+    readToken: () => api.readToken(),
     signal: interruption.signal,
   }).catch((error: unknown) => {
     throw error instanceof RunError ? new Failure(`Error: ${printable(error.message)}`) : error;

@@ -201,10 +201,9 @@ describe("the processes of one wrapper", () => {
     const argv = [
       ROLLCALL,
       ...`run -http-addr=${agent.address}:8500 -name=${name} -address=${address}`.split(" "),
-      ...["-port=8080", "-drain=0s", ...flags, "--", "sh", "-c", script, "sh"],
-      ...[...APP, address, "8080"],
     ];
-    const wrapper = new Program(argv);
+    const shell = ["sh", "-c", script, "sh", ...APP, address, "8080"];
+    const wrapper = new Program([...argv, "-port=8080", "-drain=0s", ...flags, "--", ...shell]);
     await until("the app is healthy", () => wrapper.output.includes("is healthy"));
     const isServing = () => fetchOnce(`http://${address}:8080/`).then(Boolean, () => false);
     return { wrapper, isServing, shellPid: Number(/shell (\d+)/.exec(wrapper.output)?.[1]) };

@@ -226,6 +226,6 @@ describe("a new token file", () => {
     await cluster.writeTokenFile(text);
     await cluster.clock.run(10_000);
     expect(await statuses(cluster)).toEqual(["passing"]);
-    expect(wrapper.log.includes("keeping the previous token")).toBe(text !== "");
+    expect(/keeping the previous token/i.test(wrapper.log)).toBe(text !== "");
   });
 });

@@ -1,4 +1,4 @@
-/** Complete agents with ACLs that deny, and instances of an `orders` service under `rollcall run`. */
+/** Complete agents with ACLs that deny, and an `orders` service under `rollcall run`. */
 import type { CheckServiceNode } from "@rollcall/client";
 import { SimWrapper, type WrapperOptions } from "../../../src/cli/run/testkit.ts";
 import { simPlatform } from "../../../src/platform/sim/index.ts";

@@ -109,8 +109,9 @@ async function waitForOutcome(cluster: OrdersCluster, mode: string): Promise<str
     const { state, text } = await cluster.rollout();
     const isJustified = !mode.startsWith("v") || text.includes("did not finish its turn");
     if (state === "applied" && latest.every((one) => one.servedMode === mode)) return state;
-    if (state === "rejected" && isJustified && (await cluster.problems()).includes(text))
+    if (state === "rejected" && isJustified && (await cluster.problems()).includes(text)) {
       return state;
+    }
     last = text;
   }
   return `unfinished: ${last}`;

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import {
   commonTraitText,
   instanceOf,
-  serviceTitle,
+  describeInstances,
   uncheckedText,
   type Instance,
 } from "./instances.ts";
@@ -44,12 +44,12 @@ test.each([
 });
 
 test.each([
-  ["a critical, b passing, c warning", "web: 1 of 3 instances is critical"],
-  ["a critical, b critical", "web: all 2 instances are critical"],
-  ["a warning", "web: the only instance is in warning state"],
-  ["a passing, b passing", "web: all 2 instances are healthy"],
+  ["a critical, b passing, c warning", "1 of 3 instances is failing."],
+  ["a critical, b critical", "Both instances are failing."],
+  ["a warning", "The only instance is reporting a warning."],
+  ["a passing, b passing", "Both instances are healthy."],
 ])("%s: %s", (texts, expected) => {
-  expect(serviceTitle("web", texts.split(", ").map(instance))).toBe(expected);
+  expect(describeInstances(texts.split(", ").map(instance))).toBe(expected);
 });
 
 test("the address of an instance is that of its node if it has none, with brackets for IPv6", () => {

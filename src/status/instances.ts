@@ -110,33 +110,34 @@ function hostPort(host: string, port: number): string {
 
 const isFailing = ({ status }: Instance): boolean => status === "critical" || status === "warning";
 
-/** Returns the heading of a service. */
-export function serviceTitle(
-  service: string,
+/** Returns a sentence on the worst status, such as "2 of 6 instances are failing." */
+export function describeInstances(
   instances: readonly Instance[],
   { unsynced } = NO_FAULTS,
 ): string {
   const total = instances.length;
-  if (total === 0) return `${service} has no instances`;
+  if (total === 0) return "No instances are registered.";
+  const all =
+    ["The only instance is", "Both instances are"][total - 1] ?? `All ${total} instances are`;
+
   const with_ = (status: Status): number => instances.filter((one) => one.status === status).length;
   for (const [status, words] of [
-    ["critical", "critical"],
-    ["warning", "in warning state"],
+    ["critical", "failing"],
+    ["warning", "reporting a warning"],
     ["maintenance", "in maintenance"],
   ] as const) {
     const count = with_(status);
     if (count === 0) continue;
-    if (total === 1) return `${service}: the only instance is ${words}`;
-    if (count === total) return `${service}: all ${total} instances are ${words}`;
-    return `${service}: ${count} of ${total} instances ${count === 1 ? "is" : "are"} ${words}`;
+    if (count === total) return `${all} ${words}.`;
+    return `${count} of ${total} instances ${count === 1 ? "is" : "are"} ${words}.`;
   }
+
   const unknownCount = instances.filter(({ node }) => unsynced.has(node)).length;
   if (unknownCount > 0) {
     const subject = total === 1 ? "the only instance" : `${unknownCount} of ${total} instances`;
-    return `${service}: the health of ${subject} is unknown`;
+    return `The health of ${subject} is unknown.`;
   }
-  if (total === 1) return `${service}: the only instance is healthy`;
-  return `${service}: all ${total} instances are healthy`;
+  return `${all} healthy.`;
 }
 
 /**

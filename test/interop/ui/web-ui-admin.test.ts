@@ -117,7 +117,7 @@ describe("web UI for administrators", () => {
     await using opened = await visit("dc1/config");
     const { page, faults } = opened;
     await heading(page, "No config entries are visible");
-    await page.getByRole("link", { name: "Create an entry" }).click();
+    await page.getByRole("link", { name: "New entry" }).click();
     await heading(page, "Create a config entry");
     const kinds = await page.getByLabel("Kind").locator("option").allTextContents();
     expect(kinds).toHaveLength(16);

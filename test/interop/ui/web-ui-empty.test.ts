@@ -20,6 +20,7 @@ const PAGES = [
   ["services", 'service_prefix "" { policy = "write" }', "web"],
   ["kv/", 'key_prefix "" { policy = "write" }', "greeting"],
   ["kv/-it's $(false)/", 'key_prefix "" { policy = "write" }', "greeting"],
+  ["queries", 'query_prefix "" { policy = "write" }', "web.query.consul"],
   ["config", 'service_prefix "" { policy = "write" }', "example"],
   ["intentions", 'service_prefix "" { policy = "read", intentions = "write" }', "example → db"],
   [

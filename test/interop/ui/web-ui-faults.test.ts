@@ -81,12 +81,12 @@ test("shows an agent that cannot update the catalog, a pair of nodes, and the re
   await screenshots(page, "unsynced services");
   const finding = page.getByText(/^The checks of app-12 may be outdated.*a rate limit refuses it/);
   for (const [path, title] of [
-    ["services/payments", "payments: the health of 1 of 2 instances is unknown"],
+    ["services/payments", "The health of 1 of 2 instances is unknown."],
     ["services/payments/lookup", "Clients get all 2 instances of payments"],
     ["nodes/app-12", "app-12 cannot update the catalog"],
   ] as const) {
     await page.goto(`${origin}/ui/dc1/${path}`);
-    await heading(page, title);
+    await page.locator(".page-header").getByText(title).waitFor();
     await finding.waitFor();
     await screenshots(page, `unsynced ${path.replaceAll("/", " ")}`);
   }
@@ -115,7 +115,7 @@ test("shows an agent that cannot update the catalog, a pair of nodes, and the re
   await register(server, { Name: "redis", Check: { HTTP, Interval: "1s", Status: "passing" } });
   for (const path of ["services", "changes"]) {
     await page.goto(`${origin}/ui/dc1/${path}`);
-    const cell = page.getByRole("cell", { name: /^503 Service Unavailable: disk is full/ });
+    const cell = page.getByRole("cell").getByText(/^503 Service Unavailable: disk is full/);
     await cell.waitFor();
     await screenshots(page, `failed check ${path}`);
   }

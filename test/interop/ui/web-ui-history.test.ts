@@ -183,20 +183,23 @@ describe("history in the web UI", () => {
   test("draws the healthy instances, and shows the changes before a drop with their authors", async () => {
     await using opened = await visit("root", "services/checkout", spreadTimes);
     const { page, faults } = opened;
-    await page.getByRole("link", { name: "Timeline" }).click();
+    await page.getByRole("button", { name: "6 h" }).click();
+    const outage = page.getByRole("link", { name: /^Down for 12 min/ }).first();
+    await outage.waitFor();
+    await look(opened, "lanes");
+    await outage.click();
     await heading(page, /healthy instances fell from 6 to 3$/);
-    const changes = page.getByRole("region", { name: "Changes" });
-    await changes
+    await page
       .getByText(/^503 Service Unavailable: no free connection/)
       .first()
       .waitFor();
-    const earlier = changes.getByRole("list").nth(1).getByRole("listitem");
+    const earlier = page.getByRole("region", { name: "Earlier changes" }).getByRole("listitem");
     await earlier
       .first()
       .getByText(/^30 s before, by shop-deploy/)
       .waitFor();
     await earlier.nth(1).getByText("checkout: allow → deny").waitFor();
-    await page.getByText(/^Unknown before/).waitFor();
+    await page.getByText(/^Since /).waitFor();
     await look(opened, "timeline");
 
     await page.getByRole("button", { name: /6 → 5$/ }).press("Enter");
@@ -207,7 +210,7 @@ describe("history in the web UI", () => {
     for (const [key, title] of [
       ["ArrowLeft", /: 6 of 6 healthy$/],
       ["End", /: 3 of 5 healthy$/],
-      ["Home", /: health unknown$/],
+      ["Home", /: 4 of 4 healthy$/],
     ] as const) {
       await slider.press(key);
       await heading(page, title);

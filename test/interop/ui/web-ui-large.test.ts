@@ -42,7 +42,10 @@ describe("web UI with real names and numbers", () => {
     const Sources = SERVICES.slice(1, 13).map((Name) => ({ Name, Action: "allow" }));
     await cluster.send("PUT config", { Kind: "service-intentions", Name: BIG, Sources });
     await cluster.send("POST peering/token", { PeerName: PEER });
-    const Services = [BIG, LONGEST].map((Name) => ({ Name, Consumers: [{ Peer: PEER }] }));
+    const Services = [BIG, LONGEST, ...SERVICES.slice(1, 9)].map((Name) => ({
+      Name,
+      Consumers: [{ Peer: PEER }],
+    }));
     await cluster.send("PUT config", { Kind: "exported-services", Name: "default", Services });
     for (const name of [BIG, LONGEST]) {
       const session = { Node: nodeName(5), Name: `leader of ${name}`, NodeChecks: [] };
@@ -53,11 +56,15 @@ describe("web UI with real names and numbers", () => {
   afterAll(() => Promise.all([browser?.close(), cluster?.[Symbol.asyncDispose]()]));
 
   const rowsOf = (page: Page, name: string) =>
-    page.getByRole("table", { name, exact: true }).locator(ENTRY_ROWS);
+    page
+      .getByRole("table", { name, exact: true })
+      .locator(ENTRY_ROWS)
+      .or(page.getByRole("region", { name, exact: true }).locator(".list > li"));
 
   test.each([
     ["services", "services", "Healthy"],
     ["service", `services/${BIG}`, "Instances"],
+    ["instances", `services/${BIG}/instances`, "Instances"],
     ["lookup", `services/${BIG}/lookup`, "Returned"],
     ["nodes", "nodes", "Nodes"],
     ["node", `nodes/${nodeName(5)}`, "Sessions"],
@@ -85,8 +92,8 @@ describe("web UI with real names and numbers", () => {
   });
 
   test.each([
-    ["instances by tag", `services/${BIG}`, "Instances", "green", 4],
-    ["instances by node", `services/${BIG}`, "Instances", "7-12.eu", 1],
+    ["instances by tag", `services/${BIG}/instances`, "Instances", "green", 4],
+    ["instances by node", `services/${BIG}/instances`, "Instances", "7-12.eu", 1],
     ["instances of a lookup", `services/${BIG}/lookup`, "Returned", "green", 3],
     ["instances of a node", `nodes/${nodeName(5)}`, "Instances", BIG, 1],
     ["sessions of a node", `nodes/${nodeName(5)}`, "Sessions", BIG, 1],
@@ -118,14 +125,14 @@ describe("web UI with real names and numbers", () => {
   });
 
   test("filters instances and checks by status", async () => {
-    await using opened = await cluster.visit(`services/${BIG}?status=critical`);
+    await using opened = await cluster.visit(`services/${BIG}/instances?status=critical`);
     const { page } = opened;
     await rowsOf(page, "Instances").first().waitFor();
     expect(await rowsOf(page, "Instances").count()).toBe(3);
     await page.getByText("3 of 40 instances match.").waitFor();
     await page.goto(cluster.urlOf(`nodes/${nodeName(1)}`));
     await page.getByLabel("Status").selectOption("critical");
-    await page.getByRole("heading", { name: "Checks 1 of 9" }).waitFor();
+    await page.getByRole("region", { name: "Checks" }).getByText("1 of 9").waitFor();
   });
 
   test("filters the cards of the topology", async () => {

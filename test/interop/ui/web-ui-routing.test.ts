@@ -1,5 +1,5 @@
 /**
- * The pages Routing and "Why can't A reach B?" in a browser, and the same answer from the command.
+ * A service's routes and Diagnose in a browser, and the same answer from the command.
  *
  * @module-tag chromium
  */
@@ -151,7 +151,7 @@ describe("routing in the web UI", () => {
       "api, subset v1 2 of 2 healthy Service.Meta.version == v1 Failover 1 for api, subset v2: in use",
       "legacy 1 of 1 healthy Failover 2 for api, subset v2",
     ]);
-    await expect.poll(() => page.locator(".graph .lines g").count()).toBe(10);
+    await expect.poll(() => page.locator(".routing .lines g").count()).toBe(10);
     await expectGoodLooks(page, "routing");
     await page.goto(`${ORIGIN}/ui/dc1/services/unknown/routing`);
     await page.getByText("No service-router, service-splitter or service-resolver").waitFor();
@@ -162,7 +162,8 @@ describe("routing in the web UI", () => {
   test("names the failing step, like the command, and follows a repair", async () => {
     await using opened = await visit("web", ROOT);
     const { page, faults } = opened;
-    await page.getByRole("link", { name: "Why can't it reach" }).click();
+    await page.getByRole("link", { name: "Diagnose" }).click();
+    await page.getByRole("link", { name: "Outgoing connections" }).click();
     await page.getByLabel("Destination", { exact: true }).fill("api");
     await page.getByRole("button", { name: "Check" }).click();
     const name = 'web cannot reach api: the step "intention" fails';

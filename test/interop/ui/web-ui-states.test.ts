@@ -55,7 +55,7 @@ describe("web UI", () => {
     expect(faults).toEqual([]);
   });
 
-  test("overrules a bad check with one click, and shows while that applies", async () => {
+  test("overrules a bad check from the menu, and shows while that applies", async () => {
     await using agent = await startDevAgent({ name: "s1" });
     const at = agent.address;
     const register = (Node: string, Status: string) => {
@@ -77,22 +77,24 @@ describe("web UI", () => {
       }
     };
     await page.goto(`http://${at}:8500/ui/dc1/services/shop`);
-    const switchOn = page.getByRole("button", { name: "Fail open" });
+    await page.getByRole("button", { name: "More actions" }).click();
+    await page.getByRole("button", { name: "Fail open…" }).click();
+    const switchOn = page.getByRole("button", { name: "Fail open", exact: true });
     await switchOn.waitFor();
     await look("offered");
     await switchOn.click();
     await page.getByText("This service fails open").waitFor();
     expect(await stored()).toMatchObject({ ...entry, Meta: { team: "a", "fail-open": "true" } });
     await look("service");
-    await page.getByLabel("Path").getByRole("link", { name: "Services" }).click();
+    await page.getByLabel("Breadcrumbs").getByRole("link", { name: "Services" }).click();
     await page.getByText("fails open", { exact: true }).waitFor();
     await page.getByText("DNS returns failing ones of").waitFor();
     await look("list");
     await register("app-1", "passing");
-    await page.getByText("1 of 2 passing").waitFor();
+    await page.getByText("1 of 2 healthy").waitFor();
     await page.getByText("fail-open is on", { exact: true }).waitFor();
     await page.getByRole("link", { name: /^shop,/ }).click();
-    await page.getByRole("button", { name: "Switch off fail-open" }).click();
+    await page.getByRole("button", { name: "Turn off fail-open" }).click();
     await page.getByText("Fail-open is off for shop", { exact: true }).waitFor();
     expect(await stored()).toEqual(expect.objectContaining(entry));
     expect(faults).toEqual([]);
@@ -230,10 +232,10 @@ describe("web UI", () => {
     await openMenu("web");
     await page.getByLabel("Reason").fill("new disk");
     await page.getByRole("button", { name: "Start maintenance" }).click();
-    await heading(page, "web: the only instance is in maintenance");
+    await page.getByText("The only instance is in maintenance.").waitFor();
     expect(await send(owner, "agent/checks")).toContain("new disk");
     await page.getByRole("button", { name: "Undo" }).click();
-    await heading(page, "web: the only instance is healthy");
+    await page.getByText("The only instance is healthy.").waitFor();
 
     await page.goto(`http://${at}:8500/ui/dc1/nodes/n1`);
     await page.getByRole("button", { name: "Maintenance…" }).click();
@@ -320,8 +322,8 @@ describe("web UI", () => {
       await page.getByRole("link", { name: "Changes" }).click();
       await page.getByText("HTTP: passing → critical").waitFor();
       await page.getByRole("link", { name: "web", exact: true }).click();
-      await page.getByRole("link", { name: "Timeline" }).click();
-      await page.getByText("have no history, so there is no timeline").waitFor();
+      await page.getByRole("link", { name: "Summary" }).click();
+      await page.getByText("Consul servers don't record changes.").waitFor();
       await page.keyboard.press("/");
       await page.keyboard.type("HOST");
       await page.getByRole("option", { name: "app/db/host" }).click();

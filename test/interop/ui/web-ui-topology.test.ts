@@ -28,7 +28,7 @@ const LOOKS = [
 const OVERLAPS = `(() => {
   const boxes = (all) => [...all].map((one) => one.getBoundingClientRect());
   const overlap = (all) => all.some((a, at) => all.slice(at + 1).some((b) => a.left < b.right - 1 && b.left < a.right - 1 && a.top < b.bottom - 1 && b.top < a.bottom - 1));
-  const cards = [...document.querySelectorAll(".card")];
+  const cards = [...document.querySelectorAll(".graph-node")];
   return overlap(boxes(cards)) || cards.some((card) => card.scrollWidth > card.clientWidth || overlap(boxes(card.children)));
 })()`;
 
@@ -75,16 +75,17 @@ describe("web UI of the service mesh", () => {
     expect(await page.locator("body").innerText()).not.toMatch(/undefined|NaN/);
   }
 
-  test("shows a service with failed sidecars as critical, on its page and in Lookup", async () => {
+  test("shows a service with failed sidecars as critical, on its page and in Diagnose", async () => {
     await visit("services");
-    await page.getByRole("link", { name: "cart, critical, 0 of 2 passing" }).waitFor();
+    await page.getByRole("link", { name: "cart, down, 0 of 2 healthy" }).waitFor();
     await page.getByText("Sidecar: Connect Sidecar Listening: connection refused").waitFor();
     expect(await page.getByText("sidecar-proxy").count()).toBe(0);
     await page.getByRole("link", { name: /^cart,/ }).click();
-    await page.getByRole("heading", { name: "cart: all 2 instances are critical" }).waitFor();
+    await page.getByText("Both instances are failing.").waitFor();
+    await page.getByRole("link", { name: "Instances", exact: true }).click();
     expect(await page.locator(".sidecar", { hasText: "connection refused" }).count()).toBe(2);
     await checkLooks("sidecars");
-    await page.getByRole("link", { name: "Why is one missing?" }).click();
+    await page.getByRole("link", { name: "Diagnose" }).click();
     await page.getByRole("table", { name: "Not used by the service mesh" }).waitFor();
     await page.getByText("All 2 sidecars are critical, so cart cannot be reached").waitFor();
     await screenshot(page, "lookup of sidecars");
@@ -167,22 +168,23 @@ describe("web UI of the service mesh", () => {
   });
 
   test("draws ten upstreams, gateways and a peer, with health, verdicts and traffic", async () => {
-    await visit("services/shop/topology");
+    await visit("services/shop");
+    await page.getByRole("link", { name: "Mesh", exact: true }).click();
     for (const [side, name, ...texts] of [
       [
         "Upstreams",
         "api",
-        "1 of 1 passing",
+        "1 of 1 healthy",
         "Allowed by the intention shop → api",
         "requests/s · 5 % errors",
       ],
       [
         "Upstreams",
         "cart",
-        "0 of 2 passing",
+        "0 of 2 healthy",
         "Allowed by the intention * → cart",
         "No traffic",
-        "Troubleshoot shop → cart",
+        "Diagnose shop → cart",
       ],
       ["Upstreams", "db", "connections/s"],
       ["Upstreams", "mail", "Denied by the default policy"],
@@ -193,7 +195,7 @@ describe("web UI of the service mesh", () => {
         "allow GET /v1/*",
       ],
       ["Upstreams", "unknown", "No instances"],
-      ["Upstreams", "rates", "1 of 1 passing · peer east", "The intentions of the peer decide"],
+      ["Upstreams", "rates", "1 of 1 healthy · peer east", "The intentions of the peer decide"],
       ["Upstreams", "archive", "Health unknown · in dc9 · through a mesh gateway"],
       ["Downstreams", "edge", "ingress gateway", "Allowed", "requests/s"],
       ["Downstreams", "front", "API gateway", "Allowed"],
@@ -233,9 +235,9 @@ describe("web UI of the service mesh", () => {
     await register({ Kind: "connect-proxy", Service: "report-proxy", Port: 1, Proxy });
     await visit("services/report/topology");
     await button("Allow report → postgres").click();
-    const texts = ["Allowed", "postgres has no sidecar.", "Troubleshoot report → postgres"];
+    const texts = ["Allowed", "postgres has no sidecar.", "Diagnose report → postgres"];
     await expectCard("Upstreams", "postgres", ...texts);
-    expect(await page.locator(".card.blocked").count()).toBe(1);
+    expect(await page.locator(".graph-node.blocked").count()).toBe(1);
     await api.config.delete("service-intentions", "postgres");
     await api.call("PUT /v1/catalog/deregister", { body: { Node: "n9" } });
   });
@@ -269,7 +271,7 @@ describe("web UI of the service mesh", () => {
     await expect.poll(() => button("Allow shop → mail").isDisabled()).toBe(true);
     await screenshot(page, "topology with few rights");
     await visit("services/db/topology");
-    await page.getByText("For the topology, your token needs").waitFor();
+    await page.getByText("No access to db").waitFor();
     await page.evaluate("sessionStorage.clear()");
   });
 });

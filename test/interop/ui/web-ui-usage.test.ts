@@ -69,13 +69,15 @@ describe("usage in the web UI", () => {
   afterAll(() => Promise.all([browser?.close(), cluster?.[Symbol.asyncDispose]()]));
 
   const rowsOf = (page: Page, name: string) => page.getByRole("table", { name }).getByRole("row");
-  const cardsOf = (page: Page, name: string) =>
-    page.getByRole("list", { name }).getByRole("listitem");
+  const columnOf = (page: Page, name: string) => page.locator(`g[aria-label="${name}"]`);
 
   test("lists the unused services, and none of those whose use is unknown", async () => {
     await using opened = await cluster.visit("services?unused=1s");
     const { page } = opened;
-    await page.getByRole("heading", { name: `Healthy ${UNUSED_COUNT}` }).waitFor();
+    await page
+      .getByRole("region", { name: "Healthy" })
+      .getByText(String(UNUSED_COUNT), { exact: true })
+      .waitFor();
     expect(await page.getByRole("link", { name: BIG }).count()).toBe(0);
     expect(await faultsOfLooks(opened, "usage-services-unused")).toEqual([]);
     await page.getByLabel("Use").selectOption("30d");
@@ -123,7 +125,7 @@ describe("usage in the web UI", () => {
     for (const name of [HUB, SERVICES.at(-1)]) await cluster.send(`GET catalog/service/${name}`);
     await using opened = await cluster.visit(`services/${HUB}`);
     const { page } = opened;
-    await page.getByRole("link", { name: "Used by" }).click();
+    await page.getByRole("link", { name: "Usage" }).click();
     await page.getByText("Used in the last 30 days.").waitFor();
     await page.getByRole("row", { name: /\(your token\)/ }).waitFor();
     await page.getByText(/^Recorded since .* by 1 of 1 server\./).waitFor();
@@ -135,29 +137,26 @@ describe("usage in the web UI", () => {
 
     // A visit alone is no use.
     await page.goto(cluster.urlOf(`services/${SERVICES.at(-2)}`));
-    await page.getByRole("link", { name: "Used by" }).click();
+    await page.getByRole("link", { name: "Usage" }).click();
     await page.getByText(/^It is unknown whether it was used/).waitFor();
   });
 
   test("draws the lookups of a service outside of the mesh, with a limit of cards", async () => {
-    await using opened = await cluster.visit(`services/${HUB}/topology`);
+    await using opened = await cluster.visit(`services/${HUB}`);
     const { page } = opened;
-    const [callers, targets] = [cardsOf(page, "Looked up by"), cardsOf(page, "Looks up")];
+    const [callers, targets] = [
+      columnOf(page, "Called by").locator("a[href]"),
+      columnOf(page, "Depends on").locator("a[href]"),
+    ];
     await callers.first().getByText(BIG).waitFor();
-    expect([await callers.count(), await targets.count()]).toEqual([7, 5]);
-    await expect.poll(() => page.locator(".lookups .lines g").count()).toBe(11);
+    expect([await callers.count(), await targets.count()]).toEqual([4, 4]);
     expect(await faultsOfLooks(opened, "usage-graph")).toEqual([]);
-    await page.getByRole("searchbox").fill("search-cache-us-east-2");
-    await expect.poll(() => callers.count()).toBe(4);
-    await page.getByRole("searchbox").fill("");
-    await page.getByRole("button", { name: /^Show 27\d more$/ }).click();
-    await expect.poll(() => callers.count()).toBeGreaterThanOrEqual(CALLERS.length);
-    await targets.getByRole("link", { name: BIG }).click();
-    await cardsOf(page, "Selected").getByText(BIG).waitFor();
-    await callers
-      .getByText(/^a program on this node/)
-      .first()
-      .waitFor();
+    await page.getByText(/^27\d more/).click();
+    await expect.poll(() => callers.count()).toBe(CALLERS.length);
+    expect(await targets.count()).toBe(TARGETS.length);
+    await targets.getByText(BIG).click();
+    await page.getByRole("heading", { name: BIG }).waitFor();
+    await columnOf(page, "Called by").getByText("Other callers").waitFor();
     expect(await faultsOfLooks(opened, "usage-graph-small")).toEqual([]);
   });
 
@@ -256,25 +255,27 @@ describe("usage in the web UI", () => {
       "kv/?unused=1s",
       "acls/tokens?unused=1s",
       `services/${HUB}/usage`,
-      `services/${HUB}/topology`,
     ]) {
       await page.goto(cluster.urlOf(path));
       await page.getByText(new RegExp(`unknown.*${body}`)).waitFor();
       expect(await page.getByRole("row").count(), path).toBe(0);
     }
+    await page.goto(cluster.urlOf(`services/${HUB}`));
+    await page.getByText(new RegExp(`unknown.*${body}`)).waitFor();
     expect(faults).toEqual([]);
   });
 
   test("does not present an empty graph as complete if the record has a gap", async () => {
-    await using opened = await cluster.visit(`services/${HUB}/topology`);
+    await using opened = await cluster.visit(`services/${HUB}`);
     const { page } = opened;
     await page.route(/v1\/usage\/graph/, async (route) => {
       const report = (await (await route.fetch()).json()) as UsageReport;
       await route.fulfill({ json: { ...report, Edges: [] } });
     });
     await page.reload();
-    await cardsOf(page, "Looked up by")
-      .getByText(/^It is unknown.*The record begins only at/)
+    await page
+      .getByRole("region", { name: "Callers and dependencies" })
+      .getByText(/The record begins only at/)
       .waitFor();
   });
 

@@ -22,7 +22,8 @@ import { startUiCluster, type UiCluster } from "./ui-cluster.ts";
 /** The path of each page, and its heading in the cluster of ui-cluster.ts. */
 const PAGES: Readonly<Record<string, readonly [path: string, heading: string]>> = {
   services: ["dc1/services", "5 services need attention"],
-  service: ["dc1/services/checkout", "checkout: 2 of 6 instances are critical"],
+  service: ["dc1/services/checkout", "checkout"],
+  queries: ["dc1/queries", "Prepared queries"],
   lookup: ["dc1/services/checkout/lookup?tag=v2", "Clients get 2 of 6 instances of checkout"],
   "unknown service": ["dc1/services/chekout", 'No service "chekout" in dc1'],
   nodes: ["dc1/nodes", "1 node is unreachable"],
@@ -90,7 +91,7 @@ describe("web UI", () => {
   test("shows a failing check, which a blocking query reports", async () => {
     await using opened = await visit("dc1/services");
     const { page, faults } = opened;
-    const row = page.getByRole("link", { name: "late, passing, 1 of 1 passing" });
+    const row = page.getByRole("link", { name: "late, healthy, 1 of 1 healthy" });
     const Check = { TTL: "1h", Status: "passing", CheckID: "late", Name: "job" };
     await cluster.put("/v1/agent/service/register", { Name: "late", Check });
     await row.waitFor();
@@ -100,7 +101,7 @@ describe("web UI", () => {
     );
     await cluster.put("/v1/agent/check/fail/late?note=too%20late");
     await reported;
-    await page.getByRole("link", { name: "late, critical, 0 of 1 passing" }).waitFor();
+    await page.getByRole("link", { name: "late, down, 0 of 1 healthy" }).waitFor();
     await cluster.put("/v1/agent/service/deregister/late");
     expect(faults).toEqual([]);
   });
@@ -114,7 +115,7 @@ describe("web UI", () => {
       await page.keyboard.press("/");
       await page.keyboard.type("checkout");
       await page.keyboard.press("Enter");
-      await page.getByRole("heading", { name: /^checkout: 2 of 6/ }).waitFor();
+      await page.getByText("2 of 6 instances are failing.").waitFor();
       await page.keyboard.press("w");
       await page
         .getByRole("heading", { name: "Clients get 4 of 6 instances of checkout" })
@@ -136,22 +137,22 @@ describe("web UI", () => {
     await page.getByRole("button", { name: "Actions for job" }).click();
     await page.getByLabel("Reason").fill("upgrade");
     await page.getByRole("button", { name: "Start maintenance" }).click();
-    await page.getByRole("heading", { name: "job: the only instance is in maintenance" }).waitFor();
+    await page.getByText("The only instance is in maintenance.").waitFor();
     await page.getByRole("button", { name: "Undo", exact: true }).click();
-    await page.getByRole("heading", { name: "job: the only instance is healthy" }).waitFor();
+    await page.getByText("The only instance is healthy.").waitFor();
     await cluster.put("/v1/agent/service/deregister/job");
     expect(faults).toEqual([]);
   });
 
   test("deregisters an external instance, and registers it again with undo", async () => {
-    await using opened = await visit("dc1/services/checkout");
+    await using opened = await visit("dc1/services/checkout/instances");
     const { page } = opened;
     await page.getByRole("button", { name: "Actions for checkout-3" }).click();
     await page.getByRole("button", { name: "Deregister checkout-3" }).click();
-    await page.getByRole("heading", { name: "checkout: 2 of 5 instances are critical" }).waitFor();
+    await page.getByText("2 of 5 instances are failing.").waitFor();
     await page.getByText(/^Deregistered at/).waitFor();
     await page.getByRole("button", { name: "Undo", exact: true }).click();
-    await page.getByRole("heading", { name: "checkout: 2 of 6 instances are critical" }).waitFor();
+    await page.getByText("2 of 6 instances are failing.").waitFor();
   });
 
   test("saves a key after a review, and not over the change of somebody else", async () => {
@@ -279,11 +280,12 @@ describe("web UI", () => {
   test("allows and denies connections with intentions, with undo", async () => {
     await using opened = await visit("dc1/services/search");
     const { page, faults } = opened;
-    await page.getByRole("link", { name: "Who may connect?" }).click();
+    await page.getByRole("button", { name: "More actions" }).click();
+    await page.getByRole("link", { name: "Intentions" }).click();
     const answer = (text: string): Promise<void> =>
       page.getByRole("heading", { name: text, exact: true }).waitFor();
     await answer("Every service may connect to search");
-    await page.getByLabel("May", { exact: true }).fill("api");
+    await page.getByLabel("Source", { exact: true }).fill("api");
     await page.getByRole("button", { name: "Deny", exact: true }).click();
     await answer("No, api may not connect to search");
     await page.getByRole("button", { name: "Allow api → search" }).click();
@@ -318,7 +320,7 @@ describe("web UI", () => {
     });
     page.on("requestfinished", (request) => open.delete(request));
     page.on("requestfailed", (request) => open.delete(request));
-    await page.goto(`${cluster.origin}/ui/`);
+    await page.goto(`${cluster.origin}/ui/dc1/services`);
     await page.getByRole("heading", { name: "5 services need attention" }).waitFor();
     await expect.poll(() => open.size).toBe(1);
     await show("hidden");

@@ -17,7 +17,6 @@ import {
   NO_FAULTS,
   overviewOf,
   type MemberFaults,
-  type Status,
 } from "../../../src/status/index.ts";
 
 const query = new LiveQuery<CatalogSummary>((options) =>
@@ -112,16 +111,4 @@ export async function loadDatacenters(): Promise<void> {
     .peek()
     .catalog.datacenters()
     .catch(() => datacenters.peek());
-}
-
-/** Returns the health of a service of this datacenter, for its card in a graph. */
-export function localHealth(name: string): Readonly<{ status: Status; text: string }> {
-  const health = overview.value?.all.get(name);
-  if (health !== undefined) {
-    return { status: health.status, text: `${health.passing} of ${health.total} passing` };
-  }
-  return {
-    status: "none",
-    text: catalog.value.isPartial ? "No visible instances" : "No instances",
-  };
 }

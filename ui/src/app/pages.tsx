@@ -17,11 +17,19 @@ const ServicePage = lazy(
 );
 const LookupPage = lazy(
   "Diagnose",
-  async () => (await import("../services/lookup-page.tsx")).LookupPage,
+  async () => (await import("../services/diagnose/lookup-page.tsx")).LookupPage,
 );
 const TroubleshootPage = lazy(
   "Diagnose",
-  async () => (await import("../services/troubleshoot-page.tsx")).TroubleshootPage,
+  async () => (await import("../services/diagnose/troubleshoot-page.tsx")).TroubleshootPage,
+);
+const QueriesPage = lazy(
+  "Prepared queries",
+  async () => (await import("../queries/queries-page.tsx")).QueriesPage,
+);
+const QueryPage = lazy(
+  "Prepared query",
+  async () => (await import("../queries/query-page.tsx")).QueryPage,
 );
 const IntentionsPage = lazy(
   "Intentions",
@@ -89,6 +97,10 @@ export function contentOf(current: Page) {
       return <LookupPage page={current} />;
     case "troubleshoot":
       return <TroubleshootPage page={current} />;
+    case "queries":
+      return <QueriesPage dc={current.dc} />;
+    case "query":
+      return <QueryPage key={current.id} dc={current.dc} id={current.id} />;
     case "nodes":
       return <NodesPage />;
     case "node":

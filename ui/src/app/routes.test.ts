@@ -5,11 +5,12 @@ test.each([
   ["", { name: "overview", dc: "here" }],
   ["dc1/services", { name: "services", dc: "dc1" }],
   ["dc1/services/web", { name: "service", dc: "dc1", service: "web" }],
-  ["dc1/services/a%2Fb/lookup", { name: "lookup", dc: "dc1", service: "a/b" }],
+  ["dc1/services/a%2Fb/diagnose", { name: "lookup", dc: "dc1", service: "a/b" }],
   [
     "dc1/services/web/instances/n1/web-1",
     { name: "service", dc: "dc1", service: "web", instance: { node: "n1", id: "web-1" } },
   ],
+  ["dc1/queries/a1", { name: "query", dc: "dc1", id: "a1" }],
   ["dc1/nodes/n1", { name: "node", dc: "dc1", node: "n1" }],
   ["dc1/kv/", { name: "kv", dc: "dc1", path: "" }],
   ["dc1/kv/app/", { name: "kv", dc: "dc1", path: "app/" }],
@@ -39,7 +40,12 @@ test.each([
 });
 
 test.each([
-  ["dc1/services/web/instances", "dc1/services/web"],
+  ["dc1/services/web/instances", "dc1/services/web/instances"],
+  ["dc1/services/web/tags", "dc1/services/web/instances"],
+  ["dc1/services/web/timeline", "dc1/services/web/changes"],
+  ["dc1/services/web/routing", "dc1/services/web/mesh"],
+  ["dc1/services/web/lookup", "dc1/services/web/diagnose"],
+  ["dc1/services/web/troubleshoot", "dc1/services/web/diagnose/connection"],
   ["dc1/overview/server-status", "dc1/cluster"],
   ["dc1/status", "dc1/cluster"],
   ["dc1/datacenters", "dc1/cluster/datacenters"],
@@ -50,7 +56,7 @@ test.each([
   ["dc1", "dc1/overview"],
   ["dc1/acls", "dc1/acls/tokens"],
   ["_default/~team/dc1/services/web/intentions/create", "dc1/services/web/intentions"],
-  ["dc1/services/web/upstreams", "dc1/services/web/topology"],
+  ["dc1/services/web/upstreams", "dc1/services/web/mesh"],
   ["dc1/services/web/instances/n1/web-1/health-checks", "dc1/services/web/instances/n1/web-1"],
 ])("the path %s of Consul's UI leads to %s", (path, expected) => {
   expect(pathOf(pageOf(path, "dc1"))).toBe(expected);

@@ -10,8 +10,8 @@ export interface InstanceKey {
   readonly node: string;
   readonly id: string;
 }
-/** The page of a service shows its instances if it has no tab. */
-export type ServiceTab = "usage" | "timeline" | "topology" | "routing";
+/** A service's page shows its summary if it has no tab. */
+export type ServiceTab = "instances" | "changes" | "usage" | "mesh";
 export type Page =
   | Readonly<{ name: "overview"; dc: string }>
   | Readonly<{ name: "services"; dc: string }>
@@ -25,6 +25,8 @@ export type Page =
   | Readonly<{ name: "lookup"; dc: string; service: string }>
   /** `service` is the source; the query string has the destination. */
   | Readonly<{ name: "troubleshoot"; dc: string; service: string }>
+  | Readonly<{ name: "queries"; dc: string }>
+  | Readonly<{ name: "query"; dc: string; id: string }>
   | Readonly<{ name: "nodes"; dc: string }>
   | Readonly<{ name: "node"; dc: string; node: string }>
   /** `path` is a folder if it is empty or ends with a slash. */
@@ -46,14 +48,18 @@ export type Page =
   | Readonly<{ name: "preferences"; dc: string }>
   | Readonly<{ name: "missing"; dc: string; path: string }>;
 
-/** Our tab for each of Consul's. Those of its gateways are `upstreams` and `services`. */
+/** The tab for each path, including those of Consul's UI and of earlier releases. */
 const SERVICE_TABS = new Map<string, ServiceTab>([
+  ["instances", "instances"],
+  ["tags", "instances"],
+  ["changes", "changes"],
+  ["timeline", "changes"],
   ["usage", "usage"],
-  ["timeline", "timeline"],
-  ["topology", "topology"],
-  ["upstreams", "topology"],
-  ["services", "topology"],
-  ["routing", "routing"],
+  ["mesh", "mesh"],
+  ["topology", "mesh"],
+  ["upstreams", "mesh"],
+  ["services", "mesh"],
+  ["routing", "mesh"],
 ]);
 
 /** @param path without the content path and the query string; percent-encoded */
@@ -69,15 +75,21 @@ export function pageOf(path: string, localDc: string): Page {
   if (section === "" || (section === "overview" && name === "")) return { name: "overview", dc };
   if (section === "services" && name === "") return { name: "services", dc };
   if (section === "services") {
+    if (tab === "diagnose") {
+      return { name: rest[0] === "connection" ? "troubleshoot" : "lookup", dc, service: name };
+    }
     if (tab === "lookup" || tab === "troubleshoot") return { name: tab, dc, service: name };
     if (tab === "intentions") return { name: "intentions", dc, service: name };
     if (tab === "instances" && rest.length >= 2) {
       const [node = "", id = ""] = rest;
       return { name: "service", dc, service: name, instance: { node, id } };
     }
-    if (["", "instances", "tags"].includes(tab)) return { name: "service", dc, service: name };
+    if (tab === "") return { name: "service", dc, service: name };
     const known = SERVICE_TABS.get(tab);
     if (known !== undefined) return { name: "service", dc, service: name, tab: known };
+  }
+  if (section === "queries") {
+    return name === "" ? { name: "queries", dc } : { name: "query", dc, id: name };
   }
   if (section === "nodes") {
     return name === "" ? { name: "nodes", dc } : { name: "node", dc, node: name };
@@ -90,11 +102,13 @@ export function pageOf(path: string, localDc: string): Page {
     if (name === "") return { name: "config-entries", dc };
     return { name: "config-entry", dc, kind: name, entry: tab };
   }
-  if (section === "routing-config")
+  if (section === "routing-config") {
     return pageOf(`${pathOf({ name: "service", dc, service: name })}/routing`, localDc);
+  }
   if (section === "peers") return { name: "peerings", dc, peer: name };
-  if (section === "datacenters" || (section === "cluster" && name === "datacenters"))
+  if (section === "datacenters" || (section === "cluster" && name === "datacenters")) {
     return { name: "datacenters", dc };
+  }
   // Consul's UI lists the servers at `overview/server-status`.
   if (["cluster", "status", "overview"].includes(section)) return { name: "cluster", dc };
   if (section === "preferences") return { name: "preferences", dc };
@@ -135,8 +149,13 @@ export function pathOf(page: Page): string {
       return `${path}/instances/${encodeURIComponent(instance.node)}/${encodeURIComponent(instance.id)}`;
     }
     case "lookup":
+      return `${dc}/services/${encodeURIComponent(page.service)}/diagnose`;
     case "troubleshoot":
-      return `${dc}/services/${encodeURIComponent(page.service)}/${page.name}`;
+      return `${dc}/services/${encodeURIComponent(page.service)}/diagnose/connection`;
+    case "queries":
+      return `${dc}/queries`;
+    case "query":
+      return `${dc}/queries/${encodeURIComponent(page.id)}`;
     case "nodes":
       return `${dc}/nodes`;
     case "node":

@@ -25,6 +25,10 @@ export function trailOf(page: Page): readonly Crumb[] {
     case "lookup":
     case "troubleshoot":
       return [section("Services"), service(page.service), ["Diagnose"]];
+    case "queries":
+      return [section("Services"), ["Prepared queries"]];
+    case "query":
+      return [section("Services"), ["Prepared queries", { name: "queries", dc }], ["Details"]];
     case "intentions":
       return [
         section("Services"),

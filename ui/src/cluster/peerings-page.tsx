@@ -193,8 +193,8 @@ function Details({
   const { Name, Remote, StreamStatus, Meta } = peering;
   const addresses = peering.PeerServerAddresses ?? [];
   const isDialer = addresses.length > 0;
-  const serviceCount =
-    (StreamStatus.ImportedServices?.length ?? 0) + (StreamStatus.ExportedServices?.length ?? 0);
+  const lists = [useServices(dc, Name, "Imported"), useServices(dc, Name, "Exported")];
+  const serviceCount = lists.flatMap(({ value }) => value ?? []).length;
 
   const remove = async (): Promise<void> => {
     await client.peek().peering.delete(Name);
@@ -239,8 +239,9 @@ function Details({
       )}
       <div class="with-aside">
         <div class="stack">
-          <Services dc={dc} peer={Name} direction="Imported" />
-          <Services dc={dc} peer={Name} direction="Exported" />
+          {lists.map((list) => (
+            <Services key={list.direction} {...list} />
+          ))}
         </div>
         <div class="panel stack">
           <Fields
@@ -270,22 +271,27 @@ const statusOf = (service: ServiceSummary): Status =>
         ? "passing"
         : "none";
 
-interface ServicesProps {
-  readonly dc: string;
-  readonly peer: string;
-  readonly direction: "Imported" | "Exported";
-}
-
-function Services({ dc, peer, direction }: ServicesProps) {
-  const isImported = direction === "Imported";
-  const endpoint = isImported
-    ? "GET /v1/internal/ui/services"
-    : "GET /v1/internal/ui/exported-services";
-  const { value, error, isPartial } = useLive(
+function useServices(dc: string, peer: string, direction: "Imported" | "Exported") {
+  const endpoint =
+    direction === "Imported"
+      ? "GET /v1/internal/ui/services"
+      : "GET /v1/internal/ui/exported-services";
+  const live = useLive(
     `${dc} ${peer}`,
     polled((options) => client.peek().call(endpoint, { ...options, peer })),
   );
+  return { ...live, dc, peer, direction };
+}
 
+function Services({
+  dc,
+  peer,
+  direction,
+  value,
+  error,
+  isPartial,
+}: ReturnType<typeof useServices>) {
+  const isImported = direction === "Imported";
   const services = (value ?? []).filter(({ Kind }) => Kind !== "connect-proxy");
   const shown = services.filter(({ Name }) => matchesFilter(Name));
   const label = `${direction} services`;

@@ -14,8 +14,6 @@ export interface GraphNode {
 }
 export interface GraphColumn {
   readonly title: string;
-  /** The number of all entries, if the column may show only some of them. */
-  readonly count?: number;
   readonly nodes: readonly GraphNode[];
 }
 export interface GraphEdge {
@@ -80,18 +78,15 @@ export function Graph({ label, columns, edges }: GraphProps) {
           </g>
         ))}
       </svg>
-      {columns.map(({ title, count, nodes }) => (
+      {columns.map(({ title, nodes }) => (
         <div key={title} class="column">
-          <h2>
-            {title}
-            {count !== undefined && <small> {count}</small>}
-          </h2>
+          <h3>{title}</h3>
           <ul aria-label={title}>
             {nodes.map(({ id, content, class: name = "" }) => (
               <li
                 key={id}
                 data-id={id}
-                class={`card ${name}`}
+                class={`graph-node ${name}`}
                 onPointerEnter={() => setPointed(id)}
                 onPointerLeave={() => setPointed("")}
               >
@@ -107,7 +102,7 @@ export function Graph({ label, columns, edges }: GraphProps) {
 
 function measure(root: HTMLElement): Anchors {
   return Object.fromEntries(
-    [...root.querySelectorAll<HTMLElement>(".card")].map((card) => {
+    [...root.querySelectorAll<HTMLElement>(".graph-node")].map((card) => {
       const { offsetLeft: left, offsetTop, offsetWidth } = card;
       return [card.dataset["id"], { left, right: left + offsetWidth, y: offsetTop + ANCHOR_PX }];
     }),

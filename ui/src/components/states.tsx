@@ -101,7 +101,7 @@ export function RequestButton({ needs }: Pick<FailureProps, "needs">) {
 const deniedText = (needs: string): string =>
   token.value === "" ? `Log in with a token that has ${needs}.` : `Your token needs ${needs}.`;
 
-function Denied({ title, needs }: Pick<FailureProps, "title" | "needs">) {
+export function Denied({ title, needs }: Pick<FailureProps, "title" | "needs">) {
   const isAnonymous = token.value === "";
   return (
     <Notice icon={Lock} title={title} text={deniedText(needs)}>

@@ -1,8 +1,9 @@
 /** One service between its callers and its dependencies. */
-import { Info } from "lucide-static";
+import { CornerDownRight, Info } from "lucide-static";
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { Icon } from "../components/icon.tsx";
+import { Pill } from "../components/pill.tsx";
 import { CallArrow, FailoverArrow, type Point } from "./arrows.tsx";
 import { OTHER_CALLERS, type Call } from "./calls.ts";
 import { Canvas } from "./canvas.tsx";
@@ -17,6 +18,7 @@ import {
   type Box,
 } from "./map-card.tsx";
 import { useCalls, type Calls } from "./read-calls.ts";
+import { useFailovers } from "./read-failover.ts";
 import { compareHealth, stateOf } from "./service-state.ts";
 
 const CARDS_MAX = 4;
@@ -30,10 +32,30 @@ type Neighbor = Call & { readonly service: string };
 /** The body of a service's "Callers and dependencies" card. */
 export function ServiceNeighbors({ service }: { readonly service: string }) {
   const calls = useCalls();
+  // Without this note, a service with no recorded callers would look safe to remove.
+  const doubt = calls.doubt || (calls.graph.callersOf(service).length === 0 ? calls.gap : "");
+  const unserved = calls.graph
+    .dependenciesOf(service)
+    .map(({ to }) => to)
+    .filter((name) => !healthOf(name)?.passing);
+  const failovers = [...useFailovers(unserved.slice(0, CARDS_MAX)).byService.values()];
+
   return (
     <>
       <Neighbors service={service} calls={calls} />
-      {calls.doubt !== "" && <MapNote text={calls.doubt} />}
+      {failovers
+        .filter(({ state }) => state === "failed-over")
+        .map((one) => (
+          <MapNote
+            key={one.service}
+            text={`The ${one.name} query now returns ${one.service} instances from ${one.answering}.`}
+          >
+            <Pill tone="accent" icon={CornerDownRight}>
+              Failed over
+            </Pill>
+          </MapNote>
+        ))}
+      {doubt !== "" && <MapNote text={doubt} />}
     </>
   );
 }

@@ -14,6 +14,8 @@ export interface Calls {
   readonly isLoading: boolean;
   /** A sentence that says why callers may be missing, or "". */
   readonly doubt: string;
+  /** Why the servers may have missed lookups, or "". */
+  readonly gap: string;
 }
 
 export function useCalls(): Calls {
@@ -31,5 +33,10 @@ export function useCalls(): Calls {
   const failure = error && `Callers are unknown. ${failureReason(error, "service:read")}`;
   const doubt =
     failure ?? (readsTokens ? "" : "Your token needs acl:read to identify all callers.");
-  return { graph, isLoading: report === undefined && error === undefined, doubt };
+  return {
+    graph,
+    isLoading: report === undefined && error === undefined,
+    doubt,
+    gap: report?.Gaps?.[0] ?? "",
+  };
 }

@@ -1,5 +1,6 @@
 /** The config entries of all kinds. */
 import type { ConfigKind } from "@rollcall/client";
+import { Plus } from "lucide-static";
 import { agentSettings } from "../api/agent-settings.ts";
 import { columnWidths } from "../components/column-widths.ts";
 import { commandLine } from "../components/command-line.ts";
@@ -7,12 +8,15 @@ import { CONFIG_KINDS, StoredEntry } from "./config-entries.ts";
 import { client } from "../api/connection.ts";
 import { useLive, withoutIndex, type ReadOptions } from "../api/live-query.ts";
 import { hrefOf } from "../app/location.ts";
-import { matchesFilter } from "../components/filters.tsx";
+import { matchesFilter, needsFilter, TextFilter } from "../components/filters.tsx";
 import { FirstStep, shownTarget } from "../components/first-step.tsx";
-import { MeshTabs } from "./mesh-tabs.tsx";
 import { Rows } from "../components/rows.tsx";
-import { Failure, Loading, PartialNote } from "../components/states.tsx";
+import { Empty, Failure, Loading, PartialNote } from "../components/states.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
+import { Icon } from "../components/icon.tsx";
+import { PageHeader } from "../components/page-header.tsx";
+import { ServicesTabs } from "../services/services-tabs.tsx";
+import "./config-entries-page.css";
 
 async function readKind(kind: ConfigKind, options: ReadOptions) {
   try {
@@ -70,20 +74,29 @@ export function ConfigEntriesPage({ dc }: { readonly dc: string }) {
 
   return (
     <>
-      <h1>{titleOf(entries)}</h1>
-      <PartialNote isPartial={isPartial} />
-      <MeshTabs>
+      <PageHeader
+        title={titleOf(entries)}
+        detail="Protocols, routes and gateways for the service mesh."
+      >
         <a
-          class="button"
+          class="button primary"
           href={hrefOf({ name: "config-entry", dc, kind: "service-defaults", entry: "" })}
         >
-          Create an entry
+          <Icon of={Plus} />
+          New entry
         </a>
-      </MeshTabs>
+      </PageHeader>
+      <ServicesTabs />
+      <PartialNote isPartial={isPartial} />
+      {needsFilter(entries.length) && (
+        <div class="filters" role="search">
+          <TextFilter label="Filter by name or kind" />
+        </div>
+      )}
       {entries.length === 0 ? (
         <FirstEntry />
       ) : shown.length === 0 ? (
-        <p class="empty">None matches.</p>
+        <Empty title="No matching entries" />
       ) : (
         <Rows
           label="Config entries"
@@ -122,7 +135,7 @@ function FirstEntry() {
   return (
     <FirstStep
       title="Configure the service mesh"
-      text="Config entries set the protocols, routes and gateways of the service mesh. This command declares that the service `example` speaks HTTP, so that its requests can be routed by their paths."
+      text="Config entries set the protocols, routes and gateways of the service mesh. This command declares that the `example` service speaks HTTP, so that its requests can be routed by their paths."
       command={`echo '${entry}' | ${commandLine("config write", ["-"], shownTarget())}`}
       needs="service:write"
       guide="docs/mesh/routing.md"

@@ -23,6 +23,7 @@ import { Failure, Loading, Notice, RequestButton } from "../components/states.ts
 import { LazyTextEditor, TextView } from "../editor/text-view.tsx";
 import { useAllowed } from "../api/permission.ts";
 import type { Page } from "../app/routes.ts";
+import { PageHeader } from "../components/page-header.tsx";
 
 export function ConfigEntryPage({
   page,
@@ -30,22 +31,15 @@ export function ConfigEntryPage({
   readonly page: Extract<Page, { name: "config-entry" }>;
 }) {
   const { dc, kind, entry } = page;
-  return (
-    <>
-      <nav class="crumbs" aria-label="Path">
-        <a href={hrefOf({ name: "config-entries", dc })}>Config entries</a>
-        {entry !== "" && (
-          <a href={hrefOf({ name: "config-entries", dc }, { filter: kind })}>{kind}</a>
-        )}
-      </nav>
-      {!isConfigKind(kind) ? (
-        <Notice title="There is no such kind" text={`No config entry has the kind \`${kind}\`.`} />
-      ) : entry === "" ? (
-        <NewEntry dc={dc} kind={kind} />
-      ) : (
-        <Entry dc={dc} kind={kind} name={entry} />
-      )}
-    </>
+  if (!isConfigKind(kind)) {
+    return (
+      <Notice title="There is no such kind" text={`No config entry has the kind \`${kind}\`.`} />
+    );
+  }
+  return entry === "" ? (
+    <NewEntry dc={dc} kind={kind} />
+  ) : (
+    <Entry dc={dc} kind={kind} name={entry} />
   );
 }
 
@@ -75,8 +69,11 @@ function NewEntry({ dc, kind }: Omit<EntryProps, "name">) {
 
   return (
     <>
-      <h1>Create a config entry</h1>
-      <div class="editor">
+      <PageHeader
+        title="Create a config entry"
+        detail={`${CONFIG_KINDS[kind].purpose}. Start from the example below.`}
+      />
+      <div class="filters">
         <label>
           Kind
           <select onChange={(event) => select(event.currentTarget.value)}>
@@ -87,7 +84,6 @@ function NewEntry({ dc, kind }: Omit<EntryProps, "name">) {
             ))}
           </select>
         </label>
-        <p class="detail">{CONFIG_KINDS[kind].purpose}. Change this example:</p>
       </div>
       <LazyTextEditor
         id={id}
@@ -170,22 +166,16 @@ function Entry(props: EntryProps) {
 
   const command = commandLine("config read", [`-kind=${kind}`, `-name=${name}`], shownTarget());
   const isShown = entry !== undefined && draft === undefined;
+  const obstacle = isWritable
+    ? ""
+    : ` To change it, your token needs ${needsOf(props, "write").replaceAll("`", "")}.`;
   return (
     <>
-      <div class="heading">
-        <h1>{name}</h1>
-        {isShown && isWritable && (
-          <button
-            type="button"
-            class="primary"
-            data-key="e"
-            disabled={writeObstacle.value !== ""}
-            title={writeObstacle.value}
-            onClick={() => setDraft(id, { text: entry.text(), base: entry })}
-          >
-            Edit <kbd>e</kbd>
-          </button>
-        )}
+      <PageHeader
+        title={name}
+        pills={<span class="tag">{kind}</span>}
+        detail={`${CONFIG_KINDS[kind].purpose}.${obstacle}`}
+      >
         {isShown && entry.text() !== entry.fullText && (
           <button type="button" onClick={() => setShowsKeys(!showsKeys)}>
             {showsKeys ? "Hide" : "Show"} the private key
@@ -200,12 +190,19 @@ function Entry(props: EntryProps) {
           </ConfirmButton>
         )}
         {!isWritable && <RequestButton needs={needsOf(props, "write")} />}
-      </div>
-      <p class="detail">
-        {CONFIG_KINDS[kind].purpose}.{entry && ` Index ${entry.ModifyIndex.toLocaleString("en")}.`}
-        {!isWritable &&
-          ` To change it, your token needs ${needsOf(props, "write").replaceAll("`", "")}.`}
-      </p>
+        {isShown && isWritable && (
+          <button
+            type="button"
+            class="primary"
+            data-key="e"
+            disabled={writeObstacle.value !== ""}
+            title={writeObstacle.value}
+            onClick={() => setDraft(id, { text: entry.text(), base: entry })}
+          >
+            Edit <kbd>e</kbd>
+          </button>
+        )}
+      </PageHeader>
       {[...new Set(entry?.problems)].map((problem) => (
         <p key={problem} class="finding">
           {problem}

@@ -20,13 +20,15 @@ import {
 } from "./intentions.ts";
 import { useLive, withoutIndex, type ReadOptions } from "../api/live-query.ts";
 import { hrefOf, open, queryValue } from "../app/location.ts";
-import { TextFilter } from "../components/filters.tsx";
+import { needsFilter, TextFilter } from "../components/filters.tsx";
 import { FirstStep, shownTarget } from "../components/first-step.tsx";
 import { PermissionsDialog } from "./permissions-dialog.tsx";
 import { Rows } from "../components/rows.tsx";
 import { ServiceNames } from "../services/service-names.tsx";
-import { Failure, Loading, PartialNote, withCode } from "../components/states.tsx";
+import { Empty, Failure, Loading, PartialNote, withCode } from "../components/states.tsx";
 import type { Page } from "../app/routes.ts";
+import { PageHeader } from "../components/page-header.tsx";
+import { ServicesTabs } from "../services/services-tabs.tsx";
 import "./intentions-page.css";
 
 type IntentionsPageOf = Extract<Page, { name: "intentions" }>;
@@ -80,22 +82,21 @@ export function IntentionsPage({ page }: { readonly page: IntentionsPageOf }) {
 
   return (
     <>
-      <nav class="crumbs" aria-label="Path">
-        {service === "" ? (
-          <a href={hrefOf({ name: "access", dc, section: "tokens" })}>Access</a>
-        ) : (
-          <>
-            <a href={hrefOf({ name: "service", dc, service })}>{service}</a>
-            <a href={hrefOf({ name: "intentions", dc, service: "" })}>All intentions</a>
-          </>
+      <PageHeader
+        title={intentionsTitle(connection, isAllowed, shown)}
+        detail={
+          isAsked && isAllowed !== undefined
+            ? withCode(reason)
+            : "Intentions allow or deny connections in the service mesh. The first match decides."
+        }
+      >
+        {service !== "" && (
+          <a class="button" href={hrefOf({ ...page, service: "" })}>
+            All intentions
+          </a>
         )}
-      </nav>
-      <h1>{intentionsTitle(connection, isAllowed, shown)}</h1>
-      <p class="detail">
-        The first matching intention decides. Intentions apply to connections through the service
-        mesh.
-      </p>
-      {isAsked && isAllowed !== undefined && <p class="finding">{withCode(reason)}</p>}
+      </PageHeader>
+      <ServicesTabs />
       <PartialNote isPartial={isPartial} />
       <Question
         key={`${source} ${destination}`}
@@ -114,12 +115,14 @@ export function IntentionsPage({ page }: { readonly page: IntentionsPageOf }) {
       {shown.length === 0 ? (
         <FirstIntention service={service} />
       ) : (
-        <div class="table">
-          <div class="filters" role="search">
-            <TextFilter label="Filter the intentions" />
-          </div>
+        <div class="stack">
+          {needsFilter(shown.length) && (
+            <div class="filters" role="search">
+              <TextFilter label="Filter the intentions" />
+            </div>
+          )}
           {rows.length === 0 ? (
-            <p class="empty">No intention matches "{queryValue("filter")}".</p>
+            <Empty title="No matching intentions" />
           ) : (
             <Rows
               label="Intentions"
@@ -189,9 +192,9 @@ function Question({ page, connection, intentions, edit }: QuestionProps) {
 
   const isDisabled = writeObstacle.value !== "";
   return (
-    <form class="filters questions connection" onSubmit={submit}>
+    <form class="panel filters questions connection" onSubmit={submit}>
       <label>
-        May
+        Source{" "}
         <input
           required
           list="services"
@@ -203,7 +206,7 @@ function Question({ page, connection, intentions, edit }: QuestionProps) {
         />
       </label>
       <label>
-        connect to
+        Destination{" "}
         <input
           required
           list="services"
@@ -240,6 +243,7 @@ function Cells({ intention, intentions, edit }: ListProps & { readonly intention
   const button = (label: string, act: () => unknown) => (
     <button
       type="button"
+      class="small"
       aria-label={`${label} ${name}`}
       disabled={isDisabled}
       onClick={() => void act()}

@@ -1,4 +1,4 @@
-/** The tab Routing of a service: its discovery chain, with the health of each target. */
+/** A service's discovery chain, with the health of each target. */
 import type { CheckServiceNode, CompiledDiscoveryChain, DiscoveryTarget } from "@rollcall/client";
 import { client } from "../api/connection.ts";
 import { polled, useLive, type ReadOptions } from "../api/live-query.ts";
@@ -174,7 +174,7 @@ function Chain({
     Object.values(chain.Nodes ?? {}).some((one) => !one.Resolver?.Default);
 
   return (
-    <div class="routing">
+    <>
       {hasEntries && failing.length > 0 && (
         <p class="finding">
           Requests fail for lack of a healthy instance of{" "}
@@ -191,7 +191,7 @@ function Chain({
           Routes apply only to connections through the service mesh, and not to lookups with DNS or
           HTTP.{" "}
           <a class="guide" href={manualHref("docs/mesh/routing.md")} target="_blank">
-            Read more in the manual
+            Read the guide
           </a>
         </p>
       )}
@@ -200,7 +200,7 @@ function Chain({
         columns={columns.filter(({ nodes }) => nodes.length > 0)}
         edges={edges}
       />
-    </div>
+    </>
   );
 }
 

@@ -10,6 +10,8 @@ import { writeObstacle } from "../api/connection.ts";
 import { isMaintenanceCheck } from "../../../src/status/index.ts";
 import { sayChanged } from "../components/messages.tsx";
 import { Command } from "../components/states.tsx";
+import { shellWord } from "../components/command-line.ts";
+import "./agent-form.css";
 
 export interface AgentFormProps {
   readonly node: string;
@@ -57,7 +59,7 @@ export function AgentForm(props: AgentFormProps) {
   );
 }
 
-function AgentFailure({
+export function AgentFailure({
   node,
   error,
   command,
@@ -92,7 +94,7 @@ export function Maintenance({ target, checks, close }: MaintenanceProps) {
   const { node, serviceId } = target;
   const [reason, setReason] = useState("");
   const name = serviceId === "" ? node : serviceId;
-  const option = serviceId === "" ? "" : ` -service=${quote(serviceId)}`;
+  const option = serviceId === "" ? "" : ` -service=${shellWord(serviceId)}`;
   const active = checks.find((one) => isMaintenanceCheck(one) && one.ServiceID === serviceId);
 
   if (active !== undefined) {
@@ -126,7 +128,7 @@ export function Maintenance({ target, checks, close }: MaintenanceProps) {
       title="Maintenance mode"
       button="Start maintenance"
       style="primary"
-      command={`rollcall maint -enable${option} -reason=${quote(reason)}`}
+      command={`rollcall maint -enable${option} -reason=${shellWord(reason)}`}
       run={start}
     >
       <p>
@@ -145,7 +147,3 @@ export function Maintenance({ target, checks, close }: MaintenanceProps) {
     </AgentForm>
   );
 }
-
-/** Quotes an argument for a shell. */
-export const quote = (text: string): string =>
-  /^[\w.:/-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;

@@ -1,11 +1,14 @@
 /** The menu of an instance: maintenance mode and deregistration. */
+import { Ellipsis } from "lucide-static";
 import { useState } from "preact/hooks";
 import { deregister } from "./agent-changes.ts";
 import { client } from "../api/connection.ts";
 import { hasAgent, hasLiveAgent, type Instance } from "../../../src/status/index.ts";
-import { AgentForm, Maintenance, quote } from "./agent-form.tsx";
+import { AgentForm, Maintenance } from "./agent-form.tsx";
 import { Dialog, DialogHeading } from "../components/dialog.tsx";
 import { sayChanged } from "../components/messages.tsx";
+import { shellWord } from "../components/command-line.ts";
+import { Icon } from "../components/icon.tsx";
 
 export function InstanceActions({ instance }: { readonly instance: Instance }) {
   const [isOpen, setOpen] = useState(false);
@@ -13,11 +16,11 @@ export function InstanceActions({ instance }: { readonly instance: Instance }) {
     <>
       <button
         type="button"
-        class="plain"
+        class="plain small square"
         aria-label={`Actions for ${instance.id}`}
         onClick={() => setOpen(true)}
       >
-        ⋯
+        <Icon of={Ellipsis} />
       </button>
       {isOpen && <ActionsDialog instance={instance} close={() => setOpen(false)} />}
     </>
@@ -74,7 +77,7 @@ function Deregistration({ instance, close }: ActionsProps) {
       title="Deregister"
       button={`Deregister ${id}`}
       style="danger"
-      command={`rollcall services deregister -id=${quote(id)}`}
+      command={`rollcall services deregister -id=${shellWord(id)}`}
       run={run}
     >
       <p>

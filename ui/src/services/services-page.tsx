@@ -1,4 +1,4 @@
-/** Home: which services need attention, and all others. */
+/** The list of services, with those that need attention first. */
 import { useMemo } from "preact/hooks";
 import { agentSettings } from "../api/agent-settings.ts";
 import { catalog, faultsNote, overview } from "../api/catalog.ts";
@@ -7,11 +7,11 @@ import { datacenter } from "../api/connection.ts";
 import { useFailOpen, type FailOpenState } from "./fail-open.ts";
 import { hrefOf, queryValue, setQueryValue, urlOf } from "../app/location.ts";
 import { CopyButton } from "../components/copy-button.tsx";
-import { Choice, StatusFilter, TextFilter } from "../components/filters.tsx";
+import { Choice, needsFilter, TextFilter } from "../components/filters.tsx";
 import { LocalFirstStep } from "../components/first-step.tsx";
 import { useHeldOrder } from "../components/held-order.ts";
 import { Rows, type Column } from "../components/rows.tsx";
-import { Failure, Loading, NothingVisible, PartialNote } from "../components/states.tsx";
+import { Empty, Failure, Loading, NothingVisible, PartialNote } from "../components/states.tsx";
 import { Since } from "../components/since.tsx";
 import { InstanceStrip, StatusIcon, stripWidthPx } from "../components/status-icon.tsx";
 import { matchesUnused, UnknownNote, UnusedFilter, unusedPeriod } from "../usage/unused-filter.tsx";
@@ -20,12 +20,18 @@ import {
   effectText,
   overviewDetail,
   overviewTitle,
-  STATUS_WORDS,
   worstFirst,
   type NodeProblem,
   type Overview,
   type ServiceHealth,
 } from "../../../src/status/index.ts";
+import { Card } from "../components/card.tsx";
+import { PageHeader } from "../components/page-header.tsx";
+import type { Failover } from "../map/failover.ts";
+import { useFailovers } from "../map/read-failover.ts";
+import { STATE_ICONS, stateOf } from "../map/service-state.ts";
+import { ServicesTabs } from "./services-tabs.tsx";
+import "./services.css";
 
 /** A group of the list. `attention` also has the lines of failing nodes. */
 type Group = "attention" | "maintenance" | "healthy";
@@ -53,6 +59,10 @@ const columnsOf = (group: Group): readonly Column[] => [
   ...(group === "healthy" ? ["Tags"] : ["Reason", ["Since", "right"] as const]),
 ];
 
+const STATES = ["down", "degraded", "maintenance", "healthy"] as const;
+/** Bounds the prepared queries that the page runs to find out where lookups go. */
+const FAILOVERS_MAX = 20;
+
 const SORT = { worst: "Worst first", name: "Name", size: "Most instances" } as const;
 
 export function ServicesPage() {
@@ -76,11 +86,17 @@ export function ServicesPage() {
 
 function NoServices() {
   if (agentSettings.hasAcls) {
-    return <NothingVisible title="No services are visible" needs="`service:read`" />;
+    return (
+      <>
+        <ServicesTabs />
+        <NothingVisible title="No services are visible" needs="`service:read`" />
+      </>
+    );
   }
   return (
     <>
-      <h1>No services are registered</h1>
+      <PageHeader title="No services are registered" />
+      <ServicesTabs />
       <FirstService />
     </>
   );
@@ -90,7 +106,7 @@ function FirstService() {
   return (
     <LocalFirstStep
       title="Register your first service"
-      text="This page lists your programs, such as web servers and databases, with their health. The service `consul` stands for the servers of Rollcall. This command registers a service named `web`."
+      text="This page lists your apps and databases with their health. The `consul` service stands for Rollcall's servers. This command registers a service named `web`."
       command="services register"
       words={["-name=web", "-port=8080"]}
       needs="service:write"
@@ -117,21 +133,27 @@ function ServiceList({ found }: { readonly found: Overview }) {
   const reset = [dc, filter, status, source, period, sort].join("\n");
   const { items: held, movedCount, sortAgain, handlers } = useHeldOrder(items, keyOf, reset);
 
+  const unserved = [...found.attention, ...found.onFailingNodes, ...found.maintenance].filter(
+    ({ passing }) => passing === 0,
+  );
+  const failovers = useFailovers(
+    unserved.slice(0, FAILOVERS_MAX).map(({ name }) => name),
+  ).byService;
+
   const title = overviewTitle(found);
   const failOpen = useFailOpen(dc, hasNoPassingInstance);
   const widths = useMemo(() => widthsOf(found, failOpen), [found, failOpen]);
 
   return (
     <>
-      <div class="heading">
-        <h1>{title}</h1>
+      <PageHeader title={title} detail={overviewDetail(found, dc)}>
         <CopyButton label="Copy as text" what="List" text={() => textOf(found, title, dc)} />
-      </div>
-      <p class="detail">{overviewDetail(found, dc)}</p>
+      </PageHeader>
+      <ServicesTabs />
       <PartialNote isPartial={catalog.value.isPartial} />
       {faultsNote.value !== "" && <p class="detail">{faultsNote.value}</p>}
       <FailingOpen states={failOpen} dc={dc} />
-      <Filters found={found} sort={sort} />
+      {(isFiltered || needsFilter(found.total)) && <Filters found={found} sort={sort} />}
       {period !== "" && (
         // The servers register themselves as the service `consul`, and give no verdict on it.
         <UnknownNote
@@ -140,7 +162,7 @@ function ServiceList({ found }: { readonly found: Overview }) {
           noun={["service", "services"]}
         />
       )}
-      <div {...handlers}>
+      <div class="stack" {...handlers}>
         {movedCount > 0 && (
           <button type="button" class="moved" onClick={sortAgain}>
             {movedCount === 1 ? "1 row" : `${movedCount} rows`} moved: sort again
@@ -149,27 +171,29 @@ function ServiceList({ found }: { readonly found: Overview }) {
         {GROUPS.map(([group, label]) => {
           const rows = held.filter((item) => item.group === group);
           if (rows.length === 0) return null;
+          // A node's row stands for many services, so a count would contradict the title.
+          const count = group === "attention" ? undefined : rows.length.toLocaleString("en");
           return (
-            <section key={group}>
-              <h2>
-                {label}
-                {/* The heading counts services with problems, and a node's row stands for many. */}
-                {group !== "attention" && <small> {rows.length.toLocaleString("en")}</small>}
-              </h2>
+            <Card key={group} title={label} note={count}>
               <Rows
                 label={label}
                 columns={columnsOf(group)}
                 items={rows}
                 keyOf={keyOf}
-                stateOf={stateOf}
+                stateOf={tintKeyOf}
                 class="services"
                 widths={widths}
               >
                 {(item) => (
-                  <Cells item={item} dc={dc} failOpen={failOpen?.get(item.key.toLowerCase())} />
+                  <Cells
+                    failover={failovers.get(item.key)}
+                    item={item}
+                    dc={dc}
+                    failOpen={failOpen?.get(item.key.toLowerCase())}
+                  />
                 )}
               </Rows>
-            </section>
+            </Card>
           );
         })}
       </div>
@@ -188,7 +212,7 @@ function widthsOf({ all }: Overview, failOpen: ReturnType<typeof useFailOpen>) {
     "--strip": `${stripPx}px`,
     ...columnWidths(services, {
       name: ({ name }) => (failOpen?.has(name.toLowerCase()) ? `${name} fail-open is on` : name),
-      number: ({ total }) => `${total} of ${total} passing`,
+      number: ({ total }) => `${total} of ${total} healthy`,
     }),
   };
 }
@@ -226,7 +250,7 @@ function FailingOpen({
 }
 
 const keyOf = (item: Item): string => item.key;
-const stateOf = ({ service }: Item): string =>
+const tintKeyOf = ({ service }: Item): string =>
   service === undefined ? "" : `${service.status} ${service.passing}`;
 
 const ORDERS: Readonly<Record<keyof typeof SORT, (a: ServiceHealth, b: ServiceHealth) => number>> =
@@ -276,7 +300,7 @@ function matcher({
   return ({ text, service }) =>
     service !== undefined &&
     text.includes(wanted) &&
-    (status === "" || service.status === status) &&
+    (status === "" || STATE_ICONS[stateOf(service)] === status) &&
     (source === "" || service.sources.includes(source));
 }
 
@@ -288,7 +312,11 @@ function Filters({ found, sort }: { readonly found: Overview; readonly sort: str
   return (
     <div class="filters" role="search">
       <TextFilter label="Filter by name or tag" />
-      <StatusFilter />
+      <Choice
+        name="status"
+        label="State"
+        options={STATES.map((state) => [STATE_ICONS[state], state])}
+      />
       {sources.length > 0 && (
         <Choice name="source" label="Source" options={sources.map((each) => [each, each])} />
       )}
@@ -311,9 +339,10 @@ interface CellsProps {
   readonly item: Item;
   readonly dc: string;
   readonly failOpen: FailOpenState | undefined;
+  readonly failover: Failover | undefined;
 }
 
-function Cells({ item, dc, failOpen }: CellsProps) {
+function Cells({ item, dc, failOpen, failover }: CellsProps) {
   const { node, service } = item;
   if (node !== undefined) {
     return (
@@ -331,14 +360,15 @@ function Cells({ item, dc, failOpen }: CellsProps) {
   }
   if (service === undefined) return null;
 
-  const { name, status, passing, total, counts, reason, tags, sinceMs } = service;
+  const state = stateOf(service);
+  const { name, passing, total, counts, reason, tags, sinceMs } = service;
   return (
     <>
-      <StatusIcon status={status} label="" />
+      <StatusIcon status={STATE_ICONS[state]} label="" />
       <span role="cell" class="name">
         <a
           href={hrefOf({ name: "service", dc, service: name })}
-          aria-label={`${name}, ${STATUS_WORDS[status]}, ${passing} of ${total} passing`}
+          aria-label={`${name}, ${state}, ${passing} of ${total} healthy`}
         >
           {name}
         </a>
@@ -352,9 +382,12 @@ function Cells({ item, dc, failOpen }: CellsProps) {
         <InstanceStrip counts={counts} />
       </span>
       <span role="cell" class="number">
-        {passing} of {total} passing
+        {passing} of {total} healthy
       </span>
       <span role="cell" class="reason" title={reason}>
+        {failover?.state === "failed-over" && (
+          <b class="accent">Failed over to {failover.answering} · </b>
+        )}
         {reason || tags.map((tag) => <Tag key={tag} tag={tag} />)}
       </span>
       <Since ms={sinceMs} />
@@ -375,8 +408,7 @@ function NoMatch({ filter }: { readonly filter: string }) {
     for (const name of ["filter", "status", "source", "unused"]) setQueryValue(name, "");
   };
   return (
-    <div class="empty">
-      <p>{filter === "" ? "No service matches." : `No service matches "${filter}".`}</p>
+    <Empty title={filter === "" ? "No service matches." : `No service matches "${filter}".`}>
       <button type="button" onClick={clear}>
         Clear
       </button>
@@ -385,10 +417,10 @@ function NoMatch({ filter }: { readonly filter: string }) {
           class="button"
           href={hrefOf({ name: "lookup", dc: datacenter.value, service: filter.trim() })}
         >
-          Why is it not found?
+          Diagnose
         </a>
       )}
-    </div>
+    </Empty>
   );
 }
 
@@ -399,7 +431,7 @@ function textOf({ nodes, attention }: Overview, title: string, dc: string): stri
     ...nodes.map((node) => `- ${node.title}. ${effectText(node)}`),
     ...attention.map(
       ({ name, passing, total, reason }) =>
-        `- ${name}: ${passing} of ${total} passing${reason === "" ? "" : `, ${reason}`}`,
+        `- ${name}: ${passing} of ${total} healthy${reason === "" ? "" : `, ${reason}`}`,
     ),
     urlOf(hrefOf({ name: "services", dc })),
   ].join("\n");

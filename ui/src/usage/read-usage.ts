@@ -15,15 +15,7 @@ const TIMEOUT_MS = 15_000;
 export type Usage = Readonly<{ report?: UsageReport; failure?: string }>;
 
 export interface UsageQuestion {
-  readonly question:
-    | "service"
-    | "key"
-    | "token"
-    | "policy"
-    | "services"
-    | "keys"
-    | "tokens"
-    | "graph";
+  readonly question: "service" | "key" | "token" | "policy" | "services" | "keys" | "tokens";
   /** The name of a service, a prefix of keys, or the ID of a token or a policy. */
   readonly name?: string;
   readonly period: string;
@@ -31,7 +23,6 @@ export interface UsageQuestion {
 
 function ask({ usage }: Client, { question, name = "", period }: UsageQuestion) {
   const options = { since: period, timeoutMs: TIMEOUT_MS };
-  if (question === "graph") return usage.graph(options);
   if (question === "services" || question === "keys" || question === "tokens") {
     return usage.list({ ...options, kind: question.slice(0, -1), prefix: name });
   }

@@ -22,7 +22,7 @@ import {
   stateOf,
   unknown,
 } from "./usage.ts";
-import { matchesFilter, TextFilter } from "../components/filters.tsx";
+import { matchesFilter, needsFilter, TextFilter } from "../components/filters.tsx";
 import { withCode } from "../components/states.tsx";
 import "./used-by.css";
 
@@ -36,9 +36,9 @@ export interface UsedRecord {
 const ROWS_MAX = 100;
 const DIALOG_ROWS_MAX = 5;
 
-export const selectedPeriod = (): string => queryValue("period", DEFAULT_PERIOD);
+const selectedPeriod = (): string => queryValue("period", DEFAULT_PERIOD);
 
-export function PeriodSelect() {
+function PeriodSelect() {
   const selected = selectedPeriod();
   return (
     <select
@@ -67,12 +67,11 @@ export function UsedBy(record: UsedRecord) {
     <section class="used-by" aria-label="Used by">
       <Summary record={record} usage={usage} period={period} />
       <div class="filters" role="search">
-        {all.length > 0 && <TextFilter label="Filter the uses" />}
+        {needsFilter(all.length) && <TextFilter label="Filter the uses" />}
         <PeriodSelect />
       </div>
       {report !== undefined && (
         <>
-          <Coverage report={report} except={report.Verdicts?.[0]?.Reason ?? ""} />
           <UseTable record={record} report={report} uses={uses.slice(0, shownMax)} />
           {uses.length === 0 && all.length > 0 && <p>No use matches the filter.</p>}
           {uses.length > shownMax && (
@@ -80,6 +79,7 @@ export function UsedBy(record: UsedRecord) {
               Show all {uses.length.toLocaleString("en")}
             </button>
           )}
+          <small>{describeRecord(report)}</small>
         </>
       )}
     </section>
@@ -108,7 +108,9 @@ export function RecentUsers({
               These are the latest {DIALOG_ROWS_MAX} of {uses.length.toLocaleString("en")} uses.
             </p>
           )}
-          <Coverage report={report} except={report.Verdicts?.[0]?.Reason ?? ""} />
+          <p class="detail">
+            {describeRecord(report)} {describeGaps(report)}
+          </p>
         </>
       )}
     </div>
@@ -176,28 +178,16 @@ function Summary({ record: { question, name }, usage, period }: SummaryProps) {
   );
 }
 
-/**
- * Says since when and by which servers the report was recorded, and what it may lack.
- *
- * @param except a gap that the page shows already
- */
-export function Coverage({
-  report,
-  except = "",
-}: {
-  readonly report: UsageReport;
-  readonly except?: string;
-}) {
-  const { RecordedSince, Servers, ServerCount, Gaps } = report;
-  const count = Servers?.length ?? 0;
-  const gaps = (Gaps ?? []).filter((gap) => gap !== except);
-  return (
-    <p class="detail">
-      {count > 0 &&
-        `Recorded since ${dayOf(parseTimeMs(RecordedSince))} by ${count} of ${ServerCount} ${ServerCount === 1 ? "server" : "servers"}.`}
-      {gaps.length > 0 && ` Uses may be missing. ${gaps.join(" ")}`}
-    </p>
-  );
+/** Returns since when, and by how many servers, the report was recorded. */
+function describeRecord({ RecordedSince, Servers, ServerCount }: UsageReport): string {
+  if (!Servers?.length) return "";
+  return `Recorded since ${dayOf(parseTimeMs(RecordedSince))} by ${Servers.length} of ${ServerCount} ${ServerCount === 1 ? "server" : "servers"}.`;
+}
+
+/** Returns what the report may lack, except for the gap that its verdict already mentions. */
+function describeGaps({ Gaps, Verdicts }: UsageReport): string {
+  const gaps = (Gaps ?? []).filter((gap) => gap !== Verdicts?.[0]?.Reason);
+  return gaps.length === 0 ? "" : `Uses may be missing. ${gaps.join(" ")}`;
 }
 
 const subjectOf = ({ Kind, Name, IsPrefix }: Use): string =>
@@ -207,7 +197,7 @@ const subjectOf = ({ Kind, Name, IsPrefix }: Use): string =>
  * Shows the node of a use, as a link if the catalog has it. A use can also name an IP address, or a
  * placeholder such as `(hidden)`.
  */
-export function NodeName({ node }: { readonly node: string }) {
+function NodeName({ node }: { readonly node: string }) {
   const isKnown = catalog.value.value?.Nodes?.some(({ Node }) => Node === node) === true;
   return isKnown ? (
     <a href={hrefOf({ name: "node", dc: datacenter.value, node })}>{node}</a>
@@ -231,7 +221,7 @@ function UseTable({ record: { question, name }, report, uses }: UseTableProps) {
     question !== "service" && uses.some((use) => question !== "key" || use.Name !== name);
 
   return (
-    <div class="panel">
+    <div class="card">
       <table aria-label="Uses">
         <thead>
           <tr>

@@ -1,24 +1,20 @@
-/**
- * The tab Topology of a service: its downstreams and upstreams with their health, and whether they
- * may connect. Its lookups follow.
- */
+/** A service's downstreams and upstreams, with their health and whether they may connect. */
 import { ApiError, type CheckServiceNode } from "@rollcall/client";
 import { agentSettings } from "../api/agent-settings.ts";
-import { catalog, localHealth } from "../api/catalog.ts";
+import { catalog, overview } from "../api/catalog.ts";
 import { client, writeObstacle } from "../api/connection.ts";
 import { decide } from "./intention-writes.ts";
 import { ANY, arrow, conditionsOf, type Connection } from "./intentions.ts";
 import { polled, useLive, type ReadOptions } from "../api/live-query.ts";
 import { hrefOf } from "../app/location.ts";
-import { matchesFilter, TextFilter } from "../components/filters.tsx";
+import { matchesFilter, needsFilter, TextFilter } from "../components/filters.tsx";
 import { manualHref } from "../components/first-step.tsx";
 import { Graph, type GraphEdge } from "../components/graph.tsx";
-import { LookupGraph } from "../usage/lookup-graph.tsx";
 import { PartialNote, RequestButton, withCode } from "../components/states.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { useAllowed } from "../api/permission.ts";
 import { readAnswers, readTopology, type Topology as Mesh } from "./read-topology.ts";
-import { statusOfChecks, worstOf, type Status } from "../../../src/status/index.ts";
+import { instanceOf, type Status } from "../../../src/status/index.ts";
 import {
   decisionText,
   faultOf,
@@ -28,7 +24,13 @@ import {
   type Fault,
 } from "./topology.ts";
 import { readTraffic, trafficText, type Traffic } from "./traffic.ts";
-import "./topology-page.css";
+import {
+  healthOfInstances,
+  STATE_ICONS,
+  stateOf,
+  type Health as Counts,
+} from "../map/service-state.ts";
+import "./topology-graph.css";
 
 interface Subject {
   readonly service: string;
@@ -69,19 +71,7 @@ const usePolled = <T,>(
   );
 const isForbidden = (error: Error): boolean => error instanceof ApiError && error.status === 403;
 
-export function Topology(subject: Subject) {
-  return (
-    <div class="topology">
-      <div class="filters" role="search">
-        <TextFilter label="Filter by name" />
-      </div>
-      <MeshTopology {...subject} />
-      <LookupGraph {...subject} />
-    </div>
-  );
-}
-
-function MeshTopology(subject: Subject) {
+export function TopologyGraph(subject: Subject) {
   const { service, dc } = subject;
   const { value: mesh, error } = usePolled(subject, (options) =>
     readTopology(client.peek(), options, subject),
@@ -121,7 +111,7 @@ function MeshTopology(subject: Subject) {
       <p class="detail">
         {withCode(emptyText(service, mesh.kind))}{" "}
         <a class="guide" href={manualHref("docs/mesh/service-mesh.md")} target="_blank">
-          Read more in the manual
+          Read the guide
         </a>
       </p>
     );
@@ -156,6 +146,11 @@ function MeshTopology(subject: Subject) {
 
   return (
     <>
+      {needsFilter(edges.length) && (
+        <div class="filters" role="search">
+          <TextFilter label="Filter by name" />
+        </div>
+      )}
       {findings.length > 0 && <p class="finding">{findings.join(" ")}</p>}
       <PartialNote isPartial={mesh.isPartial} />
       {traffic.error !== undefined && <p class="detail">{withCode(metricsFault(traffic.error))}</p>}
@@ -198,7 +193,7 @@ function emptyText(service: string, kind: string): string {
   if (kind in KINDS) {
     return `This gateway leads to no service. Its config entry of the kind \`${kind}\` sets that up.`;
   }
-  return `${service} is not in the service mesh. To add it, register it with \`connect { sidecar_service {} }\`.`;
+  return `${service} is not in the service mesh. Its callers are on the Summary tab. To add it, register it with \`connect { sidecar_service {} }\`.`;
 }
 
 function metricsFault(error: Error): string {
@@ -211,10 +206,22 @@ function metricsFault(error: Error): string {
 function remoteHealth(records: readonly CheckServiceNode[] | undefined): Health {
   if (records === undefined) return { status: "none", text: "Health unknown" };
   if (records.length === 0) return { status: "none", text: "No instances" };
-  const statuses = records.map(({ Checks }) => statusOfChecks(Checks ?? []));
-  const passing = statuses.filter((status) => status === "passing" || status === "none").length;
-  return { status: worstOf(statuses), text: `${passing} of ${records.length} passing` };
+  return describeHealth(healthOfInstances(records.map(instanceOf)));
 }
+
+function localHealth(name: string): Health {
+  const health = overview.value?.all.get(name);
+  if (health !== undefined) return describeHealth(health);
+  return {
+    status: "none",
+    text: catalog.value.isPartial ? "No visible instances" : "No instances",
+  };
+}
+
+const describeHealth = (counts: Counts): Health => ({
+  status: STATE_ICONS[stateOf(counts)],
+  text: `${counts.passing} of ${counts.total} healthy`,
+});
 
 /**
  * Returns the health of the service at the end of an edge. Returns undefined if the edge does not
@@ -284,7 +291,7 @@ function Card({ service, edge, fault, side, mesh, dc, traffic }: CardProps) {
   const isFailing =
     fault !== undefined ||
     isBlocked(edge) ||
-    (side === "upstreams" && health?.status === "critical");
+    (side === "upstreams" && (health?.status === "critical" || health?.status === "warning"));
   const rates = traffic?.[side].get(edge.key);
   const { rate, errors } = trafficText(rates ?? {});
 
@@ -295,9 +302,7 @@ function Card({ service, edge, fault, side, mesh, dc, traffic }: CardProps) {
         {name === ANY || peer || isPreparedQuery ? (
           name.replace(/^\*$/, "All other services")
         ) : (
-          <a
-            href={hrefOf({ name: "service", dc: datacenter ?? dc, service: name, tab: "topology" })}
-          >
+          <a href={hrefOf({ name: "service", dc: datacenter ?? dc, service: name, tab: "mesh" })}>
             {name}
           </a>
         )}
@@ -334,7 +339,7 @@ function Card({ service, edge, fault, side, mesh, dc, traffic }: CardProps) {
               { to, ...(peer ? { peer } : {}) },
             )}
           >
-            Troubleshoot {from} → {to}
+            Diagnose {from} → {to}
           </a>
         </p>
       )}

@@ -4,9 +4,9 @@
  * its node has a critical check, as for DNS.
  */
 import type { HealthCheck, StateChange } from "@rollcall/client";
-import { parseTimeMs } from "../browser.ts";
-import type { RecordedChanges } from "../changes/changes.ts";
-import type { InstanceKey } from "../app/routes.ts";
+import { parseTimeMs } from "../../browser.ts";
+import type { RecordedChanges } from "../../changes/changes.ts";
+import type { InstanceKey } from "../../app/routes.ts";
 
 export interface PresentHealth {
   readonly service: string;

@@ -1,12 +1,11 @@
-/** Why do clients not find an instance? Also the page of names that no service has. */
+/** Diagnose: which instances a lookup returns, and why it leaves out the others. */
 import type { ExplainedInstances } from "@rollcall/client";
-import { useEffect, useState } from "preact/hooks";
-import { agentSettings } from "../api/agent-settings.ts";
-import { datacenters, faults, faultsNote, loadDatacenters, overview } from "../api/catalog.ts";
-import { columnWidths } from "../components/column-widths.ts";
-import { client } from "../api/connection.ts";
-import { useLive, withoutIndex } from "../api/live-query.ts";
-import { hrefOf, open, queryValue, setQueryValue, urlOf } from "../app/location.ts";
+import { agentSettings } from "../../api/agent-settings.ts";
+import { datacenters, faults, faultsNote } from "../../api/catalog.ts";
+import { columnWidths } from "../../components/column-widths.ts";
+import { client } from "../../api/connection.ts";
+import { useLive, withoutIndex } from "../../api/live-query.ts";
+import { hrefOf, open, queryValue, setQueryValue, urlOf } from "../../app/location.ts";
 import {
   ASK_AS,
   criticalChecks,
@@ -24,21 +23,29 @@ import {
   instanceTexts,
   NO_FAULTS,
   sidecarText,
-  similarNames,
   STATUS_WORDS,
   unsyncedTexts,
   type Instance,
-} from "../../../src/status/index.ts";
-import { CopyButton } from "../components/copy-button.tsx";
-import { FailOpenNotice } from "./fail-open-notice.tsx";
-import { countText, matchesFilter, TextFilter } from "../components/filters.tsx";
-import { Basis, Findings } from "../components/findings.tsx";
-import { Headings } from "../components/rows.tsx";
-import { Command, Failure, Loading, PartialNote } from "../components/states.tsx";
-import { StatusIcon } from "../components/status-icon.tsx";
-import { isAllowed } from "../api/permission.ts";
-import { inDatacenter, type Page } from "../app/routes.ts";
-import { useSidecars } from "../mesh/sidecars.ts";
+} from "../../../../src/status/index.ts";
+import { CopyButton } from "../../components/copy-button.tsx";
+import { FailOpenNotice, useFailOpenSwitch } from "../fail-open-notice.tsx";
+import { countText, matchesFilter, needsFilter, TextFilter } from "../../components/filters.tsx";
+import { Basis, Findings } from "../../components/findings.tsx";
+import { Headings } from "../../components/rows.tsx";
+import { Command, Failure, Loading, PartialNote } from "../../components/states.tsx";
+import { StatusIcon } from "../../components/status-icon.tsx";
+import { inDatacenter, type Page } from "../../app/routes.ts";
+import { isSidecar, useMeshEndpoints } from "../../mesh/sidecars.ts";
+import { useFailover } from "../../map/read-failover.ts";
+import { dnsNameOf } from "../dns-name.tsx";
+import { countInstances, type ServiceView } from "../service-view.ts";
+import { DnsCard } from "../summary/dns-card.tsx";
+import { FailoverCard } from "../summary/failover-card.tsx";
+import { UnknownService } from "../unknown-service.tsx";
+import { Card } from "../../components/card.tsx";
+import { PageHeader } from "../../components/page-header.tsx";
+import { DiagnoseTabs } from "./diagnose-tabs.tsx";
+import "./lookup-page.css";
 
 export function LookupPage({ page }: { readonly page: Extract<Page, { name: "lookup" }> }) {
   const as = queryValue("as", "passing") as AskAs;
@@ -62,6 +69,7 @@ export function LookupPage({ page }: { readonly page: Extract<Page, { name: "loo
     const all = await client.peek().health.service(path, withoutIndex(options));
     return { ...answer, value: lookupResult(answer.value as ExplainedInstances, all) };
   });
+  const failover = useFailover(page.service);
 
   if (value === undefined) {
     const { service } = page;
@@ -75,23 +83,13 @@ export function LookupPage({ page }: { readonly page: Extract<Page, { name: "loo
     );
   }
 
-  return (
-    <>
-      <nav class="crumbs" aria-label="Path">
-        <a href={hrefOf({ name: "services", dc: page.dc })}>Services</a>
-        {value.returned.length + value.excluded.length > 0 && (
-          <a href={hrefOf({ name: "service", dc: page.dc, service: page.service })}>
-            {page.service}
-          </a>
-        )}
-      </nav>
-      {value.returned.length + value.excluded.length === 0 ? (
-        <Unknown request={request} />
-      ) : (
-        <Result request={request} result={value} page={page} isPartial={isPartial} />
-      )}
-    </>
-  );
+  if (
+    value.returned.length + value.excluded.length === 0 &&
+    failover.value?.state !== "failed-over"
+  ) {
+    return <UnknownService service={page.service} dc={page.dc} isPartial={isPartial} />;
+  }
+  return <Result result={value} {...{ request, page, failover, isPartial }} />;
 }
 
 interface ResultProps {
@@ -104,35 +102,55 @@ function Result({
   request,
   result,
   page,
+  failover,
   isPartial,
-}: ResultProps & { readonly isPartial: boolean }) {
+}: ResultProps & Pick<ServiceView, "failover"> & { readonly isPartial: boolean }) {
   const { returned, excluded } = result;
+  const { service, dc } = request;
+  const instances = [...returned, ...excluded.map(({ instance }) => instance)];
+  const failOpen = useFailOpenSwitch({ service, dc, instances });
+
   const finding = tagFinding(request.tag, result);
-  const sidecars = useSidecars(request.service, request.dc) ?? [];
+  const sidecars = useMeshEndpoints(service, dc)?.filter(isSidecar) ?? [];
   const failing = sidecars.filter(({ status }) => status === "critical");
   const sidecarFinding = sidecarText(request.service, sidecars);
-  const nodes = [...returned, ...excluded.map(({ instance }) => instance)].map(({ node }) => node);
+  const nodes = instances.map(({ node }) => node);
   const unsynced = unsyncedTexts(faults.value ?? NO_FAULTS, nodes);
-  const text = (): string => lookupText(request, result, urlOf(location.href));
+
+  const active = failover.value?.state === "failed-over" ? failover.value : undefined;
+  const mayFailOver = failover.value
+    ? failover.value.state !== "exhausted"
+    : failover.isLoading || failover.doubt !== "";
+  const direct = lookupTitle(service, result, mayFailOver ? "Direct lookups" : "Clients");
+  const detail =
+    active &&
+    `Callers of ${dnsNameOf(active.name, "query")} get ${countInstances(active.answerCount)} from ${active.answering}.`;
+  const text = (): string =>
+    [detail, lookupText(request, result, urlOf(location.href), direct)].filter(Boolean).join("\n");
 
   return (
     <>
-      <div class="heading">
-        <h1>{lookupTitle(request.service, result)}</h1>
+      <PageHeader
+        title={active ? `${service} has failed over to ${active.answering}` : direct}
+        detail={active ? `${detail} ${direct} in ${dc}.` : lookupBasis(request)}
+      >
         <CopyButton label="Copy as text" what="Result" text={text} />
-      </div>
+      </PageHeader>
+      <DiagnoseTabs service={service} />
       <PartialNote isPartial={isPartial} />
-      <Basis texts={[lookupBasis(request), faultsNote.value]} />
-      <Findings texts={[...unsynced, finding, sidecarFinding]} />
-      <FailOpenNotice
-        service={request.service}
-        dc={request.dc}
-        instances={[...returned, ...excluded.map(({ instance }) => instance)]}
+      <Basis
+        texts={[faultsNote.value, failover.value || returned.length > 0 ? "" : failover.doubt]}
       />
+      <Findings texts={[...unsynced, finding, sidecarFinding]} />
+      <FailOpenNotice failOpen={failOpen} isOffered={!mayFailOver} />
+      {failover.value !== undefined && (
+        <div class="halves">
+          <FailoverCard {...{ dc, instances, failover }} />
+          <DnsCard key={service} {...{ service, instances, failover }} />
+        </div>
+      )}
+
       <Questions request={request} result={result} page={page} />
-      <div class="filters" role="search">
-        <TextFilter label="Filter by ID, node, address or reason" />
-      </div>
       <InstanceList title="Not returned" rows={excluded} />
       <InstanceList
         title="Not used by the service mesh"
@@ -142,10 +160,11 @@ function Result({
         title="Returned"
         rows={returned.map((instance) => ({ instance, reasons: [] }))}
       />
-      <section>
-        <h2>The same request</h2>
-        <Command text={lookupCommand(request, location.origin + agentSettings.apiPath)} />
-      </section>
+      <Card title="Command line">
+        <div class="pad">
+          <Command text={lookupCommand(request, location.origin + agentSettings.apiPath)} />
+        </div>
+      </Card>
     </>
   );
 }
@@ -173,10 +192,7 @@ function InstanceList({
   });
 
   return (
-    <section>
-      <h2>
-        {title} <small>{countText(shown, rows)}</small>
-      </h2>
+    <Card title={title} note={countText(shown, rows)}>
       <div
         class="rows lookup"
         role="table"
@@ -196,7 +212,7 @@ function InstanceList({
           <InstanceCells key={row.instance.key} {...row} />
         ))}
       </div>
-    </section>
+    </Card>
   );
 }
 
@@ -235,7 +251,7 @@ function Questions({ request, result, page }: ResultProps) {
   return (
     <div class="filters questions">
       <Question
-        label="Ask as"
+        label="Lookup type"
         value={request.as}
         options={Object.entries(ASK_AS)}
         choose={(value) => setQueryValue("as", value, "passing")}
@@ -258,6 +274,9 @@ function Questions({ request, result, page }: ResultProps) {
         options={[...new Set([request.dc, ...datacenters.value])].map((dc) => [dc, dc])}
         choose={(dc) => open(hrefOf(inDatacenter(page, dc)))}
       />
+      {needsFilter(instances.length) && (
+        <TextFilter label="Filter by ID, node, address or reason" />
+      )}
     </div>
   );
 }
@@ -292,92 +311,4 @@ function Question({ label, value, options, choose }: QuestionProps) {
       </select>
     </label>
   );
-}
-
-/**
- * Shows the page of a name without instances: a typing error, a service of another datacenter, or
- * one that the token may not see.
- */
-function Unknown({ request: { service, dc } }: { readonly request: LookupRequest }) {
-  const names = [...(overview.value?.all.keys() ?? [])];
-  const similar = similarNames(service, names);
-  const { elsewhere, mayRead } = useElsewhere(service, dc);
-
-  return (
-    <section class="notice">
-      <h1>
-        No service "{service}" in {dc}
-      </h1>
-      {!mayRead && (
-        <p class="finding">
-          Your token has no <code>service:read</code> on <code>{service}</code>. The service may
-          exist, but you cannot see it.
-        </p>
-      )}
-      {elsewhere.length > 0 && (
-        <p>
-          It exists in{" "}
-          {elsewhere.map((other) => (
-            <a key={other} class="button" href={hrefOf({ name: "service", dc: other, service })}>
-              {other}
-            </a>
-          ))}
-        </p>
-      )}
-      {similar.length > 0 && (
-        <p>
-          Similar names:{" "}
-          {similar.map((name) => (
-            <a key={name} class="button" href={hrefOf({ name: "service", dc, service: name })}>
-              {name}
-            </a>
-          ))}
-        </p>
-      )}
-      {mayRead && elsewhere.length + similar.length === 0 && (
-        <p>
-          No service has a similar name. Either it was never registered, its agent has deregistered
-          it, or your token may not read its nodes. On the machine of the service, this lists what
-          its agent has registered:
-        </p>
-      )}
-      {mayRead && elsewhere.length + similar.length === 0 && (
-        <Command text="curl localhost:8500/v1/agent/services" />
-      )}
-    </section>
-  );
-}
-
-/** The largest number of other datacenters that are searched, each with a request of its own. */
-const DATACENTERS_MAX = 10;
-
-function useElsewhere(
-  service: string,
-  dc: string,
-): { readonly elsewhere: readonly string[]; readonly mayRead: boolean } {
-  const [elsewhere, setElsewhere] = useState<readonly string[]>([]);
-  const [mayRead, setMayRead] = useState(true);
-  useEffect(() => {
-    const stopped = new AbortController();
-    const { signal } = stopped;
-    const api = client.peek();
-    const search = async (): Promise<void> => {
-      await loadDatacenters();
-      const others = datacenters.value.filter((other) => other !== dc).slice(0, DATACENTERS_MAX);
-      for (const other of others) {
-        // A datacenter that cannot be reached is no answer, and no reason to stop.
-        const found = await api.catalog.service(service, { dc: other, signal }).catch(() => []);
-        if (signal.aborted) return;
-        if (found.length > 0) setElsewhere((known) => [...known, other]);
-      }
-    };
-    void search();
-    const read = { Resource: "service", Segment: service, Access: "read" };
-    void isAllowed(read, signal).then(setMayRead);
-    return () => {
-      stopped.abort();
-      setElsewhere([]);
-    };
-  }, [service, dc]);
-  return { elsewhere, mayRead };
 }

@@ -1,8 +1,9 @@
 import type { StateChange } from "@rollcall/client";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { formatTimeMs } from "../browser.ts";
+import { formatTimeMs } from "../../browser.ts";
 import { dropsOf, healthSteps } from "./health-steps.ts";
+import { lanesOf } from "./instance-lanes.ts";
 
 /**
  * The model: the status of each node `n`, instance `n/i` and check `n//c` or `n/i/c`. Only checks
@@ -134,6 +135,43 @@ test(
     fc.assert(property, { numRuns: 300 });
   },
 );
+
+test("gives each instance's lane the statuses of a forward model", () => {
+  const property = fc.property(fc.array(write, { maxLength: 30, size: "max" }), (writes) => {
+    const states: Catalog[] = [new Map()];
+    for (const one of writes) states.push(applied(states.at(-1)!, one));
+    const changes = writes.flatMap((_, at) => changesOf(states[at]!, states[at + 1]!, at + 1));
+    const checks = recordsOf(states.at(-1)!)
+      .filter(({ Kind }) => Kind === "check")
+      .map((one) => ({ ...one, Status: one.status }));
+    const present = {
+      service: "WEB",
+      index: writes.length,
+      instances: instancesOf(states.at(-1)!),
+      checks,
+    };
+    const lanes = lanesOf(present, changes.toReversed(), 0) ?? [];
+
+    for (const [atMs, state] of states.entries()) {
+      const drawn = lanes.flatMap(({ node, id, periods }) =>
+        periods
+          .filter(({ fromMs, toMs }) => fromMs <= atMs && atMs < toMs)
+          .map(({ status }) => `${node}/${id} ${status}`),
+      );
+      const expected = instancesOf(state).map(({ node, id }) => {
+        const own = recordsOf(state).filter(
+          ({ Node, ServiceID }) => Node === node && ["", id].includes(ServiceID),
+        );
+        const worst = ["critical", "warning"].find((status) =>
+          own.some((one) => one.status === status),
+        );
+        return `${node}/${id} ${worst ?? "passing"}`;
+      });
+      expect(drawn.toSorted()).toEqual(expected.toSorted());
+    }
+  });
+  fc.assert(property);
+});
 
 test("joins the losses of one minute into a drop, unless instances recover between them", () => {
   const counts = [

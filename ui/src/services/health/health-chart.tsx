@@ -3,33 +3,30 @@
  * every width.
  */
 import type { Drop, HealthStep } from "./health-steps.ts";
-import { dayOf, secondOfDay, timeOfDay } from "../components/time.ts";
+import { dayOf, secondOfDay } from "../../components/time.ts";
+import type { TimeAxis } from "./time-axis.ts";
 
 interface HealthChartProps {
-  readonly fromMs: number;
-  readonly toMs: number;
-  /** Distance of the labels of the time axis. */
-  readonly tickMs: number;
+  readonly axis: TimeAxis;
   readonly steps: readonly HealthStep[];
   readonly drops: readonly Drop[];
-  /** Changes of the datacenter. Those before `marksFromMs` are not loaded. */
+  /** The changes to mark below the axis. */
   readonly marks: readonly Readonly<{ atMs: number; isEdit: boolean }>[];
-  readonly marksFromMs: number;
-  readonly selectedMs: number;
+  /** The time of the cursor. A chart without one has no slider. */
+  readonly selectedMs?: number;
   readonly select: (atMs: number) => void;
 }
 
 /** The vertical positions in the chart, in pixels from the top. */
-const [TOP, AXIS, MARKS, HEIGHT] = [28, 228, 243, 276];
+const [TOP, AXIS, MARKS, HEIGHT] = [24, 120, 133, 162];
 /** A click this near to a drop selects it. */
 const NEAR_PX = 12;
 const KEYBOARD_STEPS = 60;
 
-export function HealthChart(props: HealthChartProps) {
-  const { fromMs, toMs, tickMs, steps, drops, marks, marksFromMs, selectedMs, select } = props;
+export function HealthChart({ axis, steps, drops, marks, selectedMs, select }: HealthChartProps) {
+  const { fromMs, toMs, x, ticks } = axis;
   // `x` is a percentage of the width, so that the chart can grow. `y` is in pixels.
   const spanMs = toMs - fromMs;
-  const x = (atMs: number): number => Math.min(100, Math.max(0, ((atMs - fromMs) / spanMs) * 100));
   const highest = Math.max(1, ...steps.map(({ total }) => total));
   const y = (count: number): number => AXIS - (count / highest) * (AXIS - TOP);
   const knownX = x(steps[0]?.atMs ?? toMs);
@@ -37,18 +34,6 @@ export function HealthChart(props: HealthChartProps) {
   const line = (count: "healthy" | "total"): string =>
     `M${knownX} ${y(steps[0]?.[count] ?? 0)}${steps.map((step) => `H${x(step.atMs)}V${y(step[count])}`).join("")}H100`;
   const area = (count: "healthy" | "total"): string => `${line(count)}V${AXIS}H${knownX}z`;
-
-  const midnightMs =
-    toMs -
-    secondOfDay(toMs)
-      .split(":")
-      .reduce((sum, part) => sum * 60 + Number(part), 0) *
-      1000;
-  const lastTickMs = toMs - ((toMs - midnightMs) % tickMs);
-  const ticks = Array.from(
-    { length: Math.ceil(spanMs / tickMs) },
-    (_, at) => lastTickMs - at * tickMs,
-  );
 
   const places = (isEdit: boolean): number[] => [
     ...new Set(
@@ -71,26 +56,19 @@ export function HealthChart(props: HealthChartProps) {
   );
   return (
     <div class="health-chart">
-      <input
-        type="range"
-        aria-label="Selected time"
-        aria-valuetext={`${dayOf(selectedMs)} ${secondOfDay(selectedMs)}`}
-        max={KEYBOARD_STEPS}
-        value={Math.round((x(selectedMs) / 100) * KEYBOARD_STEPS)}
-        onInput={(event) =>
-          select(fromMs + (event.currentTarget.valueAsNumber / KEYBOARD_STEPS) * spanMs)
-        }
-      />
+      {selectedMs !== undefined && (
+        <input
+          type="range"
+          aria-label="Selected time"
+          aria-valuetext={`${dayOf(selectedMs)} ${secondOfDay(selectedMs)}`}
+          max={KEYBOARD_STEPS}
+          value={Math.round((x(selectedMs) / 100) * KEYBOARD_STEPS)}
+          onInput={(event) =>
+            select(fromMs + (event.currentTarget.valueAsNumber / KEYBOARD_STEPS) * spanMs)
+          }
+        />
+      )}
       <svg width="100%" height={HEIGHT} aria-hidden="true" onClick={click}>
-        <pattern
-          id="hatch"
-          width="7"
-          height="7"
-          patternUnits="userSpaceOnUse"
-          patternTransform="rotate(45)"
-        >
-          <path class="grid" d="M1 0v7" />
-        </pattern>
         <svg viewBox={`0 0 100 ${HEIGHT}`} preserveAspectRatio="none">
           <path class="total-area" d={area("total")} />
           <path class="healthy-area" d={area("healthy")} />
@@ -103,27 +81,23 @@ export function HealthChart(props: HealthChartProps) {
               .map((left) => `M${left} ${MARKS - 5}v10`)
               .join("")}
           />
-          <path class="cursor" d={`M${x(selectedMs)} ${TOP - 8}V${MARKS + 10}`} />
+          {selectedMs !== undefined && (
+            <path class="cursor" d={`M${x(selectedMs)} ${TOP - 8}V${MARKS + 10}`} />
+          )}
         </svg>
-        <rect fill="url(#hatch)" y={TOP} width={`${knownX}%`} height={AXIS - TOP} />
-        <rect fill="url(#hatch)" y={MARKS - 5} width={`${x(marksFromMs)}%`} height="10" />
-        {knownX > 20 && (
-          <text x={`${knownX / 2}%`} y={(TOP + AXIS) / 2}>
-            unknown
-          </text>
-        )}
         {[...new Set([0, Math.round(highest / 2), highest])].map((count) => (
           <text key={count} class="level" x="-8" y={y(count) + 4}>
             {count}
           </text>
         ))}
-        {ticks
-          .filter((atMs) => x(atMs) > 3 && x(atMs) < 97)
-          .map((atMs) => (
-            <text key={atMs} x={`${x(atMs)}%`} y={HEIGHT - 4}>
-              {tickMs < 86_400_000 ? timeOfDay(atMs) : dayOf(atMs)}
-            </text>
-          ))}
+        {ticks.map((tick) => (
+          <text key={tick.x} class="tick" x={`${tick.x}%`} y={HEIGHT - 4}>
+            {tick.label}
+          </text>
+        ))}
+        <text class="level" x="100%" y={HEIGHT - 4}>
+          Now
+        </text>
         {places(true).map((left) => shape(left, `M0 ${MARKS - 6}l6 6-6 6-6-6z`, "edit"))}
         {drops.map(({ first }) => shape(x(first.atMs), `M-6 ${TOP - 18}h12l-6 10z`, "drop"))}
       </svg>

@@ -1,16 +1,19 @@
 /** Why can't one service reach another? Shows the steps of `/v1/connect/troubleshoot`. */
 import type { Troubleshooting, TroubleshootingStep } from "@rollcall/client";
-import { catalog } from "../api/catalog.ts";
-import { asArguments, commandLine } from "../components/command-line.ts";
-import { client } from "../api/connection.ts";
-import { polled, useLive } from "../api/live-query.ts";
-import { hrefOf, open, queryValue } from "../app/location.ts";
-import { CopyButton } from "../components/copy-button.tsx";
-import { ServiceNames } from "./service-names.tsx";
-import { Command, Failure, Loading, withCode } from "../components/states.tsx";
-import { StatusIcon } from "../components/status-icon.tsx";
-import type { Page } from "../app/routes.ts";
-import type { Status } from "../../../src/status/index.ts";
+import { catalog } from "../../api/catalog.ts";
+import { asArguments, commandLine } from "../../components/command-line.ts";
+import { client } from "../../api/connection.ts";
+import { polled, useLive } from "../../api/live-query.ts";
+import { hrefOf, open, queryValue } from "../../app/location.ts";
+import { CopyButton } from "../../components/copy-button.tsx";
+import { ServiceNames } from "../service-names.tsx";
+import { Command, Failure, Loading, withCode } from "../../components/states.tsx";
+import { StatusIcon } from "../../components/status-icon.tsx";
+import type { Page } from "../../app/routes.ts";
+import type { Status } from "../../../../src/status/index.ts";
+import { Card } from "../../components/card.tsx";
+import { PageHeader } from "../../components/page-header.tsx";
+import { DiagnoseTabs } from "./diagnose-tabs.tsx";
 import "./troubleshoot-page.css";
 
 interface Question {
@@ -19,6 +22,8 @@ interface Question {
   readonly destination: string;
   readonly peer: string;
 }
+
+const DETAIL = "Follows a request step by step, and shows where it would fail.";
 
 const LOOKS: Readonly<Record<string, readonly [icon: Status, word: string]>> = {
   passed: ["passing", "passed"],
@@ -36,20 +41,13 @@ export function TroubleshootPage({
 }) {
   const { dc, service: source } = page;
   const question = { dc, source, destination: queryValue("to"), peer: queryValue("peer") };
+  if (question.destination !== "") return <Answer key={JSON.stringify(question)} {...question} />;
+
   return (
     <>
-      <nav class="crumbs" aria-label="Path">
-        <a href={hrefOf({ name: "services", dc })}>Services</a>
-        <a href={hrefOf({ name: "service", dc, service: source })}>{source}</a>
-      </nav>
-      {question.destination === "" ? (
-        <>
-          <h1>Which service can {source} not reach?</h1>
-          <Form key={source} {...question} />
-        </>
-      ) : (
-        <Answer key={JSON.stringify(question)} {...question} />
-      )}
+      <PageHeader title={`Check a connection from ${source}`} detail={DETAIL} />
+      <DiagnoseTabs service={source} />
+      <Form key={source} {...question} />
     </>
   );
 }
@@ -74,20 +72,21 @@ function Answer(question: Question) {
   }
   return (
     <>
-      <div class="heading">
-        <h1>{value.Summary}</h1>
+      <PageHeader title={value.Summary} detail={DETAIL}>
         <CopyButton label="Copy as text" what="Result" text={() => textOf(value)} />
-      </div>
+      </PageHeader>
+      <DiagnoseTabs service={source} />
       <Form {...question} />
-      <ol class="request-steps" aria-label="Steps of a request">
+      <ol class="card request-steps" aria-label="Steps of a request">
         {value.Steps?.map((step) => (
           <Step key={step.Name} {...step} />
         ))}
       </ol>
-      <section>
-        <h2>The same check</h2>
-        <Command text={commandOf(question)} />
-      </section>
+      <Card title="Command line">
+        <div class="pad">
+          <Command text={commandOf(question)} />
+        </div>
+      </Card>
     </>
   );
 }
@@ -138,7 +137,7 @@ function Form({ dc, source, destination, peer }: Question) {
         <input {...plain} name="to" list="service-names" required defaultValue={destination} />
       </label>
       <label>
-        Peer of the destination
+        Peer
         <input {...plain} name="peer" placeholder="optional" defaultValue={peer} />
       </label>
       <button type="submit" class="primary">

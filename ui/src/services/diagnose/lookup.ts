@@ -3,9 +3,9 @@
  * sentences.
  */
 import type { CheckServiceNode, ExplainedInstances } from "@rollcall/client";
-import { agentSettings } from "../api/agent-settings.ts";
-import { instanceKey, instanceOf, type Instance } from "../../../src/status/index.ts";
-import { shellWord } from "../components/command-line.ts";
+import { agentSettings } from "../../api/agent-settings.ts";
+import { instanceKey, instanceOf, type Instance } from "../../../../src/status/index.ts";
+import { shellWord } from "../../components/command-line.ts";
 
 /** How a client asks: over HTTP, over HTTP with `?passing`, or over DNS. */
 export const ASK_AS = { http: "HTTP", passing: "HTTP, passing only", dns: "DNS" } as const;
@@ -23,7 +23,7 @@ export interface LookupRequest {
  * Why a lookup excludes an instance, as src/rpc/methods/health.ts reports it. Instances with the
  * reason `registration` are not in the catalog.
  */
-type Reason =
+export type Reason =
   | Readonly<{ Kind: "check"; CheckID: string; Status: string; Output: string }>
   | Readonly<{ Kind: "maintenance"; CheckID: string; Notes: string }>
   | Readonly<{ Kind: "filter"; Filter: string }>
@@ -96,12 +96,16 @@ export const criticalChecks = (instance: Instance): readonly string[] =>
     .filter(({ Status }) => Status === "critical")
     .map((check) => sentence({ ...check, Kind: "check" }, instance));
 
-export function lookupTitle(service: string, { returned, excluded }: LookupResult): string {
+export function lookupTitle(
+  service: string,
+  { returned, excluded }: LookupResult,
+  subject = "Clients",
+): string {
   const total = returned.length + excluded.length;
-  if (returned.length === 0) return `Clients get no instance of ${service}`;
-  if (total === 1) return `Clients get the only instance of ${service}`;
+  if (returned.length === 0) return `${subject} get no instance of ${service}`;
+  if (total === 1) return `${subject} get the only instance of ${service}`;
   const count = excluded.length === 0 ? `all ${total}` : `${returned.length} of ${total}`;
-  return `Clients get ${count} instances of ${service}`;
+  return `${subject} get ${count} instances of ${service}`;
 }
 
 /** Returns which clients the heading is about: permissions decide what a client gets. */
@@ -120,10 +124,15 @@ export function tagFinding(tag: string, { returned, excluded }: LookupResult): s
 }
 
 /** Returns the result as text for a chat or a ticket. */
-export function lookupText(request: LookupRequest, result: LookupResult, url: string): string {
-  const { service, as, tag, dc } = request;
+export function lookupText(
+  request: LookupRequest,
+  result: LookupResult,
+  url: string,
+  title = lookupTitle(request.service, result),
+): string {
+  const { as, tag, dc } = request;
   const lines = [
-    `${lookupTitle(service, result)} in ${dc}, over ${ASK_AS[as]}${tag === "" ? "" : `, with the tag ${tag}`}`,
+    `${title} in ${dc}, over ${ASK_AS[as]}${tag === "" ? "" : `, with the tag ${tag}`}`,
     ...result.returned.map(({ address, node }) => `  returned      ${address} on ${node}`),
     ...result.excluded.flatMap(({ instance: { address, node }, reasons }) => [
       `  not returned  ${address} on ${node}`,

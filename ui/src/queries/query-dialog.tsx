@@ -1,0 +1,76 @@
+/** Creates or edits a prepared query. */
+import type { PreparedQuery } from "@rollcall/client";
+import { useState } from "preact/hooks";
+import { overview } from "../api/catalog.ts";
+import { Dialog, DialogHeading } from "../components/dialog.tsx";
+import { ServiceNames } from "../services/service-names.tsx";
+import { FailoverFields } from "./failover-fields.tsx";
+import { draftOf, labelOf } from "./query-draft.ts";
+import { QueryForm } from "./query-form.tsx";
+
+interface QueryDialogProps {
+  readonly query?: PreparedQuery;
+  readonly onSaved: (id: string) => void;
+  readonly close: () => void;
+}
+
+export function QueryDialog({ query, onSaved, close }: QueryDialogProps) {
+  // Keeps the version that the user saw, so that saving detects a later change.
+  const [stored] = useState(query);
+  const [draft, setDraft] = useState(draftOf(stored));
+  const title = stored === undefined ? "New prepared query" : `Edit ${labelOf(stored)}`;
+  const bind = (field: "name" | "service" | "tags" | "near" | "ttl") => ({
+    value: draft[field],
+    autocomplete: "off",
+    spellcheck: false,
+    onInput: ({ currentTarget }: { currentTarget: HTMLInputElement }) =>
+      setDraft({ ...draft, [field]: currentTarget.value }),
+  });
+
+  return (
+    <Dialog title={title} onClose={close}>
+      <DialogHeading text={title} close={close} />
+      <QueryForm {...{ stored, draft, onSaved }} onCancel={close}>
+        <div class="query-fields">
+          <label>
+            Name
+            <input {...bind("name")} autofocus required={stored?.Name !== ""} />
+          </label>
+          <label>
+            Service
+            <input {...bind("service")} required list="query-services" />
+          </label>
+        </div>
+        <ServiceNames id="query-services" names={[...(overview.value?.all.keys() ?? [])]} />
+        {!!stored?.Name && stored.Name !== draft.name && (
+          <p class="finding">
+            Callers that still use the name {stored.Name} will no longer reach this query.
+          </p>
+        )}
+        <FailoverFields draft={draft} onChange={setDraft} />
+        <label>
+          Required tags
+          <input {...bind("tags")} placeholder="Optional, such as v2, !canary" />
+        </label>
+        <div class="query-fields">
+          <label>
+            Sort by distance from
+            <input {...bind("near")} placeholder="A node, or _agent" />
+          </label>
+          <label>
+            DNS TTL
+            <input {...bind("ttl")} placeholder="Such as 10s" />
+          </label>
+        </div>
+        <label class="check">
+          <input
+            type="checkbox"
+            checked={draft.isOnlyPassing}
+            onChange={() => setDraft({ ...draft, isOnlyPassing: !draft.isOnlyPassing })}
+          />
+          Skip instances with a warning
+        </label>
+      </QueryForm>
+    </Dialog>
+  );
+}

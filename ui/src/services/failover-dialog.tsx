@@ -1,0 +1,88 @@
+/** Edits where a service's prepared query fails over to, and forces a failover. */
+import type { PreparedQuery } from "@rollcall/client";
+import { useState } from "preact/hooks";
+import { hasLiveAgent } from "../../../src/status/index.ts";
+import { client } from "../api/connection.ts";
+import { useLoaded } from "../api/live-query.ts";
+import { Dialog, DialogHeading } from "../components/dialog.tsx";
+import { Findings } from "../components/findings.tsx";
+import { CardFailure } from "../components/states.tsx";
+import { FailoverFields } from "../queries/failover-fields.tsx";
+import { draftOf, isTemplate, selects } from "../queries/query-draft.ts";
+import { QueryForm } from "../queries/query-form.tsx";
+import { dnsNameOf } from "./dns-name.tsx";
+import { MaintenanceForm, type DialogProps } from "./maintenance-dialog.tsx";
+import { isServing, type ServiceView } from "./service-view.ts";
+
+export function FailoverDialog({ view, close }: DialogProps) {
+  const { service, failover } = view;
+  const [isForcing, setForcing] = useState(false);
+  const { value: queries, error } = useLoaded(() => client.peek().query.list(), service);
+  // A query with the service's name may exist without any failover target yet.
+  const stored =
+    queries?.find(({ ID }) => ID === failover.value?.query.ID) ??
+    queries?.find(({ Name, Service }) => Name === service && Service.Service === service);
+  const title = isForcing ? `Fail over ${service} now` : `Failover for ${service}`;
+
+  return (
+    <Dialog title={title} onClose={close}>
+      <DialogHeading text={title} close={close} />
+      {error !== undefined && <CardFailure error={error} needs="`query:read`" />}
+      {isForcing && <MaintenanceForm {...{ view, close }} mode="start" />}
+      {!isForcing && queries !== undefined && !failover.isLoading && (
+        <Targets key={stored?.ID} {...{ view, stored, close }} force={() => setForcing(true)} />
+      )}
+    </Dialog>
+  );
+}
+
+type TargetsProps = DialogProps &
+  Readonly<{ stored: PreparedQuery | undefined; force: () => void }>;
+
+function Targets({ view, stored, force, close }: TargetsProps) {
+  const { service, dc, failover } = view;
+  const [initial] = useState(draftOf(stored, service));
+  const [draft, setDraft] = useState(initial);
+  const obstacle = draft === initial ? findObstacle(view) : "Save your changes first.";
+  const isShared = stored !== undefined && isTemplate(stored);
+
+  return (
+    <QueryForm {...{ stored, draft }} onSaved={close} onCancel={close}>
+      <p class="detail">
+        When {dc} has no healthy instance,{" "}
+        <code>{dnsNameOf(failover.value?.name ?? service, "query")}</code> tries these targets in
+        order. Callers must use that name to fail over.
+      </p>
+      <Findings
+        texts={[
+          stored === undefined ? failover.doubt : "",
+          isShared ? "This query is a template, so changes affect every service it matches." : "",
+        ]}
+      />
+      <FailoverFields draft={draft} onChange={setDraft} />
+      {failover.value !== undefined && (
+        <div class="panel inline">
+          <small class="grow">
+            {obstacle || `Puts the instances in ${dc} into maintenance. End it to fail back.`}
+          </small>
+          <button type="button" disabled={obstacle !== ""} onClick={force}>
+            Fail over now…
+          </button>
+        </div>
+      )}
+    </QueryForm>
+  );
+}
+
+/** Returns why maintenance would not move the callers to a working target, or "". */
+function findObstacle({ dc, instances, failover: { value } }: ServiceView): string {
+  if (value?.state === "failed-over") return `Already failed over to ${value.answering}.`;
+  if (
+    !value?.targets.some((target) => target.instances?.some((one) => selects(value.query, one)))
+  ) {
+    return "No target is known to have a healthy instance that the query selects.";
+  }
+  return instances.filter(isServing).every(hasLiveAgent)
+    ? ""
+    : `Some instances in ${dc} have no agent, so they cannot enter maintenance.`;
+}

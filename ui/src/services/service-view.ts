@@ -1,0 +1,111 @@
+/** The data that the parts of a service's page share, and the words for its health. */
+import type { FailingCheck, HealthCheck } from "@rollcall/client";
+import {
+  isUnreachable,
+  outputLine,
+  ownChecks,
+  sinceMsOf,
+  statusOfCheck,
+  type Instance,
+  type Rollout,
+} from "../../../src/status/index.ts";
+import { wallMs } from "../browser.ts";
+import { dayOf, timeOfDay } from "../components/time.ts";
+import type { Failover } from "../map/failover.ts";
+import { healthOfInstances } from "../map/service-state.ts";
+
+export interface ServiceView {
+  readonly service: string;
+  readonly dc: string;
+  /** The instances in this datacenter, worst first, each with its sidecars. */
+  readonly instances: readonly Instance[];
+  readonly proxies: readonly Instance[];
+  readonly failover: Readonly<{ value: Failover | undefined; isLoading: boolean; doubt: string }>;
+  /** The rollouts of the instances' settings, by key prefix. */
+  readonly rollouts: ReadonlyMap<string, Rollout>;
+}
+
+/** Returns a text that changes whenever an instance comes, goes or changes its status. */
+export const healthKeyOf = (instances: readonly Instance[]): string =>
+  instances.map(({ key, status }) => `${key} ${status}`).join();
+
+/** Reports whether lookups return the instance. By default, they do despite a warning. */
+export const isServing = ({ status }: Instance): boolean =>
+  status !== "critical" && status !== "maintenance";
+
+export const countInstances = (count: number): string =>
+  count === 1 ? "1 instance" : `${count.toLocaleString("en")} instances`;
+
+export const capitalize = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
+
+/** Returns a text such as "1 of 2 healthy". */
+export function describeHealthy(instances: readonly Instance[] | undefined): string {
+  if (instances === undefined) return "health unknown";
+  const { passing, total } = healthOfInstances(instances);
+  return total === 0 ? "no instances" : `${passing} of ${total} healthy`;
+}
+
+export interface InstanceHealth {
+  /** The result, such as "Connection refused". */
+  readonly result: string;
+  /** Where the result comes from, such as "HTTP check". */
+  readonly source: string;
+  /** When the problem began; 0 if there is none, or if the time is unknown. */
+  readonly sinceMs: number;
+}
+
+/** @param failing the failing checks in the catalog summary, which has their start times */
+export function describeInstance(
+  instance: Instance,
+  failing: readonly FailingCheck[],
+): InstanceHealth {
+  const { status, record, sidecars = [] } = instance;
+  const checks = [...(record.Checks ?? []), ...sidecars.flatMap(ownChecks)];
+  const causes = checks.filter((check) => statusOfCheck(check) === status);
+  const cause = causes.find(isUnreachable) ?? causes[0];
+  if (cause === undefined) return { result: "No checks", source: "Always returned", sinceMs: 0 };
+  if (status === "passing") {
+    const source = `${checks.length} ${checks.length === 1 ? "check" : "checks"} passing`;
+    return { result: "Healthy", source, sinceMs: 0 };
+  }
+
+  const sinceMs = sinceMsOf(
+    failing.find(({ Node, CheckID }) => Node === cause.Node && CheckID === cause.CheckID),
+  );
+  if (status === "maintenance") return { result: "In maintenance", source: cause.Notes, sinceMs };
+  if (isUnreachable(cause)) return { result: "Node unreachable", source: "Gossip", sinceMs };
+
+  // The line ends with the check's target, which repeats the instance's address.
+  const output = outputLine(cause.Output).replace(/ \((\w+ )?\S+:\S+\)$/, "");
+  return { result: capitalize(output || status), source: nameCheck(cause, instance), sinceMs };
+}
+
+function nameCheck({ Name, Type, ServiceID, ServiceName }: HealthCheck, { id }: Instance): string {
+  const isDefault = Name === `Service '${ServiceName}' check` && Type !== "";
+  const name = isDefault ? `${Type.toUpperCase()} check` : Name;
+  if (ServiceID === id) return name;
+  return `${ServiceID === "" ? "Node" : "Sidecar"}: ${name}`;
+}
+
+/** Returns "since 10:37", or "since Dec 22" for an earlier day, or "" for 0. */
+export function describeSince(atMs: number): string {
+  if (atMs === 0) return "";
+  return `since ${dayOf(atMs) === dayOf(wallMs()) ? timeOfDay(atMs) : dayOf(atMs)}`;
+}
+
+const CAUSE_MAX_CHARS = 60;
+
+/** Returns "Connection refused since 10:37." if all failing instances report that, or else "". */
+export function describeCause(
+  instances: readonly Instance[],
+  failing: readonly FailingCheck[],
+): string {
+  const causes = instances
+    .filter(({ status }) => status === "critical")
+    .map((instance) => describeInstance(instance, failing));
+  const [result, ...others] = new Set(causes.map((cause) => cause.result));
+  if (result === undefined || others.length > 0 || result.length > CAUSE_MAX_CHARS) return "";
+
+  const since = describeSince(Math.max(...causes.map(({ sinceMs }) => sinceMs)));
+  return `${result.replace(/\.$/, "")}${since && ` ${since}`}.`;
+}

@@ -6,8 +6,8 @@
  *
  * - Usable: from the start of a navigation with an empty cache until the map has its cards.
  * - Failure: from the write of a failed check until the heading names it.
- * - Idle tab: the server's CPU time with an open tab, minus that without one. A whole minute
- *   includes each periodic request. The servers of all sizes idle at once.
+ * - Idle tab: the CPU time that an open tab adds to the server, over a minute. The servers of all
+ *   sizes idle at once.
  *
  * The times are the medians of three visits.
  */

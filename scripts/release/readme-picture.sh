@@ -5,8 +5,8 @@ cd "$(dirname "$0")/../.."
 pictures=$(mktemp -d)
 trap 'rm -rf "$pictures"' EXIT
 npm run --silent build
-SCREENSHOTS=$pictures npx vitest run test/interop/ui/web-ui.test.ts -t "all pages"
-cp "$pictures/services-desktop-light.png" docs/drawings/web-ui.png
+SCREENSHOTS=$pictures npx vitest run test/interop/ui/web-ui-questions.test.ts
+cp "$pictures/demo-incident.png" docs/drawings/web-ui.png
 SCREENSHOTS=$pictures npx vitest run test/interop/ui/web-ui-datacenters.test.ts -t "three datacenters"
 cp "$pictures/datacenters-3-desktop-light.png" docs/drawings/web-ui-datacenters.png
 node_modules/.bin/node scripts/release/demo-picture.ts

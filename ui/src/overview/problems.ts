@@ -70,10 +70,10 @@ function clusterProblem(problem: Problem, topic: Topic, dc: string): OpenProblem
 
   if (service !== undefined) {
     const page = { name: "service", dc, service } as const;
-    const detail = capitalize(Text.replace(`${service}: `, ""));
+    const detail = capitalize(Text.replace(`${service}: `, "").replace(/^rollout /, ""));
     return id.startsWith("services/")
       ? [{ ...common, page, service, detail, state: "down", title: `${service} is down in ${dc}` }]
-      : [{ ...common, page, service, detail, title: `${service} needs attention` }];
+      : [{ ...common, page, service, detail, title: `The rollout of ${service} has stopped` }];
   }
 
   const text = id === "servers:no-leader" ? `${topic.Summary}. ${Text}` : Text;

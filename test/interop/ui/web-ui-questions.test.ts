@@ -5,11 +5,14 @@
  * @module-tag chromium
  */
 import { readFile } from "node:fs/promises";
+import { Client } from "@rollcall/client";
 import type { Browser } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { startDemo, type Demo } from "../../../src/demo/index.ts";
 import { DisposableScope } from "../../../src/platform/index.ts";
 import { nodePlatform } from "../../../src/platform/node/index.ts";
+import { rolloutKeysOf, rolloutOf } from "../../../src/status/index.ts";
+import { eventually } from "../harness/index.ts";
 import { openBrowser, openPage, screenshot } from "./browser.ts";
 
 const WEB_UI = new URL("../../../dist/bin/web-ui.json", import.meta.url);
@@ -32,7 +35,7 @@ beforeAll(async () => {
     log: () => {},
     onFailure: (error) => ended.abort(error),
   });
-  await demo.cluster.connect("client-1").kv.put(DELAY_KEY, "20");
+  await rollOutDelay();
   await play("Mistype a setting");
   await play("Crash an instance");
   await play("Fail payments over to dc2");
@@ -42,6 +45,20 @@ afterAll(async () => {
   ended.abort();
   await scope[Symbol.asyncDispose]();
 });
+
+async function rollOutDelay(): Promise<void> {
+  const { kv, health } = new Client({ address: new URL(demo.cluster.uiUrl).origin, isVisit: true });
+  const [prefix, service] = ["config/payments/", "payments"];
+  await kv.put(DELAY_KEY, "20");
+  await eventually(
+    "payments has applied the delay",
+    async () => {
+      const keys = rolloutKeysOf({ prefix, service }, await kv.list(prefix));
+      return { ...keys, ...rolloutOf(prefix, await health.service(service), keys) };
+    },
+    ({ state, turn }) => state === "applied" && turn === undefined,
+  );
+}
 
 async function play(label: string): Promise<void> {
   const step = demo.incidents.map((one) => one.nextStep()).find((one) => one.label === label);

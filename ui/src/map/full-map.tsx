@@ -23,7 +23,7 @@ import { useInstances } from "./read-instances.ts";
 const DETAILED_MAX = 8;
 const MARGIN = 28;
 const CARD_WIDTH = 196;
-const CARD_WIDTH_MIN = 150;
+const CARD_WIDTH_MIN = 188;
 const CARD_WIDTH_MAX = 320;
 const COLUMN_GAP = 78;
 const COLUMN_GAP_MIN = 36;

@@ -112,7 +112,7 @@ function ChangeRow({ row, values }: { row: ChangeLine; values: ShortChange | und
         </small>
       </span>
       <small class="overview-author truncate desktop-only" title={author}>
-        {author}
+        {author.replace(/ \(.*\)$/, "")}
       </small>
       <small class="overview-ago desktop-only">
         {Number.isNaN(atMs) ? "" : agoOf(atMs, wallMs())}

@@ -59,6 +59,7 @@ function Content({ dc, health, calls }: Readonly<{ dc: string; health: Overview;
         dc,
         overview: health,
         impaired,
+        nodes: Nodes ?? [],
         checks: FailingChecks ?? [],
         topics: topics ?? [],
       }),
@@ -70,6 +71,7 @@ function Content({ dc, health, calls }: Readonly<{ dc: string; health: Overview;
 
   const { unknown, doubts, isDenied } = blindSpots();
   const verdict = verdictOf({
+    dc,
     problems,
     failovers: map.failovers.byService,
     connection: connection.value,

@@ -2,8 +2,9 @@
  * The open problems of a datacenter, worst first. Those of services and nodes come from the live
  * catalog summary, and all others from the rules of `rollcall status`, which are read less often.
  */
-import type { FailingCheck } from "@rollcall/client";
+import type { FailingCheck, NodeState } from "@rollcall/client";
 import {
+  compareStatus,
   effectText,
   isMaintenanceCheck,
   reasonOf,
@@ -37,9 +38,13 @@ export interface ProblemSources {
   readonly overview: Overview;
   /** The services that are not healthy, worst first. */
   readonly impaired: readonly ServiceHealth[];
+  readonly nodes: readonly NodeState[];
   readonly checks: readonly FailingCheck[];
   readonly topics: readonly Topic[];
 }
+
+/** Advice on the setup can stay open for months, so it must not hide a new failure. */
+const ADVICE = new Set(["servers:too-few", "backups:none"]);
 
 /** Among problems of the same level, causes come first: the cluster, then nodes, then services. */
 export function problemsOf(sources: ProblemSources): readonly OpenProblem[] {
@@ -57,9 +62,24 @@ export function problemsOf(sources: ProblemSources): readonly OpenProblem[] {
     topic.Problems.filter((one) => !isListed(one)).flatMap((one) => clusterProblem(one, topic, dc)),
   );
 
-  const all = [...cluster, ...nodes, ...services];
-  return ["critical", "warning", "maintenance"].flatMap((level) =>
-    all.filter(({ status }) => status === level),
+  // The summary shows a lost server, or a lost node without services, before the rules run again.
+  const known = new Set([...cluster, ...nodes].map(({ id }) => id));
+  const lost = sources.nodes
+    .filter(({ Status }) => Status === "unreachable")
+    .map(({ Node: node, IsServer }): OpenProblem => ({
+      id: `${IsServer && !known.has(`members/${node}`) ? "servers" : "members"}/${node}`,
+      status: "warning",
+      title: `${node} is unreachable`,
+      detail: "",
+      sinceMs: 0,
+      page: { name: "node", dc, node },
+    }))
+    .filter(({ id }) => !known.has(id));
+
+  const all = [...cluster, ...lost, ...nodes, ...services];
+  return all.toSorted(
+    (a, b) =>
+      Number(ADVICE.has(a.id)) - Number(ADVICE.has(b.id)) || compareStatus(a.status, b.status),
   );
 }
 
@@ -117,7 +137,7 @@ function serviceProblem(health: ServiceHealth, { dc, checks }: ProblemSources): 
     (one) =>
       one.ServiceName === service && one.Status === health.status && !isMaintenanceCheck(one),
   );
-  const detail = reasonText(health, failing);
+  const detail = capitalize(reasonText(health, failing));
   const starts = new Map<string, number>();
   for (const check of failing) {
     const instance = `${check.Node}/${check.ServiceID}`;

@@ -13,6 +13,7 @@ export interface Verdict {
 }
 
 export interface VerdictSources {
+  readonly dc: string;
   readonly problems: readonly OpenProblem[];
   readonly failovers: ReadonlyMap<string, FailoverAnswer>;
   readonly connection: ConnectionState;
@@ -44,11 +45,10 @@ export function verdictOf(sources: VerdictSources): Verdict {
   const [worst] = problems;
   if (worst !== undefined) return problemVerdict(worst, sources);
 
-  const size = listOf([
-    countOf(counts.services, "service"),
-    countOf(counts.nodes, "node"),
-    ...(counts.datacenters > 1 ? [countOf(counts.datacenters, "datacenter")] : []),
-  ]);
+  // The page does not judge the services of other datacenters.
+  const place =
+    counts.datacenters > 1 ? ` in ${sources.dc}, one of ${counts.datacenters} datacenters` : "";
+  const size = `${countOf(counts.services, "service")} and ${countOf(counts.nodes, "node")}${place}`;
   if (unknown === undefined) {
     return { status: "none", title: "Checking the cluster", detail: sentences(size) };
   }

@@ -1,6 +1,6 @@
 /**
- * Takes the picture of README.md: the terminal of a running demo after two failures, beside its web
- * UI. readme-picture.sh runs it. It needs tmux, Chromium and the usual ports.
+ * Takes the picture of README.md: the terminal of a running demo after three failures, beside its
+ * web UI. readme-picture.sh runs it. It needs tmux, Chromium and the usual ports.
  */
 import { execFileSync } from "node:child_process";
 import { eventually } from "../../test/interop/harness/programs.ts";
@@ -8,7 +8,7 @@ import { openBrowser } from "../../test/interop/ui/browser.ts";
 
 const UI_SIZE = { width: 1400, height: 900 };
 const STYLE = `
-  body { margin: 0; width: ${UI_SIZE.width + 2}px; height: 1140px; position: relative }
+  body { margin: 0; width: ${UI_SIZE.width + 2}px; height: 1170px; position: relative }
   img { width: ${UI_SIZE.width}px; border: 1px solid #c5cad3; border-radius: 10px }
   pre { position: absolute; right: 24px; bottom: 0; margin: 0; padding: 16px 20px; color: #d5dae3;
     background: #171b22; border: 1px solid #59616e; border-radius: 10px; font: 14px/1.35 monospace }
@@ -33,7 +33,7 @@ const browser = await openBrowser();
 tmux("new-session", "-d", "-x80", "-y16", "env -u NO_COLOR bin/rollcall demo");
 try {
   await waitForScreen("Quit");
-  tmux("send-keys", "1", "3");
+  tmux("send-keys", "4", "1", "3");
   const screen = await waitForScreen(", payments-dc2");
 
   const ui = await browser.newPage({ viewport: UI_SIZE, deviceScaleFactor: 1.5 });

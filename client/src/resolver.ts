@@ -156,14 +156,17 @@ export class Resolver implements AsyncDisposable {
       this.#polling.signal,
       ...(options.signal ? [options.signal] : []),
     ]);
+    let timer: Timer | undefined;
+    signal.addEventListener("abort", () => timer?.cancel());
     const poll = async (isFirst: boolean): Promise<void> => {
       const before = this.#isFailOpen;
       const request = { ...options, signal, timeoutMs: FAIL_OPEN_POLL_MS };
       const isFailOpen = await failsOpen(config, failing, request).catch(() => before);
       if (signal.aborted) return;
       this.#isFailOpen = isFailOpen;
+      timer = this.#transport.runtime.after(FAIL_OPEN_POLL_MS, () => void poll(false));
+      timer.unref();
       if (isFirst || isFailOpen !== before) this.#update(isFailOpen ? failing : []);
-      this.#transport.runtime.after(FAIL_OPEN_POLL_MS, () => void poll(false)).unref();
     };
     await poll(true);
   }

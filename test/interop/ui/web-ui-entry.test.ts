@@ -114,9 +114,9 @@ test("the links in chat messages open the service, its runbook and the home page
   expect(opened.faults).toEqual([]);
 });
 
-test("the demo's shop shows each order, follows the discount, and links to the UI", async () => {
+async function startDemo() {
   const argv = [ROLLCALL, "demo", "-http-port=0", "-dns-port=0", "-shop-port=0"];
-  await using demo = new Program(argv, { TMPDIR: createDirectory() });
+  const demo = new Program(argv, { TMPDIR: createDirectory() });
   await eventually(
     "the demo runs",
     async () => demo.output,
@@ -124,6 +124,12 @@ test("the demo's shop shows each order, follows the discount, and links to the U
   );
   const [ui = "", shop = ""] = demo.output.match(/http:\S+/g) ?? [];
   const { kv } = new Client({ address: new URL(ui).origin });
+  return { demo, ui, shop, kv };
+}
+
+test("the demo's shop shows each order, follows the discount, and links to the UI", async () => {
+  const { demo, ui, shop, kv } = await startDemo();
+  await using _demo = demo;
 
   await using opened = await openPage(browser, new URL(shop).origin);
   const { page } = opened;
@@ -150,5 +156,25 @@ test("the demo's shop shows each order, follows the discount, and links to the U
   await demo.kill("SIGINT");
   await page.getByRole("button", { name: "Buy now" }).press("Enter");
   await page.getByText("Order failed: the demo is not running").first().waitFor();
+  expect(opened.faults).toEqual([]);
+});
+
+test("the demo's services report their settings, and the UI shows a rejection", async () => {
+  const { demo, ui, kv } = await startDemo();
+  await using _demo = demo;
+  await using opened = await openPage(browser, new URL(ui).origin);
+  const { page } = opened;
+  for (const service of ["payments", "checkout"]) {
+    await page.goto(`${ui}dc1/services/${service}`);
+    await page.getByText("Applied by 2 of 2").waitFor();
+    await screenshot(page, `demo-${service}`);
+  }
+
+  await kv.put("config/checkout/currency", "EURO");
+  await page
+    .getByText(/rejected by checkout-\d.*must be USD or EUR/i)
+    .first()
+    .waitFor();
+  await screenshot(page, "demo-rejected");
   expect(opened.faults).toEqual([]);
 });

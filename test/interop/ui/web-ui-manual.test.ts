@@ -121,11 +121,12 @@ test.for([
 
     await page.goto(`${manual}/README.html`);
     const contents = page.getByRole("navigation", { name: "Contents" });
-    for (const path of ["services/register.html", "services/dns.html"]) {
+    // The first click opens the chapter, and the second one a page in it.
+    for (const path of ["services/", "services/dns.html"]) {
       if (size === "phone") await page.getByRole("button", { name: "Contents" }).click();
       await screenshot(page, `manual-contents-${size}-${colorScheme}`);
-      await contents.locator(`[href$="${path}"]`).click();
-      await page.waitForURL(`${manual}/${path}`);
+      await contents.locator(`[href*="${path}"]`).first().click();
+      await page.waitForURL(`${manual}/${path}*`);
     }
     expect(await page.locator("[aria-current=page]").textContent()).toContain("DNS");
     await check("page");

@@ -177,6 +177,15 @@ describe("a shop that can fail over to dc2", () => {
     await page.waitForURL("**/dc1/services/checkout");
   });
 
+  test("is green for the least token that the guide names", async () => {
+    const rules = `operator = "read"
+      service_prefix "" { policy = "read" }
+      node_prefix "" { policy = "read" }`;
+    await using opened = await shop.visit(browser, await shop.createToken("reader", rules));
+    await heading(opened.page, "Everything is healthy");
+    expect(opened.faults).toEqual([]);
+  });
+
   test("tells a weak token what it cannot see", async () => {
     const rules = 'service "checkout" { policy = "read" }\nnode_prefix "" { policy = "read" }';
     await shop.set("payments", DOWN);

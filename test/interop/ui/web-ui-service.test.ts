@@ -106,9 +106,9 @@ const findQuery = async (name: string) =>
 test("shows a healthy service's DNS name, and fits the chart to the recorded time", async () => {
   await visit("services/products");
   await expect.poll(() => itemsOf("DNS names")).toEqual(["products.service.consul 2 instances."]);
-  const lane = card("Health").locator(".lane").first();
-  const bar = await lane.getByRole("img", { name: /^Healthy/ }).boundingBox();
-  expect(bar?.width).toBeCloseTo((await lane.boundingBox())?.width ?? 0, 0);
+  const lane = card("Health").locator('.lane > .passing[style*="width: 100%"]');
+  // Either instance can reach the catalog first. The axis starts with that one.
+  await expect.poll(() => lane.count()).toBeGreaterThan(0);
   expect([await link("Mesh").count(), await card("Settings").count()]).toEqual([0, 0]);
   await look("healthy");
 
@@ -212,7 +212,7 @@ test("sets up failover, forces it, and fails back", async () => {
   await expect
     .poll(() =>
       card("Health")
-        .getByRole("link", { name: /^Maintenance/ })
+        .getByLabel(/^Maintenance/)
         .count(),
     )
     .toBe(2);
@@ -323,6 +323,7 @@ test("shows which local instances run the new setting, and undoes it", async () 
   );
   await shows("Rejected by payments-2 on s1");
   await shows("exit status 3");
+  await shows("Rollout rejected");
   await button(`Undo the change of ${Key}`).click();
   await page.getByRole("dialog").getByRole("button", { name: "Undo" }).click();
   await page.getByRole("row", { name: /^payments-2.*Latest/ }).waitFor();

@@ -85,13 +85,14 @@ export function PeeringsPage({
     return <List {...common} peerings={value ?? []} />;
   }
 
-  if (peering === undefined)
+  if (peering === undefined) {
     return (
       <Notice
         title={`No peering "${peer}" in ${dc}`}
         text="It was deleted, or the link is wrong."
       />
     );
+  }
   return <Details {...common} peering={peering} />;
 }
 

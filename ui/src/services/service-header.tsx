@@ -74,9 +74,12 @@ export function ServiceHeader({
   );
 }
 
-function Pills({ service, dc, instances, failover: { value: failover } }: ServiceView) {
+function Pills({ service, dc, instances, rollouts, failover: { value: failover } }: ServiceView) {
   // The summary decides, so that the service has the same state here as in every list.
   const state = stateOf(overview.value?.all.get(service) ?? healthOfInstances(instances));
+  const halted = [...rollouts.values()].find(
+    (one) => one.state === "rejected" || one.state === "stuck",
+  );
   const labels = {
     down: `Down in ${dc}`,
     degraded: "Degraded",
@@ -93,6 +96,7 @@ function Pills({ service, dc, instances, failover: { value: failover } }: Servic
         </Pill>
       )}
       {failover?.state === "exhausted" && <Pill tone="critical">No healthy failover target</Pill>}
+      {halted !== undefined && <Pill tone="warning">Rollout {halted.state}</Pill>}
     </>
   );
 }

@@ -90,8 +90,13 @@ export function HealthChart({ axis, steps, drops, marks, selectedMs, select }: H
             {count}
           </text>
         ))}
-        {ticks.map((tick) => (
-          <text key={tick.x} class="tick" x={`${tick.x}%`} y={HEIGHT - 4}>
+        {ticks.map((tick, at) => (
+          <text
+            key={tick.x}
+            class={at % 2 === 0 ? "desktop-only" : ""}
+            x={`${tick.x}%`}
+            y={HEIGHT - 4}
+          >
             {tick.label}
           </text>
         ))}

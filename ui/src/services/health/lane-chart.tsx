@@ -7,6 +7,8 @@ import type { Lane, Period } from "./instance-lanes.ts";
 import type { TimeAxis } from "./time-axis.ts";
 
 const MARKS_MAX = 20;
+/** A narrower bar is too small to click, and a flapping check would add hundreds of tab stops. */
+const LINK_MIN_PERCENT = 5;
 const WORDS: Partial<Record<Status, string>> = {
   critical: "Down",
   warning: "Warning",
@@ -74,9 +76,10 @@ function Bar({
   // A period that reaches the chart's left edge can have begun earlier.
   const text = `${WORDS[status] ?? "Healthy"} for ${fromMs > axis.fromMs ? "" : "at least "}${length}`;
   const title = `${text}, from ${momentOf(fromMs)}`;
-  const style = { right: `${100 - axis.x(toMs)}%`, width: `${axis.x(toMs) - axis.x(fromMs)}%` };
+  const percent = axis.x(toMs) - axis.x(fromMs);
+  const style = { right: `${100 - axis.x(toMs)}%`, width: `${percent}%` };
 
-  if (status === "passing") {
+  if (status === "passing" || percent < LINK_MIN_PERCENT) {
     return <span class={status} role="img" aria-label={title} {...{ style, title }} />;
   }
   return (

@@ -7,7 +7,7 @@
 import { readFile } from "node:fs/promises";
 import type { DatacenterMap } from "@rollcall/client";
 import type { Browser, Page } from "playwright-core";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import type { Agent } from "../../../src/agent/index.ts";
 import type { Topic } from "../../../src/status/index.ts";
 import { nodePlatform } from "../../../src/platform/node/index.ts";
@@ -161,6 +161,7 @@ describe("one datacenter", () => {
 
   test("is not green while a server has 80 MB of free disk space, and agrees with status", async () => {
     freeBytes.set("fra-2", 8e7);
+    onTestFinished(() => freeBytes.clear());
     const status = await eventually("status is critical", readStatus, ({ Topics }) =>
       Topics.every(({ Name, Status }) => Status === (Name === "Disks" ? "critical" : "ok")),
     );

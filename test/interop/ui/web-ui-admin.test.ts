@@ -188,7 +188,7 @@ describe("web UI for administrators", () => {
     expect(await send(path)).toMatchObject({ Sources: [{ Name: "web", Action: "deny" }] });
     await click(page, "Undo");
     await shows(page, '"other"');
-    await click(page, "Delete...");
+    await click(page, "Delete…");
     await click(page, "Delete");
     await shows(page, "Deleted service-intentions/pay");
     expect(await send(path)).toBeUndefined();
@@ -211,7 +211,7 @@ describe("web UI for administrators", () => {
     await using east = await visit("dc1/peers");
     await using west = await visit("west/peers", "");
     await heading(east.page, "No peerings yet");
-    await click(east.page, "Generate a token...");
+    await click(east.page, "Generate a token…");
     await east.page.getByLabel("Name of the other cluster").fill("west");
     await click(east.page, "Generate");
     await click(east.page, "Show");
@@ -221,7 +221,7 @@ describe("web UI for administrators", () => {
     await heading(east.page, "The only peering is pending");
     await inspect(east, "peerings");
 
-    await click(west.page, "Establish with a token...");
+    await click(west.page, "Establish with a token…");
     await west.page.getByLabel("Name of the other cluster").fill("east");
     await west.page.getByLabel("Token", { exact: true }).fill("wrong");
     await click(west.page, "Establish");
@@ -235,7 +235,7 @@ describe("web UI for administrators", () => {
     await inspect(west, "peering");
     await east.page.getByRole("link", { name: "west" }).click();
     await east.page.getByRole("table", { name: "Exported services" }).getByText("shop").waitFor();
-    await click(east.page, "Delete...");
+    await click(east.page, "Delete…");
     await east.page.getByLabel("To confirm, type west").fill("west");
     await click(east.page, "Delete");
     await heading(west.page, "The peering with east is terminated");

@@ -282,7 +282,7 @@ describe("web UI", () => {
       .getByText(/^\d (of 3 servers|servers)/)
       .waitFor();
     await page.getByText(/^No leader since/).waitFor({ state: "detached" });
-    await page.getByRole("button", { name: "Transfer leadership..." }).click();
+    await page.getByRole("button", { name: "Transfer leadership…" }).click();
     const before = await send(at, "status/leader");
     await page.getByRole("button", { name: "Transfer leadership", exact: true }).click();
     await page.getByText(/^Transferred leadership from s\d$/).waitFor();

@@ -21,8 +21,12 @@ import { startUiCluster, type UiCluster } from "./ui-cluster.ts";
 
 /** The path of each page, and its heading in the cluster of ui-cluster.ts. */
 const PAGES: Readonly<Record<string, readonly [path: string, heading: string]>> = {
+  overview: ["dc1/overview", "Problems"],
   services: ["dc1/services", "5 services need attention"],
   service: ["dc1/services/checkout", "checkout"],
+  instances: ["dc1/services/checkout/instances", "checkout"],
+  "service changes": ["dc1/services/checkout/changes", "checkout"],
+  "service usage": ["dc1/services/checkout/usage", "checkout"],
   queries: ["dc1/queries", "Prepared queries"],
   lookup: ["dc1/services/checkout/lookup?tag=v2", "Clients get 2 of 6 instances of checkout"],
   "unknown service": ["dc1/services/chekout", 'No service "chekout" in dc1'],
@@ -42,12 +46,12 @@ const PAGES: Readonly<Record<string, readonly [path: string, heading: string]>> 
   "missing page": ["dc1/nothing", "Page not found"],
 };
 
-/** With the accessibility rules to check. Most do not depend on the size and the theme. */
+/** With the accessibility rules to check. A theme changes only the contrast. */
 const LOOKS = [
   { size: "desktop", colorScheme: "dark", rules: ["color-contrast"] },
   { size: "desktop", colorScheme: "light", rules: undefined },
-  { size: "phone", colorScheme: "light", rules: [] },
-  { size: "phone", colorScheme: "dark", rules: [] },
+  { size: "phone", colorScheme: "light", rules: undefined },
+  { size: "phone", colorScheme: "dark", rules: ["color-contrast"] },
 ] as const;
 /** The first bytes of a snapshot archive. */
 const GZIP = [0x1f, 0x8b];
@@ -68,25 +72,32 @@ describe("web UI", () => {
     return opened;
   }
 
-  test("all pages fit both sizes and themes, and are accessible", async () => {
-    await using opened = await visit("", { bypassCSP: true });
-    const { page, faults } = opened;
-    const found: Record<string, readonly string[]> = {};
-    for (const [name, [path, heading]] of Object.entries(PAGES)) {
-      await page.goto(`${cluster.origin}/ui/${path}`);
+  test.each(Object.entries(PAGES))(
+    "%s fits both sizes and themes, and is accessible with its dialogs",
+    async (name, [path, heading]) => {
+      await using opened = await visit(path, { bypassCSP: true });
+      const { page, faults } = opened;
       await page.getByRole("heading", { name: heading, exact: true }).waitFor();
+
+      for (const button of await page.getByRole("button", { name: /…$/, disabled: false }).all()) {
+        await button.press("Enter");
+        await page.getByRole("dialog").waitFor();
+        faults.push(...(await accessibilityFaults(page)));
+        await page.keyboard.press("Escape");
+        await button.and(page.locator(":focus")).waitFor();
+      }
+
       for (const { size, colorScheme, rules } of LOOKS) {
         await page.setViewportSize(SIZES[size]);
         await page.emulateMedia({ colorScheme });
         await screenshot(page, `${name}-${size}-${colorScheme}`);
         const isTooWide = await page.evaluate("document.documentElement.scrollWidth > innerWidth");
         if (isTooWide === true) faults.push(`scrolls sideways on a ${size}`);
-        if (rules?.length !== 0) faults.push(...(await accessibilityFaults(page, rules)));
+        faults.push(...(await accessibilityFaults(page, rules)));
       }
-      found[name] = faults.splice(0);
-    }
-    expect(found).toEqual(Object.fromEntries(Object.keys(PAGES).map((name) => [name, []])));
-  });
+      expect(faults).toEqual([]);
+    },
+  );
 
   test("shows a failing check, which a blocking query reports", async () => {
     await using opened = await visit("dc1/services");

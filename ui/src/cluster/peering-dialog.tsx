@@ -27,7 +27,7 @@ export function PeeringButton(props: PeeringButtonProps) {
         title={writeObstacle.value}
         onClick={() => setOpen(true)}
       >
-        {STEPS[props.step]}...
+        {STEPS[props.step]}…
       </button>
       {isOpen && <PeeringDialog {...props} hide={() => setOpen(false)} />}
     </>

@@ -55,7 +55,7 @@ export function ConfirmButton(props: ConfirmButtonProps) {
         title={writeObstacle.value}
         onClick={() => toggle(true)}
       >
-        {action}...
+        {action}…
       </button>
       {isOpen && (
         <Dialog title={`${action} ${object}`} onClose={close}>

@@ -103,6 +103,8 @@ export function generalActions(text: string): readonly Result[] {
     opening("New policy", Plus, { name: "access-record", dc, kind: "policies", id: "" }),
   ];
   return [
+    goTo("Prepared queries", { name: "queries", dc }),
+    goTo("Auth methods", { name: "access", dc, section: "auth-methods" }),
     goTo("Intentions", { name: "intentions", dc, service: "" }),
     goTo("Config entries", { name: "config-entries", dc }),
     goTo("Datacenters", { name: "datacenters", dc }),

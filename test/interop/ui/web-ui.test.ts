@@ -79,6 +79,8 @@ describe("web UI", () => {
       const { page, faults } = opened;
       await page.getByRole("heading", { name: heading, exact: true }).waitFor();
 
+      // A button in a form opens its dialog only once the form is valid.
+      for (const field of await page.locator("input[required]").all()) await field.fill("api");
       for (const button of await page.getByRole("button", { name: /…$/, disabled: false }).all()) {
         await button.press("Enter");
         await page.getByRole("dialog").waitFor();

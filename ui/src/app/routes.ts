@@ -88,8 +88,9 @@ export function pageOf(path: string, localDc: string): Page {
     const known = SERVICE_TABS.get(tab);
     if (known !== undefined) return { name: "service", dc, service: name, tab: known };
     // Older versions of Consul's UI have no `instances` in the path of an instance.
-    if (rest[0])
+    if (rest[0]) {
       return { name: "service", dc, service: name, instance: { node: tab, id: rest[0] } };
+    }
   }
   if (section === "queries") {
     return name === "" ? { name: "queries", dc } : { name: "query", dc, id: name };

@@ -1,4 +1,4 @@
-/** Where each page sits in the UI. The sidebar, the breadcrumbs and the tab's title follow from it. */
+/** Where each page sits. The sidebar, the breadcrumbs and the tab's title follow from it. */
 import type { Page } from "./routes.ts";
 import { SECTIONS } from "./sections.ts";
 

@@ -29,18 +29,20 @@ interface ServersCardProps {
 
 export function ServersCard({ health: { value, error }, members }: ServersCardProps) {
   const unhealthySinceMs = useRef(0);
-  if (error !== undefined)
+  if (error !== undefined) {
     return (
       <Card title="Servers">
         <CardFailure error={error} needs="`operator:read`" />
       </Card>
     );
-  if (value === undefined)
+  }
+  if (value === undefined) {
     return (
       <Card title="Servers">
         <Empty title="Loading…" />
       </Card>
     );
+  }
 
   const isNew = (value.Servers ?? []).every(
     ({ Healthy, LastIndex }) => !Healthy && LastIndex === 0,

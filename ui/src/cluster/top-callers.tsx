@@ -1,4 +1,4 @@
-/** The callers that cause the most load. Only two recordings run at a time, so it waits for a click. */
+/** The callers that cause the most load. Recordings are limited, so it waits for a click. */
 import type { Top, TopCounts } from "@rollcall/client";
 import { useState } from "preact/hooks";
 import { client } from "../api/connection.ts";

@@ -3,7 +3,7 @@ import { agentSettings } from "../api/agent-settings.ts";
 import { token } from "../api/token.ts";
 import { clusterStatus } from "../cluster/cluster-status.ts";
 
-/** The agent marks filtered lists only for callers with a token, so the status decides for others. */
+/** The agent marks no filtered list for anonymous callers, so the status decides for them. */
 export function mayBePartial(isMarked: boolean): boolean {
   if (isMarked || !agentSettings.hasAcls || token.value !== "") return isMarked;
   return clusterStatus.value?.topics.find(({ Name }) => Name === "Services")?.IsUnknown === true;

@@ -318,12 +318,13 @@ function Sessions({ node }: { readonly node: string }) {
     }),
   );
   const isAllowed = useAllowed("session", node, "read");
-  if (!isAllowed)
+  if (!isAllowed) {
     return (
       <Section tab="lock-sessions" title="Sessions">
         <Empty icon={Lock} title="No access" text="Your token needs `session:read`." />
       </Section>
     );
+  }
   if (value === undefined || value.length === 0) return null;
 
   const shown = value.filter(({ Name, ID }) => matchesFilter(Name, ID));

@@ -5,7 +5,7 @@
  * Methods that wait throw the signal's reason once the wrapper is stopping.
  */
 import { hostPort, pause } from "../platform/index.ts";
-import type { Settings } from "../status/index.ts";
+import { RESTART_OUTPUT, type Settings } from "../status/index.ts";
 import { probe, ProbedApp } from "./probed-app.ts";
 import { TTL_MS, type Registration } from "./registration.ts";
 import { RunError, type AppEnd, type RunOptions } from "./run-options.ts";
@@ -98,7 +98,7 @@ export class Instance {
 
   /** Takes the instance out of discovery until its app restarts or the trial ends. */
   withdraw(): void {
-    this.#withdrawal = "Restarting with other settings";
+    this.#withdrawal = RESTART_OUTPUT;
     this.#report();
   }
 

@@ -25,6 +25,8 @@ export interface Problem {
   readonly Service?: string;
   /** Replaces `Text` for readers who must not see the output of a check, if `Text` has one. */
   readonly TextWithoutOutput?: string;
+  /** True if the only cause is one of several instances that is restarting in a rollout. */
+  readonly IsPlanned?: true;
 }
 
 /** The state of a problem that an earlier verdict had. */

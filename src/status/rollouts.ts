@@ -15,6 +15,9 @@ export const RUN_META = {
   problem: "run-problem",
 } as const;
 
+/** The output of an instance's check while it restarts in its turn. */
+export const RESTART_OUTPUT = "Restarting with other settings";
+
 /** Returns the ID of the check that `rollcall run` updates for an instance. */
 export const runCheckId = (instanceId: string): string => `${instanceId}:run`;
 

@@ -17,6 +17,7 @@ import {
 } from "./findings.ts";
 import { deniedTexts, unsyncedTexts } from "./member-faults.ts";
 import { FAULT_RUNBOOKS, faultsOf } from "./members-topic.ts";
+import { RESTART_OUTPUT } from "./rollouts.ts";
 import {
   overviewOf,
   overviewTitle,
@@ -110,7 +111,10 @@ function judgeService(health: ServiceHealth): Problem[] {
   }
   if (status === "maintenance") return [];
   const level = passing + counts.warning === 0 ? "critical" : "warning";
-  return [checkProblem(health, level, countText(name, health))];
+  const isPlanned =
+    level === "warning" && counts.critical === 1 && health.reason === RESTART_OUTPUT;
+  const found = checkProblem(health, level, countText(name, health));
+  return [isPlanned ? { ...found, IsPlanned: true } : found];
 }
 
 function judgeExpectation(

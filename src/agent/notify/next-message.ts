@@ -105,7 +105,10 @@ export function nextMessage(
  * `after`. The wait is limited, because a large cluster always has some short problem.
  */
 function isSureOfHealth({ observation, selection, streaks, startedAtMs }: Comparison): boolean {
-  const waitMs = selection.afterMs + (streaks.all.size === 0 ? 0 : END_AFTER_MS);
+  const hasProblem = [...streaks.all.values()].some(
+    ({ isOpen, absentSinceMs }) => isOpen || absentSinceMs === undefined,
+  );
+  const waitMs = selection.afterMs + (hasProblem ? END_AFTER_MS : 0);
   return observation.atMs - startedAtMs >= waitMs;
 }
 

@@ -5,6 +5,7 @@ import { createTestHost } from "../../cli/testkit.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { RUN_META, runCheckId } from "../../status/index.ts";
 import { startTestAgent, writeFile } from "../testkit.ts";
+import { RESTART_OUTPUT } from "../../status/index.ts";
 import { startReceiver } from "./testkit.ts";
 // Before the simulated clock starts: loading takes real time.
 import "../../cli/notify/send-test.ts";
@@ -231,6 +232,25 @@ describe("failures and abuse", () => {
     expect(Math.min(...times.slice(1).map((atMs, i) => atMs - times[i]!))).toBeGreaterThanOrEqual(
       10_000,
     );
+  });
+
+  test.each([
+    ["a lone instance that keeps crashing is reported once", "exit status 1", false, 6, "CRITICAL"],
+    ["one of two instances that keeps crashing is a warning", "exit status 1", true, 6, "WARNING"],
+    ["quick restarts more than a minute apart are not reported", "exit status 1", false, 70, ""],
+    ["the restarts of a long rollout are not reported", RESTART_OUTPUT, true, 6, ""],
+  ])("%s", async (_, Output, hasPeer, passingS, level) => {
+    await using server = await startServer(receiverBlock("ops", 'level = "warning"'));
+    if (hasPeer) await server.register("shop", "passing", {}, "peer");
+
+    const texts: string[] = [];
+    for (let count = 0; count < 20; count += 1) {
+      await server.register("shop", "critical", { Name: "Service 'shop' check", Output });
+      texts.push(...(await server.pass(9)));
+      await server.register("shop", "passing");
+      texts.push(...(await server.pass(passingS)));
+    }
+    expect(texts).toEqual(level === "" ? [] : [expect.stringContaining(`\n${level} shop: `)]);
   });
 
   test("a check that flaps after its problem has opened causes no message", async () => {

@@ -1,13 +1,16 @@
 /**
  * Decides which problems are open for one receiver. A problem opens when it has lasted for the
- * receiver's `after`, and ends when it has been absent for a minute, so a check that flaps causes
- * no further messages. All functions are pure.
+ * receiver's `after`, or keeps returning. It ends when it has been absent for a minute, so a check
+ * that flaps causes no further messages. All functions are pure.
  */
 import type { ReceiverConfig } from "../../config/index.ts";
 import type { ClusterVerdict, Level, Problem, Topic } from "../../status/index.ts";
 
 /** The time for which a problem must be absent before it ends. */
 export const END_AFTER_MS = 60_000;
+
+/** A problem that keeps returning opens when its time adds up to this multiple of `after`. */
+const RECURRENCE_FACTOR = 3;
 
 export type Selection = Pick<
   ReceiverConfig,
@@ -32,10 +35,14 @@ export interface ShownProblem {
   readonly runbook: string;
 }
 
-/** The time during which a problem has been seen. */
+/** The time during which a problem has been seen, with breaks of less than a minute. */
 export interface Streak {
   readonly problem: ShownProblem;
   readonly sinceMs: number;
+  /** When the problem was first seen after its last break. */
+  readonly returnedAtMs: number;
+  /** How long the problem had lasted before that, in total. */
+  readonly earlierMs: number;
   readonly lastSeenMs: number;
   /** When the facts first showed that the problem is absent; undefined if it was seen since. */
   readonly absentSinceMs: number | undefined;
@@ -65,7 +72,11 @@ export function advanceStreaks(
   known: KnownLevels,
 ): Streaks {
   const seen = selectProblems(verdict, selection);
-  const timing = { atMs, afterMs: selection.afterMs };
+  const isPlanned = (id: string): boolean => {
+    const outcome = verdict.outcomeOf(id);
+    return outcome.kind === "open" && outcome.problem.IsPlanned === true;
+  };
+  const timing = { atMs, afterMs: selection.afterMs, isPlanned };
   return {
     critical: advance(streaks.critical, {
       ...timing,
@@ -97,17 +108,14 @@ interface Step {
   readonly afterMs: number;
   /** Whether the receiver holds the problem as open. It then need not last again to stay open. */
   readonly isKnown: (id: string) => boolean;
+  /** Whether the problem is a step of a rollout. These steps don't add up, however many follow. */
+  readonly isPlanned: (id: string) => boolean;
   readonly isUncertain: (problem: ShownProblem) => boolean;
 }
 
 function advance(streaks: ReadonlyMap<string, Streak>, step: Step): ReadonlyMap<string, Streak> {
-  const { seen, atMs, afterMs } = step;
-  const next = new Map<string, Streak>();
-  for (const problem of seen) {
-    const { sinceMs = atMs, isOpen: wasOpen = false } = streaks.get(problem.id) ?? {};
-    const isOpen = wasOpen || atMs - sinceMs >= afterMs || step.isKnown(problem.id);
-    next.set(problem.id, { problem, sinceMs, lastSeenMs: atMs, absentSinceMs: undefined, isOpen });
-  }
+  const { seen, atMs } = step;
+  const next = new Map(seen.map((one) => [one.id, extend(streaks.get(one.id), one, step)]));
 
   for (const [id, streak] of streaks) {
     if (next.has(id)) continue;
@@ -115,12 +123,34 @@ function advance(streaks: ReadonlyMap<string, Streak>, step: Step): ReadonlyMap<
       // If every other reading fails, neither the problem nor the unknown topic would ever last
       // long enough. So a short gap in the facts does not end a streak that is not open yet.
       if (streak.isOpen || atMs - streak.lastSeenMs < END_AFTER_MS) next.set(id, streak);
-    } else if (streak.isOpen) {
+    } else {
       const { absentSinceMs = atMs } = streak;
       if (atMs - absentSinceMs < END_AFTER_MS) next.set(id, { ...streak, absentSinceMs });
     }
   }
   return next;
+}
+
+/** Returns the streak of a problem that the current step has seen. */
+function extend(last: Streak | undefined, problem: ShownProblem, step: Step): Streak {
+  const { atMs, afterMs } = step;
+  let { returnedAtMs = atMs, earlierMs = 0 } = last ?? {};
+  if (last?.absentSinceMs !== undefined) {
+    earlierMs = step.isPlanned(problem.id) ? 0 : earlierMs + last.absentSinceMs - returnedAtMs;
+    returnedAtMs = atMs;
+  }
+
+  const unbrokenMs = atMs - returnedAtMs;
+  const hasLasted = unbrokenMs >= afterMs || earlierMs + unbrokenMs >= RECURRENCE_FACTOR * afterMs;
+  return {
+    problem,
+    sinceMs: last?.sinceMs ?? atMs,
+    returnedAtMs,
+    earlierMs,
+    lastSeenMs: atMs,
+    absentSinceMs: undefined,
+    isOpen: last?.isOpen === true || hasLasted || step.isKnown(problem.id),
+  };
 }
 
 /**

@@ -89,7 +89,7 @@ const FLAGS: Readonly<Record<string, string>> = {
   "kv mv": `${client} ${server} force recurse`,
   "kv put": `${client} ${server} acquire base64 cas flags modify-index namespace partition release session`,
   "kv restore": `${client} ${server} ignore-gaps index list recurse skip-changed yes`,
-  "kv sync": `${client} datacenter batches dry-run force no-check prune timeout values wait yaml yes`,
+  "kv sync": `${client} datacenter batches dry-run force no-check prune skip-check timeout values wait yaml yes`,
   "kv tree": `${client} ${server} depth`,
   leave: client,
   licenses: "",

@@ -16,6 +16,21 @@ test.each([
 });
 
 test.each([
+  'hosts: [\n"a",\n"b"\n]\n',
+  "db:\n  a: {\n  b: [1, # one ]\r\n2]\n}\n  c: [\n3\n]\n",
+  'a: "one\ntwo"\nb: \'x\ny\'\nc: ["p\nq"]\n',
+  's: |\n  [ "\na: &x !list [\n1]\n',
+  'a: "x"# comment\n',
+  "a: &a {x: 1}\nb: &b {y: 1}\nc:\n  <<: *a\n  <<: *b\n",
+])("accepts %j like libyaml and SnakeYAML, although the standard does not", (text) => {
+  expect(findSyntaxFault(text, "YAML")).toBeUndefined();
+});
+
+test.each([
+  ["YAML", "a: [\n1\n]\nb: 1\nb: 2\n", 5, 'the key "b" appears twice'],
+  ["YAML", "a: [\n1,,\n]\n", 2, "unexpected ,"],
+  ["YAML", "a: [1,\nb: [2]\n", 2, "end with a ]"],
+  ["YAML", 'a: "x\n---\ny"\n', 1, "quote"],
   ["YAML", "pool: 1\nname: a\n'pool': 2\n", 3, 'the key "pool" appears twice'],
   ["YAML", "a: 1\n---\nb:\n  - { c: 1, c: 2 }\n", 4, 'the key "c" appears twice'],
   ["YAML", "a: 1\nb: [1, 2\n\n", 2, "end with a ]"],

@@ -9,6 +9,7 @@ import {
   type YAMLMap,
 } from "yaml";
 import { findJsonFault, type Finding } from "./find-json-fault.ts";
+import { joinUnindentedLines } from "./join-unindented-lines.ts";
 
 export type Syntax = "JSON" | "YAML";
 
@@ -53,9 +54,11 @@ function findYamlFault(text: string): Finding | undefined {
     // The library's search for duplicate keys needs a time that grows with the square of their
     // number. Without `intAsBigInt`, two long numbers could be rounded to the same key.
     const options = { uniqueKeys: false, prettyErrors: false, intAsBigInt: true };
-    const documents = parseAllDocuments(text, options);
+    const documents = parseAllDocuments(joinUnindentedLines(text), options);
 
-    const [error] = "empty" in documents ? documents.errors : documents.flatMap((d) => d.errors);
+    const errors = "empty" in documents ? documents.errors : documents.flatMap((d) => d.errors);
+    // libyaml and SnakeYAML need no space before a comment that follows a quote or a bracket.
+    const error = errors.find(({ message }) => !message.startsWith("Comments must be separated"));
     if (error !== undefined) return { message: withoutValue(error), offset: error.pos[0] };
     return documents.map(findWrongName).find((finding) => finding !== undefined);
   } catch (error) {
@@ -89,7 +92,8 @@ function findWrongName(document: Document): Finding | undefined {
 function findDuplicateKey({ items }: YAMLMap): Finding | undefined {
   const keys = new Set<unknown>();
   for (const { key } of items) {
-    if (!isScalar(key)) continue;
+    // Each `<<` merges another mapping, so repeating it loses nothing.
+    if (!isScalar(key) || key.source === "<<") continue;
     if (keys.has(key.value)) {
       return { message: `the key "${key.source}" appears twice`, offset: key.range?.[0] };
     }

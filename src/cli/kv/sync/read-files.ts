@@ -10,7 +10,7 @@ import { basename, dirname, isAbsolute, join, relative, resolve, sep } from "nod
 import { messageOf, RollcallError } from "../../../errors/index.ts";
 import type { Disk, Platform } from "../../../platform/index.ts";
 import { findSyntaxFault, type Syntax } from "../../../encoding/syntax/index.ts";
-import { readNamedFile } from "../../command.ts";
+import { Failure, readNamedFile } from "../../command.ts";
 import { hasDotName, refusal } from "./key-folder.ts";
 
 /** The contents of files by their paths below the directory, with slashes on all systems. */
@@ -109,16 +109,18 @@ function isInside(directory: string, path: string): boolean {
  *
  * @param directory as the user has named it, for the error
  * @param yamlNames further names of YAML files, without their directories
+ * @param skipped patterns for the files to leave unchecked
  * @throws {Failure} with the first mistake of each broken file
  */
 export function requireValidSyntax(
   files: Files,
   directory: string,
-  yamlNames: readonly string[],
+  { yamlNames, skipped }: Readonly<Record<"yamlNames" | "skipped", readonly string[]>>,
 ): void {
+  const exemptions = skipped.map(toFilePattern);
   const problems = [...files].flatMap(([name, bytes]) => {
     const syntax = yamlNames.includes(basename(name)) ? "YAML" : syntaxOf(name);
-    if (syntax === undefined) return [];
+    if (syntax === undefined || exemptions.some((pattern) => pattern.test(name))) return [];
 
     const path = join(directory, name);
     if (!isUtf8(bytes)) return [`${path}: the file is not valid UTF-8`];
@@ -127,7 +129,16 @@ export function requireValidSyntax(
     if (fault === undefined) return [];
     return [`${path}${fault.place ? `, line ${fault.place.line}` : ""}: ${fault.message}`];
   });
-  if (problems.length > 0) throw refusal(problems);
+  if (problems.length === 0) return;
+
+  const advice = "If your app can read such a file, exempt it with -skip-check=PATTERN.";
+  throw new Failure(`${refusal(problems).message}\n${advice}`);
+}
+
+/** Matches a file's name, or the last parts of its path. `*` stands for any text. */
+function toFilePattern(pattern: string): RegExp {
+  const source = pattern.replaceAll(/[^\w*]/g, String.raw`\$&`).replaceAll(/\*+/g, ".*");
+  return new RegExp(`(?:^|/)${source}$`, "s");
 }
 
 function syntaxOf(name: string): Syntax | undefined {

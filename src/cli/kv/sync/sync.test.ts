@@ -13,6 +13,7 @@ const FILES = { "a/new": "\xff\0", same: "", "shop.yml": "name: shop\npool: 20\n
 const SYNCED = { "app/a/new": "\xff\0", "app/same": "", "app/shop.yml": FILES["shop.yml"] };
 const PLAN =
   "+ app/a/new\n~ app/shop.yml\n- app/old\n1 to create, 1 to change, 1 to delete, 1 unchanged.\n";
+const SKIP_ADVICE = "If your app can read such a file, exempt it with -skip-check=PATTERN.\n";
 const SYNC = "kv sync -yes -prune /repo app";
 const DRY_RUN = "kv sync -dry-run -prune /repo app";
 
@@ -115,7 +116,7 @@ describe("the syntax check", () => {
     await using lab = await startSyncLab({ files: { a: "1", "b.yml": "pool: 1\npool: 2\n" } });
     expect(await lab.run(SYNC)).toEqual({
       exitCode: 1,
-      output: 'Error! /repo/b.yml, line 2: the key "pool" appears twice. Nothing was written.\n',
+      output: `Error! /repo/b.yml, line 2: the key "pool" appears twice. Nothing was written.\n${SKIP_ADVICE}`,
     });
     expect(await lab.readKeys()).toEqual({});
   });
@@ -126,8 +127,22 @@ describe("the syntax check", () => {
   ])("refuses the JSON %j with its line, and without its values", async (text, message) => {
     await using lab = await startSyncLab({ files: { "a.json": text } });
     expect((await lab.run(SYNC)).output).toBe(
-      `Error! /repo/a.json, ${message}. Nothing was written.\n`,
+      `Error! /repo/a.json, ${message}. Nothing was written.\n${SKIP_ADVICE}`,
     );
+  });
+
+  test("exempts the files that match -skip-check, and still checks the others", async () => {
+    const files = {
+      "api/appsettings.json": "\xef\xbb\xbf{}",
+      "appsettings.Dev.json": "{} // comment",
+      "my-appsettings.json": "{",
+      "templates/a/b.yml": "{{",
+      "templates.yml": "{{",
+    };
+    await using lab = await startSyncLab({ files });
+    const flags = "-skip-check=appsettings*.json -skip-check=templates/*";
+    const { output } = await lab.run(`kv sync -yes ${flags} /repo app`);
+    expect(output.match(/(?<=\/repo\/)[^,:]*/g)).toEqual(["my-appsettings.json", "templates.yml"]);
   });
 
   test("covers JSON, YAML and the names of -yaml, unless -no-check is set", async () => {

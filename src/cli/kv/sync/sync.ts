@@ -70,8 +70,14 @@ Usage: rollcall kv sync [options] DIRECTORY PREFIX
       "Only print the plan. The exit code is 0 without differences, 2 with differences, and 1 after an error.",
     ),
     flag("bool", "force", "Let -prune delete more than half of the keys."),
-    flag("bool", "no-check", "Skip the syntax check, for example for templates."),
+    flag("bool", "no-check", "Skip the syntax check for all files."),
     flag("bool", "prune", "Delete the keys under PREFIX that have no file."),
+    flag(
+      "list",
+      "skip-check",
+      "Skip the syntax check for the files that match, as in appsettings*.json or templates/*. Can be repeated.",
+      { value: "pattern" },
+    ),
     flag("duration", "timeout", "Time limit for -wait. Default: 10m."),
     flag("bool", "values", "Print the changed lines of values even if the output is no terminal."),
     flag("bool", "wait", "Wait until every running instance is healthy with these settings."),
@@ -88,7 +94,8 @@ async function runSync(context: CommandContext): Promise<number> {
   const { directory, prefix } = parseArguments(context);
 
   const { files, skippedCount } = await readFiles(context.platform, directory);
-  if (!flags.bool("no-check")) requireValidSyntax(files, directory, flags.list("yaml"));
+  const skipped = flags.bool("no-check") ? ["*"] : flags.list("skip-check");
+  requireValidSyntax(files, directory, { yamlNames: flags.list("yaml"), skipped });
 
   using api = await createApiClient(context);
   const target = { files, prefix, prunes: flags.bool("prune") };

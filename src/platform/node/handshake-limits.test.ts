@@ -317,3 +317,17 @@ test.each([
   for (const stream of [client, server]) stream.destroy();
   expect(ends.map(({ status }) => status === "fulfilled")).toEqual([expected, expected]);
 });
+
+test("a server survives data that arrives together with a forged client certificate", async () => {
+  const forged = Buffer.from(new X509Certificate(context.cert).raw);
+  forged.writeUInt8(forged.at(-1)! ^ 1, forged.length - 1);
+  const cert = new X509Certificate(forged).toString();
+  const [socket, server] = await connectedPair();
+  const client = connect({ socket, cert, key: context.key, rejectUnauthorized: false });
+  client.on("error", () => {}).write("request");
+  const closed = new Promise((resolve) => client.resume().on("close", resolve));
+
+  // Vitest fails the run after an uncaught exception.
+  await expect(secureServer(server)).rejects.toThrow("unknown authority");
+  await closed;
+});

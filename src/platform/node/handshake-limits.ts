@@ -74,7 +74,7 @@ class LimitedStream extends Duplex implements Job {
   readonly kind = "handshake records";
   readonly client: string;
   readonly #stream: Duplex;
-  #fail: (error: Error) => void = () => {};
+  #secured: TLSSocket | undefined;
   /** Inspects the peer's handshake messages. Undefined after the handshake. */
   #reader: HandshakeReader | undefined;
   #hasTurn: boolean;
@@ -101,7 +101,7 @@ class LimitedStream extends Duplex implements Job {
   start(secured: TLSSocket, secretOf: () => HandshakeSecret | undefined): void {
     const stream = this.#stream;
     this.#reader = new HandshakeReader(secretOf);
-    this.#fail = (error) => void secured.destroy(error);
+    this.#secured = secured;
     secured.once("secure", () => (this.#reader = undefined));
     // Pause until the first `_read`. From then on, OpenSSL handles each record synchronously within
     // `push`, and the check of the next record can depend on that result.
@@ -114,10 +114,19 @@ class LimitedStream extends Duplex implements Job {
       this.#isEndUnread = true;
       this.#onReceived();
     });
-    stream.on("error", this.#fail);
+    stream.on("error", (error) => secured.destroy(error));
     stream.on("close", () => {
       if (!stream.readableEnded || !stream.writableFinished) this.destroy();
     });
+  }
+
+  /**
+   * Passes bytes to OpenSSL, unless the `TLSSocket` is destroyed. After an error such as a forged
+   * certificate, Node destroys the socket before this stream, while OpenSSL can still complete the
+   * handshake. Data that it decrypts then would cause an uncaught exception.
+   */
+  override push(bytes: Buffer | null): boolean {
+    return this.#secured?.destroyed !== true && super.push(bytes);
   }
 
   #onReceived(): void {
@@ -186,7 +195,7 @@ class LimitedStream extends Duplex implements Job {
   }
 
   #refuse(error: Error): void {
-    this.#fail(error);
+    this.#secured?.destroy(error);
     this.destroy();
   }
 

@@ -325,7 +325,11 @@ function serverHandshake(
     };
     const settled = (): void => signal.removeEventListener("abort", onAbort);
     signal.addEventListener("abort", onAbort);
-    secured.on("error", (error) => fail(errorText(error)));
+    secured.on("error", (error) => {
+      // For a certificate with a wrong signature, Node reports only OpenSSL's low-level error.
+      const isForged = /provider signature failure|:rsa routines:/.test(messageOf(error));
+      fail(isForged ? `${UNKNOWN_AUTHORITY}, or invalid signature` : errorText(error));
+    });
     secured.on("close", () => {
       settled();
       fail("EOF");

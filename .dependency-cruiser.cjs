@@ -42,7 +42,7 @@ const MODULES = {
     "encoding/msgpack",
     ...BASE,
   ],
-  tls: ["rpc", "config", "model", "encoding/go", ...BASE],
+  tls: ["mesh/csr", "rpc", "config", "model", "encoding/go", ...BASE],
   "mesh/csr": ["model", "encoding/go", "errors"],
   "mesh/ca": ["mesh/csr", "model", "encoding/go", ...BASE],
   "mesh/discovery-chain": ["model", "encoding/go", "errors"],

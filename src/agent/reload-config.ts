@@ -8,7 +8,7 @@ import { registerConfigured } from "./local/load-registrations.ts";
 import type { Registrations } from "./local/registrations.ts";
 import type { Notifications } from "./notifications.ts";
 import { quotaTag } from "./pools/gossip-pool.ts";
-import { loadTls, type LoadedTls } from "../tls/index.ts";
+import { loadTls, logCertificateFaults, tryCertificates, type LoadedTls } from "../tls/index.ts";
 import { metricsNaming } from "./telemetry/index.ts";
 import { withPersistedTokens } from "./tokens.ts";
 import { requireReloadable } from "./start/validate-start.ts";
@@ -44,6 +44,7 @@ export async function reloadConfig(
     [...state.services.values()].filter(({ origin }) => origin === "api"),
   );
   const loadedTls = await reloadTls(platform, config);
+  logCertificateFaults(logger.named("tls"), await tryCertificates(platform, config, loadedTls));
   for (const warning of next.warnings) logger.warn(warning);
   const keys = keysNeedingRestart(options.loaded, next).join(", ");
   if (keys !== "") logger.warn("Changed keys need a restart of the agent to take effect", { keys });

@@ -1,5 +1,5 @@
 /** `rollcall validate`: validates configuration files as an agent does at its start. */
-import { requireStartable } from "../agent/index.ts";
+import { findCertificateFaults, requireStartable } from "../agent/index.ts";
 import { loadConfigFiles } from "../config/index.ts";
 import { prefixErrors, Failure, type Command } from "./command.ts";
 import { flag } from "./flags.ts";
@@ -10,7 +10,8 @@ export const validate: Command = {
 Usage: rollcall validate [options] FILE_OR_DIRECTORY...
 
   Validates configuration files and directories without starting an agent. Pass
-  all files that the agent will use: missing settings are errors.
+  all files that the agent will use: missing settings are errors. It also tests
+  the agent's TLS certificates, and warns if other agents would refuse them.
 
       $ rollcall validate /etc/rollcall.d`,
   flags: [
@@ -25,17 +26,27 @@ Usage: rollcall validate [options] FILE_OR_DIRECTORY...
     if (args.length === 0) {
       throw new Failure("Must specify at least one config file or directory");
     }
-    const validated = async (): Promise<readonly string[]> => {
+    const validated = async () => {
       const loaded = await loadConfigFiles(args, {
         platform,
         ...(format === "" ? {} : { format }),
       });
-      return [...loaded.warnings, ...(await requireStartable(platform, loaded.config))];
+      return {
+        warnings: [...loaded.warnings, ...(await requireStartable(platform, loaded.config))],
+        faults: await findCertificateFaults(platform, loaded.config),
+      };
     };
-    const warnings = await prefixErrors("Config validation failed", validated());
+    const { warnings, faults } = await prefixErrors("Config validation failed", validated());
+
+    // The exit code stays 0, because start scripts depend on it and the agent does start.
+    const serious = faults.filter(({ mayBeHarmless }) => !mayBeHarmless);
+    for (const { text } of flags.bool("quiet") ? serious : faults) stderr(`${text}\n`);
     if (flags.bool("quiet")) return 0;
+
     for (const warning of warnings) stderr(`${warning}\n`);
-    stdout("Configuration is valid!\n");
+    stdout(
+      `Configuration is valid${serious.length > 0 ? ", but TLS connections may fail." : "!"}\n`,
+    );
     return 0;
   },
 };

@@ -67,6 +67,7 @@ export {
   pause,
   waitAtMost,
 } from "./timers.ts";
+export { authorityBlocks, certificateBlocks, normalizePrivateKey } from "./node/pem.ts";
 export { largestOf } from "./largest-of.ts";
 export { RepeatLimit } from "./log/repeat-limit.ts";
 export { clientOfToken, PRIORITIES, type Job, type Priority, type Scheduler } from "./scheduler.ts";

@@ -37,6 +37,7 @@ async function monitored(certificate = "server", wallMs?: () => number) {
     config: testConfig,
     loaded,
   });
+  const onChange = vi.fn<() => Promise<void>>();
   const monitor = new CertificateMonitor({
     platform: {
       disk,
@@ -48,12 +49,13 @@ async function monitored(certificate = "server", wallMs?: () => number) {
     },
     logger,
     tls,
+    onChange,
   });
-  return { clock, disk, write, lines, tls, monitor };
+  return { clock, disk, write, lines, tls, monitor, onChange };
 }
 
 test("uses changed certificates once all files fit together", async () => {
-  const { clock, write, lines, tls, monitor } = await monitored();
+  const { clock, write, lines, tls, monitor, onChange } = await monitored();
   using _monitor = monitor;
   await clock.run(30_000);
   expect(lines).toEqual([]);
@@ -64,6 +66,7 @@ test("uses changed certificates once all files fit together", async () => {
   await clock.run(10_000);
   expect(tls.loaded.rpc.context.cert).toBe(pem("client.pem"));
   expect(lines).toEqual(["[INFO]  TLS certificates changed; new connections use them"]);
+  expect(onChange).toHaveBeenCalledOnce();
 });
 
 test("reads each unchanged file once for all kinds of connections, and checks no key", async () => {

@@ -16,6 +16,8 @@ interface MonitorOptions {
   readonly platform: Pick<Platform, "clock" | "disk">;
   readonly logger: Logger;
   readonly tls: TlsConfigurator;
+  /** Called when changed files are in use. */
+  readonly onChange: () => Promise<void>;
 }
 
 export class CertificateMonitor implements Disposable {
@@ -49,6 +51,7 @@ export class CertificateMonitor implements Disposable {
       if (!isSame && tls.loaded === loaded && contentOf(next) !== contentOf(loaded)) {
         tls.replace(next);
         logger.info("TLS certificates changed; new connections use them");
+        await this.#options.onChange();
       }
     } catch (error) {
       if (!(error instanceof RollcallError)) throw error;

@@ -43,9 +43,12 @@ const ADVICE: ReadonlyArray<readonly [pattern: RegExp, advice: string]> = [
   ],
   [
     /unknown (certificate )?authority/,
-    "ca_file must contain the authority that signed the certificate of the other side",
+    "ca_file must contain the authority that signed the certificate of the other side; if it does, run rollcall validate on that agent",
   ],
-  [/incompatible key usage/, "servers need certificates for both server and client authentication"],
+  [
+    /incompatible key usage/,
+    "the extendedKeyUsage, keyUsage or nsCertType of the other side's certificate excludes its role: rollcall validate on that agent shows which",
+  ],
   [/unsupported versions|protocol version/, "compare tls_min_version of both sides"],
   [/EOF/, "the other side closed the connection: its log has the reason"],
 ];

@@ -11,6 +11,7 @@ import { messageOf, RollcallError } from "../errors/index.ts";
 import type { MemoryBudget } from "../limits/index.ts";
 import { serverNameOf } from "../model/index.ts";
 import {
+  authorityBlocks,
   deadlineSignal,
   hostPort,
   type AcceptedTls,
@@ -27,7 +28,7 @@ import { HandshakeLog } from "./handshake-log.ts";
 import { startHandshake } from "./handshakes.ts";
 import { hasPoolProof, poolProofOf, type GossipPool } from "./pool-proof.ts";
 import { withAutoCertificate, type AutoCertificate } from "./auto-certificate.ts";
-import { certificateBlocks, readTlsFiles, type LoadedTls, type TlsFiles } from "./tls-files.ts";
+import { readTlsFiles, type LoadedTls, type TlsFiles } from "./tls-files.ts";
 
 /**
  * Reads the certificates and keys that the TLS configuration names.
@@ -503,7 +504,7 @@ function isStricter(side: "dialer" | "acceptor", previous: LoadedTls, next: Load
 
 /** Whether the next settings lack an authority that the previous ones trust on the RPC port. */
 function losesAuthority(previous: LoadedTls, next: LoadedTls): boolean {
-  const trusted = new Set(certificateBlocks(next.rpc.context.ca ?? ""));
-  const authorities = certificateBlocks(previous.rpc.context.ca ?? "");
+  const trusted = new Set(authorityBlocks(next.rpc.context.ca ?? ""));
+  const authorities = authorityBlocks(previous.rpc.context.ca ?? "");
   return authorities.some((authority) => !trusted.has(authority));
 }

@@ -12,6 +12,7 @@ const FILES = {
   "/other.key": pem("client.key"),
   "/no-subject.pem": pem("no-subject.pem"),
   "/no-subject.key": pem("no-subject.key"),
+  "/damaged.pem": pem("server.pem") + pem("ca.pem").replace(/\n.+/, ""),
   "/text": "hello",
   "/encrypted.key":
     "-----BEGIN ENCRYPTED PRIVATE KEY-----\nAAAA\n-----END ENCRYPTED PRIVATE KEY-----\n",
@@ -48,6 +49,10 @@ test.each<[settings: Parameters<typeof read>[0], error: string]>([
   [{ ...pair, keyFile: "/text" }, `${PAIR}tls: failed to find any PEM data in key input`],
   [{ ...pair, keyFile: "/other.key" }, `${PAIR}tls: private key does not match public key`],
   [{ ...pair, keyFile: "/encrypted.key" }, `${PAIR}tls: failed to parse private key`],
+  [
+    { ...pair, certFile: "/damaged.pem" },
+    `${PAIR}x509: malformed certificate in the chain in /damaged.pem`,
+  ],
   [{ caFile: "/no" }, "Error loading from /no: open /no: no such file or directory"],
   [{ caFile: "/text" }, "Couldn't parse PEM in /text"],
   [{ caFile: "/key.pem" }, "Couldn't parse PEM in /key.pem"],

@@ -6,7 +6,13 @@
 import { createPrivateKey, generateKeyPairSync, X509Certificate } from "node:crypto";
 import type { TlsConfig, TlsSettings } from "../config/index.ts";
 import { invalidConfig, messageOf, type RollcallError } from "../errors/index.ts";
-import type { Disk, TlsContext, TlsVersion } from "../platform/index.ts";
+import {
+  certificateBlocks,
+  normalizePrivateKey,
+  type Disk,
+  type TlsContext,
+  type TlsVersion,
+} from "../platform/index.ts";
 
 /** A certificate in use, for the log and metrics. */
 export interface CertificateInfo {
@@ -136,7 +142,7 @@ async function readPair(
   if (missing !== undefined || cert === undefined || key === undefined) {
     throw fail(`open ${missing}: no such file or directory`);
   }
-  const [leaf] = certificateBlocks(cert);
+  const [leaf, ...issuers] = certificateBlocks(cert);
   if (leaf === undefined) throw fail("tls: failed to find any PEM data in certificate input");
   if (!key.includes("PRIVATE KEY-----")) {
     throw fail("tls: failed to find any PEM data in key input");
@@ -147,9 +153,12 @@ async function readPair(
   } catch (error) {
     throw fail(`x509: ${messageOf(error)}`);
   }
+  if (parseCertificates(issuers).length < issuers.length) {
+    throw fail(`x509: malformed certificate in the chain in ${certFile}`);
+  }
   let privateKey;
   try {
-    privateKey = createPrivateKey(key);
+    privateKey = createPrivateKey(normalizePrivateKey(key));
   } catch {
     // An encrypted key also fails here, because the agent cannot ask for a passphrase.
     throw fail("tls: failed to parse private key");
@@ -166,7 +175,7 @@ async function readCa(disk: Disk, path: string): Promise<string> {
     throw invalidConfig(`Error loading from ${path}: open ${path}: no such file or directory`);
   }
   // Unlike Consul's error, this one omits the content of the file, which may be a private key.
-  if (!isParseable(text)) throw invalidConfig(`Couldn't parse PEM in ${path}`);
+  if (certificatesIn(text, path).length === 0) throw invalidConfig(`Couldn't parse PEM in ${path}`);
   return text;
 }
 
@@ -197,26 +206,30 @@ async function readText(disk: Disk, path: string): Promise<string | undefined> {
   return bytes === undefined ? undefined : new TextDecoder().decode(bytes);
 }
 
-export const certificateBlocks = (pem: string): readonly string[] =>
-  pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
-
-function isParseable(pem: string): boolean {
-  try {
-    return certificatesIn(pem, "").length > 0;
-  } catch {
-    return false;
-  }
+/** Parses PEM blocks. It skips damaged ones, as Go does in a CA file. */
+export function parseCertificates(blocks: readonly string[]): readonly X509Certificate[] {
+  return blocks.flatMap((block) => {
+    try {
+      return new X509Certificate(block);
+    } catch {
+      return [];
+    }
+  });
 }
 
 export function certificatesIn(pem: string, file: string): readonly CertificateInfo[] {
-  return certificateBlocks(pem).map((block) => {
-    const { subject: given, subjectAltName = "", validTo } = new X509Certificate(block);
-    // Node 20 returns undefined for an empty subject, which is in the certificates that Consul 1.16
-    // issues.
-    const subject = given || subjectAltName;
-    const name = /^CN=(.*)$/m.exec(subject)?.[1] ?? subject.replaceAll("\n", ", ");
-    return { file, subject: name, expiresAtWallMs: parseValidity(validTo) };
-  });
+  return parseCertificates(certificateBlocks(pem)).map((certificate) => ({
+    file,
+    subject: nameOf(certificate),
+    expiresAtWallMs: parseValidity(certificate.validTo),
+  }));
+}
+
+/** Returns a certificate's common name, or else its subject or alternative names. */
+export function nameOf({ subject: given, subjectAltName = "" }: X509Certificate): string {
+  // Node returns undefined for an empty subject, as in the certificates that Consul 1.16 issues.
+  const subject = given || subjectAltName;
+  return /^CN=(.*)$/m.exec(subject)?.[1] ?? subject.replaceAll("\n", ", ");
 }
 
 /** The default cipher suites. As in Go, all have forward secrecy, and others must be configured. */

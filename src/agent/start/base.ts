@@ -8,7 +8,14 @@ import {
   type Logger,
   type Platform,
 } from "../../platform/index.ts";
-import { CertificateMonitor, loadTls, TlsConfigurator, tlsWarnings } from "../../tls/index.ts";
+import {
+  CertificateMonitor,
+  loadTls,
+  logCertificateFaults,
+  TlsConfigurator,
+  tlsWarnings,
+  tryCertificates,
+} from "../../tls/index.ts";
 import { CollectorMetrics } from "../gauges.ts";
 import { loadNodeId } from "../node-info.ts";
 import { keyMetrics, metricsNaming, sendMetrics } from "../telemetry/index.ts";
@@ -44,7 +51,16 @@ export async function startBase(given: StartAgentOptions, scope: DisposableScope
   const { metrics, setGauges } = startMetrics(given, scope, logger);
   const memory = startMemoryBudget(given, scope, logger, metrics);
   const tls = await startTls(given, logger, memory);
-  scope.use(new CertificateMonitor({ platform, logger: logger.named("tls"), tls }));
+  const tlsLogger = logger.named("tls");
+  const checkCertificates = async (): Promise<void> =>
+    logCertificateFaults(
+      tlsLogger,
+      await tryCertificates(platform, given.loaded.config, tls.loaded),
+    );
+  await checkCertificates();
+  scope.use(
+    new CertificateMonitor({ platform, logger: tlsLogger, tls, onChange: checkCertificates }),
+  );
   scope.use(reportConnectionLimit(platform, logger.named("connections"), metrics));
 
   // The configuration consists of the files, the settings from the servers, and the stored tokens.

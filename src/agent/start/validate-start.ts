@@ -22,7 +22,7 @@ import { readStoredServices } from "../local/disk-registration-store.ts";
 import { requireValidRegistrations } from "../local/validate-registrations.ts";
 import { readNodeId } from "../node-info.ts";
 import { telemetryWarnings } from "../telemetry/index.ts";
-import { loadTls } from "../../tls/index.ts";
+import { loadTls, tryCertificates, type CertificateFault } from "../../tls/index.ts";
 import { parseWatches } from "../watches/index.ts";
 
 /**
@@ -57,6 +57,25 @@ export async function requireStartable(
   }
   await requireReloadable(platform, config, () => readStoredServices(disk, dataDir));
   return [...(await discoveryWarnings(config)), ...telemetryWarnings(config.telemetry)];
+}
+
+/**
+ * Returns the faults that an agent would log about its certificates. A file that this user cannot
+ * read is a fault too, because its certificate stays untested.
+ *
+ * @throws {RollcallError} `config/invalid`
+ */
+export async function findCertificateFaults(
+  platform: Platform,
+  config: RuntimeConfig,
+): Promise<readonly CertificateFault[]> {
+  try {
+    return await tryCertificates(platform, config, await loadTls(platform.disk, config.tls));
+  } catch (error) {
+    if (!(error instanceof RollcallError) || error.code !== "disk/failed") throw error;
+    const text = `Cannot test the certificates: ${error.message}. Run this command as the agent's user`;
+    return [{ text, mayBeHarmless: false }];
+  }
 }
 
 /**

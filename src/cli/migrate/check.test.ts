@@ -209,3 +209,8 @@ test("asks to wait while Consul takes no snapshot after a change of the servers"
   expect(result.exitCode).toBe(2);
   expect(result.stderr).toContain("Do not stop a server now");
 });
+
+test("lists the certificates as not checked if a cluster has TLS and no files are given", async () => {
+  const { stdout } = await check({ tags: { s1: { use_tls: "1" } } });
+  expect(stdout).toMatch(/Not checked:.*The TLS certificates/s);
+});

@@ -1,5 +1,5 @@
 /** `rollcall migrate check`: tells whether and how a datacenter can move from Consul. */
-import { requireStartable } from "../../agent/index.ts";
+import { findCertificateFaults, requireStartable } from "../../agent/index.ts";
 import { loadConfig, type RuntimeConfig } from "../../config/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { createApiClient } from "../api/api-client.ts";
@@ -90,11 +90,12 @@ async function checkConfig({ args, platform }: CommandContext): Promise<Facts["c
     const all = [...warnings, ...(await requireStartable(platform, config))];
     // Omit the warnings about bootstrapping, because Consul prints them too.
     const own = all.filter((text) => !/^bootstrap/i.test(text));
-    return { errors: [], warnings: own, settings, memoryLimitBytes };
+    const certificateFaults = await findCertificateFaults(platform, config);
+    return { errors: [], warnings: own, certificateFaults, settings, memoryLimitBytes };
   } catch (error) {
     if (!(error instanceof RollcallError)) throw error;
     const listed = [...error.message.matchAll(/^\t?\* (.+)$/gm)].map(([, text = ""]) => text);
     const errors = listed.length > 0 ? listed : [error.message];
-    return { errors, warnings: [], settings, memoryLimitBytes };
+    return { errors, warnings: [], certificateFaults: [], settings, memoryLimitBytes };
   }
 }

@@ -1,6 +1,7 @@
 /**
  * The sources that `migrate check` reads, and the functions with which detectors select from them.
  */
+import type { CertificateFault } from "../../agent/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
 import {
   isAtLeast,
@@ -23,6 +24,7 @@ export interface Facts {
 export interface CheckedConfig {
   readonly errors: readonly string[];
   readonly warnings: readonly string[];
+  readonly certificateFaults: readonly CertificateFault[];
   /** The resulting configuration. Undefined if the files cannot be loaded. */
   readonly settings: RuntimeConfig | undefined;
   /**

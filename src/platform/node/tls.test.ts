@@ -63,3 +63,10 @@ test("the authorities of the system include the files in SSL_CERT_DIR", async ()
   vi.stubEnv("SSL_CERT_DIR", ["/no/such/directory", testFile("")].join(delimiter));
   expect(await handshake(network, {})).toBe("");
 });
+
+test("a CA whose first line is commented out is not trusted, and nothing replaces it", async () => {
+  using created = vi.spyOn(process.getBuiltinModule("node:tls"), "createSecureContext");
+  const ca = `# ${pem("intermediate-ca.pem")}`;
+  expect(await handshake(nodePlatform().network, { ca })).toContain("unknown authority");
+  expect(created).toHaveBeenCalledWith(expect.objectContaining({ ca: [] }));
+});

@@ -12,11 +12,9 @@ import { hasFinalHello, withHandshakeLimits } from "./handshake-limits.ts";
 import { nameMismatch } from "./certificate-names.ts";
 import { nodeClock } from "./clock.ts";
 import { onTlsError, verificationErrorOf } from "./internals.ts";
+import { authorityBlocks, certificateBlocks, chainBlocks, normalizePrivateKey } from "./pem.ts";
 import { RecordLimit } from "./record-limit.ts";
 import type { AcceptedTls, TlsContext, TlsOptions, TlsServerOptions } from "../platform.ts";
-
-export const certificateBlocks = (pem: string): readonly string[] =>
-  pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
 
 const UNKNOWN_AUTHORITY = "x509: certificate signed by unknown authority";
 const EXPIRED = "x509: certificate has expired or is not yet valid";
@@ -198,17 +196,18 @@ async function createContext(options: TlsContext, level: SecurityLevel): Promise
   const { ca, cert, key, minVersion, ciphers, prefersOwnCiphers = false } = options;
   const { constants, getFips } = process.getBuiltinModule("node:crypto");
   const ecdhCurve = options.groups ?? (getFips() === 1 ? undefined : GROUPS);
-  const authorities = ca ?? (await systemAuthorities());
+  // OpenSSL gets the authorities one by one, because it stops reading a text at a damaged one.
+  const authorities = ca === undefined ? await systemAuthorities() : authorityBlocks(ca);
   const tls = process.getBuiltinModule("node:tls");
   try {
     return tls.createSecureContext({
       // Node's default would add those of NODE_EXTRA_CA_CERTS, which bin/launch.cjs cannot hide
       // from it.
-      ca: authorities.length > 0 ? authorities : [...tls.rootCertificates],
+      ca: ca || authorities.length > 0 ? authorities : [...tls.rootCertificates],
       // As in Go, each authority is trusted, also an intermediate one without its root.
       allowPartialTrustChain: true,
       ...(cert === undefined ? {} : { cert: withIssuer(cert, ca) }),
-      ...(key === undefined ? {} : { key }),
+      ...(key === undefined ? {} : { key: normalizePrivateKey(key) }),
       ...(minVersion === undefined ? {} : { minVersion }),
       // As in Go. With DHE, a server can choose a group that costs its client one second of
       // processor time.
@@ -234,15 +233,21 @@ async function createContext(options: TlsContext, level: SecurityLevel): Promise
  * certificates.
  */
 function withIssuer(cert: string, ca = ""): string {
-  const [leaf, ...issuers] = certificateBlocks(cert);
-  if (leaf === undefined || issuers.length > 0) return cert;
+  const [leaf, ...issuers] = chainBlocks(cert);
+  if (leaf === undefined) return cert;
+  if (issuers.length > 0) return [leaf, ...issuers].join("\n");
+
   const { X509Certificate } = process.getBuiltinModule("node:crypto");
   const certificate = new X509Certificate(leaf);
   const issuer = certificateBlocks(ca).find((block) => {
-    const authority = new X509Certificate(block);
-    return certificate.checkIssued(authority) && certificate.verify(authority.publicKey);
+    try {
+      const authority = new X509Certificate(block);
+      return certificate.checkIssued(authority) && certificate.verify(authority.publicKey);
+    } catch {
+      return false;
+    }
   });
-  return issuer === undefined ? cert : `${leaf}\n${issuer}\n`;
+  return issuer === undefined ? leaf : `${leaf}\n${issuer}\n`;
 }
 
 async function systemAuthorities(): Promise<string[]> {

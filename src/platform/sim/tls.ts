@@ -16,7 +16,8 @@ import { X509Certificate } from "node:crypto";
 import type { Duplex } from "node:stream";
 import { RollcallError } from "../../errors/index.ts";
 import { nameMismatch } from "../node/certificate-names.ts";
-import { certificateBlocks, errorText, identityError } from "../node/tls.ts";
+import { certificateBlocks } from "../node/pem.ts";
+import { errorText, identityError } from "../node/tls.ts";
 import type { AcceptedTls, TlsContext, TlsOptions, TlsServerOptions } from "../platform.ts";
 
 /** Types of TLS records (RFC 8446 §5.1). */

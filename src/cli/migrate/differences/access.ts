@@ -1,6 +1,15 @@
 /** The differences in access control and TLS. */
 import { EXTERNAL_NODE_META } from "../../../model/index.ts";
-import { agents, all, counted, ofCluster, ofConfig, type Facts } from "../facts.ts";
+import {
+  agents,
+  all,
+  counted,
+  NO_CONFIG,
+  ofCluster,
+  ofConfig,
+  type Facts,
+  type Find,
+} from "../facts.ts";
 import { aclChanges } from "../name-case.ts";
 import { BY_LATER_WRITES, BY_OUTAGES, BY_REQUESTS, type Rows } from "./row.ts";
 
@@ -245,7 +254,41 @@ export const ACCESS_CONTROL: Rows = {
   },
 };
 
+/** Returns the faults that the trial handshakes have found. */
+const certificateFaults =
+  (mayBeHarmless: boolean): Find =>
+  ({ config, cluster }) => {
+    if (config !== undefined) {
+      return config.certificateFaults.flatMap((one) =>
+        one.mayBeHarmless === mayBeHarmless ? one.text : [],
+      );
+    }
+    const usesTls = cluster?.agents.some(({ tags }) => "use_tls" in tags) === true;
+    return [usesTls ? NO_CERTIFICATES : NO_CONFIG];
+  };
+
+const NO_CERTIFICATES = {
+  unread:
+    "The TLS certificates, for which Rollcall has stricter rules than Consul. Pass the configuration files of each kind of agent, on its machine.",
+};
+
 export const TLS: Rows = {
+  "strict-certificates": {
+    subject:
+      "A certificate has one of these: an `nsCertType` or `keyUsage` that excludes its role; an `authorityKeyIdentifier` for an earlier version of its CA; no `authorityKeyIdentifier`, although its CA shares a subject with it or with another CA; an intermediate CA with an expired copy in `ca_file`; or, anywhere in its chain, an RSA key below 2,048 bits or only `anyExtendedKeyUsage`",
+    consul: "Agents, commands and health checks accept the certificate",
+    rollcall:
+      "They refuse it, except as the next row describes. `validate`, `migrate check` and the agent test the agent's own certificates, and report the file and the cause",
+    reason: "OpenSSL, which Rollcall uses for TLS, is stricter than Go",
+    blocker: [
+      "These certificates did not pass a trial handshake. Fix them, and all that were issued the same way, before you move any agent.",
+      certificateFaults(false),
+    ],
+    difference: [
+      "Whether these certificates work depends on the settings of your other agents, as with Consul.",
+      certificateFaults(true),
+    ],
+  },
   "weak-certificates": {
     subject:
       "A TLS server that the agent connects to, for example for a health check, has one of these: an RSA key below 2,048 bits; a `keyUsage` that permits neither signatures nor key exchange; `anyExtendedKeyUsage` as its only extended key usage; or a handshake that is signed with SHA-1",
@@ -254,7 +297,7 @@ export const TLS: Rows = {
       "A health check accepts RSA keys from 1,024 bits, and with `TLSSkipVerify` all of these servers. Otherwise, the agent refuses the server",
     reason: "OpenSSL, which Rollcall uses for TLS, refuses such servers",
     difference: [
-      "Without TLSSkipVerify, these HTTPS checks fail if their server has an unusual key usage, or signs with SHA-1. To find out, move one of the agents that run them first.",
+      "Without TLSSkipVerify, these HTTPS checks fail if their server has an unusual key usage or certificate chain, or signs with SHA-1. To find out, move one of the agents that run them first.",
       httpsChecks,
     ],
   },

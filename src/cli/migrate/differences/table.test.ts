@@ -8,6 +8,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import { precedenceOf } from "../../../mesh/intentions/index.ts";
 import { LIMITS, type LimitName } from "../../../limits/index.ts";
 import { TrustBundle, type OpaqueRecord } from "../../../model/index.ts";
+import { pem } from "../../../tls/testkit.ts";
 import { detectorsOf } from "../findings.ts";
 import {
   config,
@@ -131,6 +132,19 @@ const CASES: readonly (readonly [Given, ...findings: string[]])[] = [
   [
     { tags: { s2: { ...ROLLCALL, read_replica: "1" } }, peers: { s2: { Voter: false } } },
     "wait servers-missing: 2 of 3 servers",
+  ],
+  [
+    {
+      args: ["/a.hcl"],
+      files: {
+        "/a.hcl": 'verify_outgoing = true ca_file = "/ca" cert_file = "/cert" key_file = "/key"',
+        "/ca": pem("other-ca.pem"),
+        "/cert": pem("expired.pem"),
+        "/key": pem("expired.key"),
+      },
+    },
+    expect.stringMatching(/^blocker strict-certificates: .cert fails .* valid only/) as string,
+    expect.stringMatching(/^difference strict-certificates: .cert has no chain/) as string,
   ],
   [
     config('log_level = "loud"'),

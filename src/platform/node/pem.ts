@@ -1,0 +1,71 @@
+/**
+ * Reads PEM text as tolerantly as Go, and rewrites it for OpenSSL, which fails on blank lines,
+ * headers and wrong key labels.
+ */
+
+const BLOCK =
+  /-----BEGIN ([A-Z\d ]+)-----((?:[ \t\r]*(?:\n\w[\w-]*:[^\n]*(?=\n)){1,20})?)([A-Za-z\d+/=\s]+)-----END \1-----/g;
+/** The labels under which OpenSSL reads certificates. Go reads only the plain one. */
+const CERTIFICATE_LABEL = /^(?:TRUSTED |X509 )?CERTIFICATE$/;
+
+interface Block {
+  readonly label: string;
+  readonly base64: string;
+  readonly startsLine: boolean;
+  readonly hasHeaders: boolean;
+}
+
+function blocksIn(pem: string): Block[] {
+  return [...pem.matchAll(BLOCK)].map(({ 1: label = "", 2: headers, 3: content = "", index }) => ({
+    label,
+    base64: content.replaceAll(/\s/g, ""),
+    hasHeaders: headers !== "",
+    startsLine: "\n\uFEFF".includes(pem[index - 1] ?? "\n"),
+  }));
+}
+
+const format = ({ label, base64 }: Block): string =>
+  `-----BEGIN ${label}-----\n${base64.replaceAll(/.{1,64}/g, "$&\n")}-----END ${label}-----`;
+
+/** Returns each certificate in a text as PEM. A block's content may still be invalid. */
+export const certificateBlocks = (pem: string): string[] =>
+  blocksIn(pem)
+    .filter(({ label }) => label === "CERTIFICATE")
+    .map(format);
+
+/** Like `certificateBlocks`, but also returns the certificates with OpenSSL's own labels. */
+export const chainBlocks = (pem: string): string[] =>
+  blocksIn(pem)
+    .filter(({ label }) => CERTIFICATE_LABEL.test(label))
+    .map(format);
+
+/**
+ * Returns the certificates to trust in a CA file. It omits those that both Go and OpenSSL skip,
+ * such as one whose first line is commented out.
+ */
+export const authorityBlocks = (pem: string): string[] =>
+  blocksIn(pem)
+    .filter(
+      ({ label, startsLine, hasHeaders }) =>
+        startsLine && !hasHeaders && CERTIFICATE_LABEL.test(label),
+    )
+    .map(format);
+
+/** Returns the first private key as PKCS #8, or the unchanged text if that key cannot be parsed. */
+export function normalizePrivateKey(pem: string): string {
+  const { createPrivateKey } = process.getBuiltinModule("node:crypto");
+  const block = blocksIn(pem).find(
+    ({ label, startsLine }) => startsLine && label.endsWith("PRIVATE KEY"),
+  );
+  const key = Buffer.from(block?.base64 ?? "", "base64");
+
+  for (const type of ["pkcs8", "sec1", "pkcs1"] as const) {
+    try {
+      const parsed = createPrivateKey({ key, format: "der", type });
+      return parsed.export({ format: "pem", type: "pkcs8" }).toString();
+    } catch {
+      // The label may be wrong, so try the next format.
+    }
+  }
+  return pem;
+}

@@ -21,6 +21,7 @@ import {
   RpcPool,
   requestSnapshot,
   ServerList,
+  serverLogName,
   withOutageDeadline,
   type DatacenterMap,
   type Delegate,
@@ -119,10 +120,10 @@ export function startClient(options: ClientOptions): Client {
       if (server === undefined || server.tags.Datacenter !== datacenter) {
         servers.remove(member.name);
       } else if (server.status === "alive") {
-        logger.info("adding server", { server: server.name, address: server.address });
+        logger.info("adding server", { server: serverLogName(server) });
         servers.add(server);
       } else {
-        logger.info("removing server", { server: server.name, address: server.address });
+        logger.info("removing server", { server: serverLogName(server) });
         servers.remove(server.name);
       }
     },

@@ -1,12 +1,13 @@
 /** Delegates that add metrics, a token or a limit of staleness to another delegate's calls. */
 import type { Labels, Meter } from "../platform/index.ts";
-import type {
-  Answer,
-  Delegate,
-  MethodName,
-  Methods,
-  QueryOptions,
-  ServiceQuery,
+import {
+  failedServerOf,
+  type Answer,
+  type Delegate,
+  type MethodName,
+  type Methods,
+  type QueryOptions,
+  type ServiceQuery,
 } from "../rpc/index.ts";
 import { useOfRpc, type UsageSink } from "../rpc/top/index.ts";
 
@@ -53,7 +54,10 @@ export function withMetrics(
   meter: Meter,
   lookups = new LookupCounter(meter),
 ): Delegate {
-  const countFailure = (): void => meter.count("client.rpc.failed");
+  const countFailure = (error: unknown): void => {
+    const server = failedServerOf(error);
+    meter.count("client.rpc.failed", 1, server === undefined ? [] : [["server", server]]);
+  };
   return {
     call(method, args, options) {
       meter.count("client.rpc");

@@ -52,8 +52,8 @@ export function readGauges(
       name: "version",
       value: 1,
       labels: [
-        ["pre_release", ""],
         ["version", CONSUL_VERSION],
+        ["pre_release", ""],
       ],
     },
     ...(role.kind === "server"

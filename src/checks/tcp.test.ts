@@ -40,7 +40,7 @@ describe("a TCP check", () => {
     await platform.clock.run(12_000);
     expect(run.reports).toStrictEqual(["critical: dial tcp 10.0.0.9:80: i/o timeout"]);
     const error = "dial tcp 10.0.0.9:80: i/o timeout";
-    expect(run.log[0]).toBe(`WARN Check socket connection failed check=c error=${error}`);
+    expect(run.log[0]).toBe(`WARN Check TCP connection failed check=c error=${error}`);
   });
 
   test("closes every connection, also after it was disposed", async () => {

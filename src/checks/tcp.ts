@@ -13,7 +13,8 @@ export function startTcp(context: CheckContext): RunningCheck {
   const timeoutOutput = `dial tcp ${target}: i/o timeout`;
 
   function failed(message: string): CheckResult {
-    logger.warn("Check socket connection failed", { check: checkId, error: message });
+    const type = definition.TCPUseTLS ? "TCP+TLS" : "TCP";
+    logger.warn(`Check ${type} connection failed`, { check: checkId, error: message });
     return { status: "critical", output: message };
   }
 

@@ -7,7 +7,7 @@
 import type { RuntimeConfig } from "../config/index.ts";
 import { messageOf } from "../errors/index.ts";
 import { LimitLog } from "../limits/index.ts";
-import type { Clock, Logger, Meter, Random } from "../platform/index.ts";
+import type { Clock, Instant, Logger, Meter, Random } from "../platform/index.ts";
 import type { Delegate } from "../rpc/index.ts";
 import {
   subjectOf,
@@ -26,6 +26,7 @@ import {
   type Echo,
 } from "./message-encode.ts";
 import { QueryCache } from "./query-cache.ts";
+import { logQuery } from "./query-log.ts";
 import { QUESTION_OFFSET, RECORD_TYPES } from "./records.ts";
 import type { Recursors } from "./recursors.ts";
 import { RECURSION_FAILED, reply } from "./reply.ts";
@@ -74,6 +75,7 @@ interface IncomingQuery {
   readonly client: string;
   readonly token: string;
   readonly settings: DnsSettings;
+  readonly startedAt: Instant;
 }
 
 /** Everything about a query that does not depend on the catalog. Cached for repeated queries. */
@@ -140,7 +142,8 @@ class MessageHandler {
     }
 
     const id = ((message[0] ?? 0) << 8) | (message[1] ?? 0);
-    const incoming = { id, message, transport, client, token, settings };
+    const startedAt = this.#options.clock.now();
+    const incoming = { id, message, transport, client, token, settings, startedAt };
     if (plan.parsed.lookup.kind !== "out-of-zone") return this.#resolve(plan, incoming);
     if (settings.recursion.recursors.length > 0) return this.#relay(plan, incoming);
 
@@ -170,8 +173,7 @@ class MessageHandler {
   /** Answers a query from the catalog. */
   async #resolve(plan: QueryPlan, incoming: IncomingQuery): Promise<Uint8Array> {
     const { clock, meter } = this.#options;
-    const { settings, token } = incoming;
-    const startedAt = clock.now();
+    const { settings, token, startedAt } = incoming;
 
     let resolution: Resolution = SERVER_FAILURE;
     try {
@@ -204,9 +206,12 @@ class MessageHandler {
     return this.#count(plan, incoming, bytes);
   }
 
-  /** Reports an answered query to the recorder of calls, and returns the reply. */
+  /** Reports an answered query to the log and the call recorder, and returns the reply. */
   #count(plan: QueryPlan, incoming: IncomingQuery, bytes: Uint8Array): Uint8Array {
-    const { recorder } = this.#options;
+    const { recorder, logger, clock } = this.#options;
+    if (logger.isDebugging()) {
+      logQuery(logger, plan.query.question, incoming, clock.now() - incoming.startedAt);
+    }
     if (recorder?.isRecording) recorder.count(describe(plan, incoming, bytes));
     recorder?.usage?.end(useOf(plan, incoming));
     return bytes;

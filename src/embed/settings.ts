@@ -1956,7 +1956,7 @@ export interface Settings {
   /** Additional addresses of the node by tag, listed in the catalog. */
   readonly tagged_addresses?: Readonly<Record<string, string>>;
   readonly telemetry?: {
-    /** Omits the hostname from the names of gauges. Default: false. */
+    /** Omits the hostname from gauge names. Names sent to DogStatsD never include it. Default: false. */
     readonly disable_hostname?: boolean;
     /** Sends the agent's metrics, with their labels as tags, to the DogStatsD server at this `host:port`. */
     readonly dogstatsd_addr?: string;

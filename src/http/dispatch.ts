@@ -174,7 +174,7 @@ export class Dispatcher {
     }
     if (use && response.stream) recorder.usage?.end(use);
 
-    this.#reportLatency(logged, settings, startedAt);
+    this.#reportLatency(logged, startedAt);
   }
 
   #createRequest(
@@ -195,12 +195,12 @@ export class Dispatcher {
     });
   }
 
-  #reportLatency(logged: LoggedRequest, settings: HttpSettings, startedAt: Instant): void {
+  #reportLatency(logged: LoggedRequest, startedAt: Instant): void {
     const { meter, platform } = this.#context;
     const { clock } = platform;
     const labels = logged.route.metricLabels.get(logged.exchange.method);
     if (labels !== undefined) meter.sample("api.http", clock.now() - startedAt, labels);
-    if (settings.logsRequests) {
+    if (this.#logger.isDebugging()) {
       const latency = formatDuration((clock.now() - startedAt) * MILLISECOND);
       this.#logger.debug("Request finished", { ...logFields(logged), latency });
     }
@@ -424,8 +424,6 @@ interface HttpSettings {
    */
   readonly extraHeaders: readonly string[];
   readonly alwaysPretty: boolean;
-  /** Whether the log level includes finished requests. */
-  readonly logsRequests: boolean;
   readonly browserRequests: BrowserRequests;
   isBlocked(path: string, query: Query): boolean;
   allowsWriteFrom(host: string): boolean;
@@ -448,7 +446,6 @@ function makeSettings(config: RuntimeConfig): HttpSettings {
     config,
     extraHeaders,
     alwaysPretty: config.devMode,
-    logsRequests: config.logLevel === "DEBUG" || config.logLevel === "TRACE",
     browserRequests: new BrowserRequests(config),
     isBlocked: (path, query) => blockEndpoints.length > 0 && isBlocked(blockEndpoints, path, query),
     allowsWriteFrom(host) {

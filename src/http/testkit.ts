@@ -155,11 +155,12 @@ export interface LoggedLine {
   readonly fields: LogFields;
 }
 
-export function recordingLogger(lines: LoggedLine[]): Logger {
+export function recordingLogger(lines: LoggedLine[], isDebugging = false): Logger {
   const logger: Logger = {
     ...noLogger,
     debug: (message, fields = {}) => lines.push({ level: "debug", message, fields }),
     error: (message, fields = {}) => lines.push({ level: "error", message, fields }),
+    isDebugging: () => isDebugging,
     named: () => logger,
   };
   return logger;
@@ -230,7 +231,7 @@ export async function startTestServer(options: TestOptions): Promise<TestServer>
   });
   const context: HttpContext = {
     platform,
-    logger: options.logger ?? recordingLogger(lines),
+    logger: options.logger ?? recordingLogger(lines, config.logLevel === "DEBUG"),
     meter: options.meter ?? noMeter,
     memory,
     logs: options.logs ?? { subscribe: () => ({ [Symbol.dispose]: () => {} }) },

@@ -56,6 +56,7 @@ import {
 } from "./snapshots/snapshot-stream.ts";
 import { ConditionTracker } from "./condition-tracker.ts";
 import type { Condition } from "./condition.ts";
+import { EventLog } from "./event-log.ts";
 import type { DamageMark } from "./repair/damage-mark.ts";
 import { Repair } from "./repair/repair.ts";
 import { Snapshotter } from "./snapshots/snapshotter.ts";
@@ -166,6 +167,7 @@ class RaftServer<Result> implements Raft<Result> {
   readonly #listeners = new Set<(event: RaftEvent) => void>();
   readonly #calls: PendingCalls<Result>;
   readonly #refusals: RepeatLimit;
+  readonly #eventLog: EventLog;
   readonly #batch: CallBatch;
   readonly #followerReads: FollowerReads;
   readonly #pendingRpcs = new Map<RpcId, PendingRpc>();
@@ -196,6 +198,7 @@ class RaftServer<Result> implements Raft<Result> {
     const { clock, scheduler, wal, snapshots, stateMachine, transport, logger, random } = options;
     const onFailure = (error: Error): void => this.#fail(error);
     this.#refusals = new RepeatLimit(clock);
+    this.#eventLog = new EventLog({ ...options, addressOf: (id) => this.#peer(id)?.address });
 
     this.#writer = new DiskWriter({
       wal,
@@ -563,11 +566,7 @@ class RaftServer<Result> implements Raft<Result> {
 
   #sendFailed(to: ServerId, sent: SentRequest, error: unknown): void {
     if (this.#stopped !== undefined) return;
-    this.#options.logger.debug("failed to reach", {
-      peer: to,
-      request: sent.kind,
-      error: messageOf(error),
-    });
+    this.#eventLog.sendFailed(to, sent.kind, error);
     this.#step({ kind: "failed", to, sent });
   }
 
@@ -655,7 +654,7 @@ class RaftServer<Result> implements Raft<Result> {
     this.#followerReads.reset();
     if (role !== "leader") this.#applier.rejectPending("leadershipLost");
     this.#tracker.onRole(role);
-    this.#options.logger.info("role changed", { role, term, leader: leader ?? "" });
+    this.#eventLog.statusChanged({ role, term, leader });
     this.#notify({ kind: "status", role, term, leader });
   }
 

@@ -29,6 +29,12 @@ export interface ClientDelegateOptions {
   readonly isLeaving: () => boolean;
 }
 
+const failedServers = new WeakMap<Error, string>();
+
+/** Returns the name of the server to which a client agent sent a failed call, if there was one. */
+export const failedServerOf = (error: unknown): string | undefined =>
+  error instanceof Error ? failedServers.get(error) : undefined;
+
 export function clientDelegate(options: ClientDelegateOptions): Delegate {
   const { clock, servers, pool, logger } = options;
   const failures = new RepeatLimit(clock);
@@ -64,6 +70,7 @@ export function clientDelegate(options: ClientDelegateOptions): Delegate {
       }
       return reply;
     } catch (error) {
+      if (error instanceof Error) failedServers.set(error, server.name);
       if (retries.faultOf(error, args) !== undefined) {
         const failure = { server: server.address, error: messageOf(error) };
         const limited = failures.admit(`${failure.server} ${failure.error}`);

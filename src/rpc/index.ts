@@ -66,7 +66,7 @@ export {
 } from "./call-failure.ts";
 export type { CallOptions } from "./connections/client-connection.ts";
 export { chainWrappers } from "./wrappers.ts";
-export { clientDelegate } from "./client-delegate.ts";
+export { clientDelegate, failedServerOf } from "./client-delegate.ts";
 export { ServerList } from "./server-list.ts";
 export { isForNewClients, type NewClientMethod } from "./methods/new-client.ts";
 export {
@@ -78,7 +78,7 @@ export {
 } from "./connections/connection-dispatcher.ts";
 export { TRANSFER_LEADER } from "./operator-proto.ts";
 export { callAsNewClient } from "./connections/new-client-call.ts";
-export { ipAddress, isConsul, knownServer } from "./known-server.ts";
+export { ipAddress, isConsul, knownServer, serverLogName } from "./known-server.ts";
 export {
   dialServer,
   plaintextRpc,

@@ -68,3 +68,7 @@ export function ipAddress(text: string): IpAddress {
   const host = text.slice(0, colon).replace(/^\[(.*)\]$/, "$1");
   return { host, port: Number(text.slice(colon + 1)) };
 }
+
+/** Returns a server as Consul logs it: `s1 (Addr: tcp/10.0.0.1:8300) (DC: dc1)`. */
+export const serverLogName = ({ name, address, tags }: KnownServer): string =>
+  `${name} (Addr: tcp/${address}) (DC: ${tags.Datacenter})`;

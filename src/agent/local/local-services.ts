@@ -297,15 +297,18 @@ export class LocalServices {
   ): Promise<void> {
     const { state, node, logger } = this.#options;
     const id = check.CheckID ?? "";
+    const [subject, fields] = check.ServiceID
+      ? ["Service", { service: check.ServiceID }]
+      : ["Node", {}];
     if (enable && !state.checks.has(id)) {
       state.putCheck(
         { ...ZERO_CHECK, Node: node().name, Status: "critical", Type: "maintenance", ...check },
         { token, origin: "api", definition: undefined, deregisterAfterMs: 0 },
       );
-      logger.info("Maintenance mode enabled", { check: id });
+      logger.info(`${subject} entered maintenance mode`, fields);
     } else if (!enable && state.checks.has(id)) {
       state.removeCheck(id);
-      logger.info("Maintenance mode disabled", { check: id });
+      logger.info(`${subject} left maintenance mode`, fields);
     }
     await this.#saveAndSync([], [id], callerToken);
   }

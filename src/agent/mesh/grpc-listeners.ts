@@ -5,7 +5,12 @@
 import type { Duplex } from "node:stream";
 import { messageOf } from "../../errors/index.ts";
 import { removeStaleSocket } from "../../http/index.ts";
-import type { DisposableScope, IpAddress, SocketPath } from "../../platform/index.ts";
+import {
+  hostPort,
+  type DisposableScope,
+  type IpAddress,
+  type SocketPath,
+} from "../../platform/index.ts";
 import type { TlsConfigurator } from "../../tls/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
 import type { GrpcServer } from "../../grpc/index.ts";
@@ -68,7 +73,11 @@ export async function startGrpcListeners(
         logger.warn(text, { error: messageOf(error) });
         continue;
       }
-      logger.info("Started gRPC server", { address: "path" in local ? local.path : address, port });
+      logger.info("Started gRPC listeners", {
+        port_name: accept === serve ? "grpc" : "grpc_tls",
+        address: "path" in local ? local.path : hostPort(local),
+        network: "path" in local ? "unix" : "tcp",
+      });
     }
   }
 }

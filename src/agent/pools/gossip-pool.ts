@@ -81,7 +81,8 @@ export async function startPool(
 ): Promise<Serf> {
   const { platform, metrics, config, currentConfig, nodeId } = options;
   const { gossip } = config;
-  const logger = options.logger.named(`serf.${pool}`);
+  const roleLogger = options.logger.named(config.server ? "server" : "client");
+  const logger = roleLogger.named(`serf.${pool}`);
   const keys = await openKeyring(platform.disk, logger, config, pool);
   const settings = gossip[pool];
   const port = pool === "lan" ? config.ports.serfLan : config.ports.serfWan;
@@ -96,6 +97,7 @@ export async function startPool(
   serf = await startSerf({
     platform: tunnel ? { ...platform, network: tunnel.wrap(platform.network) } : platform,
     logger,
+    gossipLogger: roleLogger.named(`memberlist.${pool}`),
     metrics: poolMeter(metrics, poolLabels(pool)),
     name: poolNodeName(config, pool),
     bind: { host: settings.bindAddr, port },

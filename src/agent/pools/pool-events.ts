@@ -1,5 +1,11 @@
 /** Starts the components that depend on the members and events of the LAN pool. */
-import { DEFAULT_QUERY, type Delegate } from "../../rpc/index.ts";
+import {
+  DEFAULT_QUERY,
+  knownServer,
+  serverLogName,
+  type Delegate,
+  type PoolMember,
+} from "../../rpc/index.ts";
 import { NEW_LEADER_EVENT, serfNameOfEvent, serverOf } from "../../rpc/wire/index.ts";
 import { AgentTasks } from "../agent-tasks.ts";
 import { FloodJoin } from "./flood-join.ts";
@@ -63,6 +69,16 @@ export function handlePoolEvents(
   const { datacenter } = config();
   const external = startExternalNodes(base, cluster, delegate);
 
+  const roleLogger = logger.named(role.kind);
+  const logAndApply = (member: PoolMember): void => {
+    const server = role.kind === "server" ? knownServer(member) : undefined;
+    if (server !== undefined) {
+      const message = server.status === "alive" ? "Adding LAN server" : "Removing LAN server";
+      roleLogger.info(message, { server: serverLogName(server) });
+    }
+    role.memberChanged(member);
+  };
+
   // Thousands of servers can be reaped together, so their events share one rebalancing.
   let rebalancing: Disposable | undefined;
   const rebalance = (): void => {
@@ -77,7 +93,9 @@ export function handlePoolEvents(
       if (event.kind === "query") return tasks.notify(event.query);
       if (event.kind !== "user") {
         for (const member of event.members) {
-          role.memberChanged(pools.toLanMember(member, event.kind));
+          const changed = pools.toLanMember(member, event.kind);
+          if (event.kind === "update") role.memberChanged(changed);
+          else logAndApply(changed);
         }
         const hasServers = event.members.some(({ tags }) => serverOf(tags));
         if (hasServers && event.kind === "join") antiEntropy.serversChanged();
@@ -85,14 +103,14 @@ export function handlePoolEvents(
         floodJoin.update();
         if (external !== undefined) rebalancing ??= platform.clock.after(0, rebalance);
       } else if (event.name === NEW_LEADER_EVENT) {
-        logger.info("New leader elected", { payload: new TextDecoder().decode(event.payload) });
+        roleLogger.info("New leader elected", { payload: new TextDecoder().decode(event.payload) });
         antiEntropy.serversChanged();
       } else userEvents.receive(event);
     }),
   );
 
   // Members that rejoined from the Serf snapshot may have joined before the subscription.
-  for (const member of pools.lan.members()) role.memberChanged(pools.toLanMember(member));
+  for (const member of pools.lan.members()) logAndApply(pools.toLanMember(member));
   pools.identity.cluster.onClusterChange = () => {
     const servers = pools.lan.members().filter(({ tags }) => serverOf(tags) !== undefined);
     for (const server of servers) role.memberChanged(pools.toLanMember(server));

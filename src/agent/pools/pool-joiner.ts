@@ -6,6 +6,7 @@
  * asked for each attempt, so that servers with new addresses are found.
  */
 import type { RuntimeConfig } from "../../config/index.ts";
+import { formatDuration, MILLISECOND } from "../../encoding/go/index.ts";
 import { messageOf, refused } from "../../errors/index.ts";
 import type { SerfMember } from "../../gossip/serf/index.ts";
 import { backoffMs, pause, type Clock, type Logger, type Random } from "../../platform/index.ts";
@@ -232,7 +233,7 @@ async function tryToJoin(options: RetryJoinOptions, signal: AbortSignal): Promis
     if (signal.aborted) return false;
     logger.warn("Join cluster failed, will retry", {
       cluster,
-      retry_interval_ms: intervalMs,
+      retry_interval: formatDuration(intervalMs * MILLISECOND),
       error: messageOf(error),
     });
     return false;

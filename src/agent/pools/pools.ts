@@ -158,8 +158,14 @@ export class Pools implements AsyncDisposable {
   ): Promise<number> {
     const serf = pool === "lan" ? this.lan : this.wan;
     if (serf === undefined) throw refused("this agent is not in the WAN pool");
+
+    const { logger } = this.#options;
+    const prefix = `(${pool.toUpperCase()})`;
+    logger.info(`${prefix} joining`, { [`${pool}_addresses`]: addresses });
     const except = pool === "lan" ? await this.#findForeignAddresses(addresses, signal) : [];
-    return serf.join(addresses, { signal, oldEvents, except });
+    const count = await serf.join(addresses, { signal, oldEvents, except });
+    logger.info(`${prefix} joined`, { number_of_nodes: count });
+    return count;
   }
 
   /**

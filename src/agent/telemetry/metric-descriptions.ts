@@ -109,7 +109,7 @@ api.http sample Time to answer an HTTP request, in ms, by \`method\` and \`path\
 agent.cache.outdated counter Results that the [agent cache](../services/agent-cache.md) has returned although no server could confirm them.
 client.rpc counter Requests that this agent sent to servers.
 client.rpc.exceeded counter Requests to servers that this agent refused because of \`limits.rpc_rate\`.
-client.rpc.failed counter Requests to servers that failed.
+client.rpc.failed counter Requests to servers that failed. A client agent adds the \`server\` label if the error came from one server.
 client.api.* counter Requests to endpoints of the catalog and health API, by endpoint.
 client.api.success.* counter Successful requests to endpoints of the catalog and health API, by endpoint.
 client.rpc.error.* counter Failed requests to endpoints of the catalog and health API, by endpoint.

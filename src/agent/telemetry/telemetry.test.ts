@@ -7,6 +7,7 @@ import {
   dogstatsdLine,
   statsdLine,
   prefixFilter,
+  dumpMetrics,
   metricsNaming,
   sendMetrics,
   type TelemetryConfig,
@@ -59,8 +60,9 @@ test.each<[Measurement, string, string]>([
   [
     measurement("counter", "q", 1, [["service", "a b\nevil:1|c,d"]]),
     "q.a_b_evil_1_c,d:1.000000|c",
-    "q:1|c|#service:a b_evil:1_c_d",
+    "q:1|c|#service:a_b_evil_1_c_d",
   ],
+  [measurement("counter", "q", 1, [["empty", ""]]), "q.:1.000000|c", "q:1|c|#empty"],
 ])("formats %j", (input, statsd, dogstatsd) => {
   expect(statsdLine(input)).toBe(statsd);
   expect(dogstatsdLine(input, [])).toBe(dogstatsd);
@@ -139,6 +141,37 @@ test("fills datagrams with lines, and sends them within 100 ms; sends gauges eve
   packets.length = 0;
   await platform.clock.run(10_100);
   expect(packets).toEqual(["g:2.000000|g\n"]);
+});
+
+test.each<[Partial<TelemetryConfig>, string[]]>([
+  [{}, ["consul.consul.lan.g", "consul.g"]],
+  [{ metricsPrefix: "" }, ["consul.lan.g", "g"]],
+  [{ disableHostname: true }, ["consul.g", "consul.g"]],
+])("only StatsD gets the hostname in a gauge's name, and not DogStatsD: %j", async (own, names) => {
+  const config = {
+    ...CONFIG,
+    statsdAddress: RECEIVER,
+    dogstatsdAddress: RECEIVER,
+    dogstatsdTags: ["dog"],
+    ...own,
+  };
+  const { platform, metrics, start } = underTest(config);
+  metrics.rename(metricsNaming(config, "consul.lan"));
+  const packets: string[] = [];
+  await using _receiver = await platform.network.bindDatagram(
+    { host: "127.0.0.1", port: 8125 },
+    (bytes) => packets.push(Buffer.from(bytes).toString()),
+  );
+  await using _sending = start();
+  await platform.clock.run(10_200);
+  expect(packets.toSorted()).toEqual([`${names[0]}:2.000000|g\n`, `${names[1]}:2.000000|g|#dog\n`]);
+});
+
+test("the dump distinguishes gauges by their labels", () => {
+  const gauges = [{ name: "g", value: 2, labels: OP }];
+  expect(dumpMetrics({ beginMs: 0, gauges, counters: [], samples: [] })).toContain(
+    "'g.set-config': 2.000",
+  );
 });
 
 test("retries a hostname that cannot be resolved", async () => {

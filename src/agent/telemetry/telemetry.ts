@@ -10,6 +10,7 @@ import {
   METRICS_INTERVAL_MS,
   standardDeviation,
   type Aggregate,
+  type Gauge,
   type IpAddress,
   type Logger,
   type Measurement,
@@ -58,7 +59,7 @@ export function sendMetrics({
     const remote = parseRemote(address);
     if (remote === undefined) continue;
     const sink = scope.use(open({ platform, logger, remote }));
-    metrics.listen((measurement) => sink.write(format(measurement)));
+    metrics.listen((measurement) => sink.write(format(measurement, metrics)));
   }
   if (sinks.length > 0) {
     scope.use(every(platform.clock, METRICS_INTERVAL_MS, () => metrics.publishGauges()));
@@ -82,7 +83,7 @@ interface Sink {
   readonly address: string;
   readonly open: (options: MetricsSinkOptions) => MetricsSink;
   /** Returns the line to send. */
-  readonly format: (measurement: Measurement) => string;
+  readonly format: (measurement: Measurement, metrics: Metrics) => string;
 }
 
 function configuredSinks(config: TelemetryConfig): readonly Sink[] {
@@ -104,7 +105,14 @@ function configuredSinks(config: TelemetryConfig): readonly Sink[] {
       key: "dogstatsd_addr",
       address: dogstatsdAddress,
       open: (options) => new DatagramSink(options),
-      format: (measurement) => dogstatsdLine(measurement, dogstatsdTags),
+      // The Datadog Agent adds the host as a tag.
+      format: (measurement, metrics) =>
+        dogstatsdLine(
+          measurement.kind === "gauge"
+            ? { ...measurement, name: metrics.withoutHost(measurement.name) }
+            : measurement,
+          dogstatsdTags,
+        ),
     },
   ];
   return all.filter(({ address }) => address !== "");
@@ -142,7 +150,8 @@ export function dogstatsdLine(
   { kind, name, value, labels }: Measurement,
   tags: readonly string[],
 ): string {
-  const all = [...tags, ...labels.map((label) => label.join(":"))].map(cleanTag);
+  const own = labels.map(([label, text]) => (text === "" ? label : `${label}:${clean(text)}`));
+  const all = [...tags, ...own].map(cleanTag);
   const number = kind === "counter" ? String(Math.trunc(value)) : float32(value);
   const suffix = all.length === 0 ? "" : `|#${all.join(",")}`;
   return `${clean(name)}:${number}|${TYPES[kind]}${suffix}`;
@@ -173,7 +182,7 @@ export function dumpMetrics(interval: MetricsInterval): string {
   const line = (kind: string, name: string, text: string): string =>
     `[${intervalTimestamp(interval)}][${kind}] '${name}': ${text}\n`;
   return [
-    ...interval.gauges.map(({ name, value }) => line("G", name, value.toFixed(3))),
+    ...interval.gauges.map((gauge) => line("G", nameOf(gauge), gauge.value.toFixed(3))),
     ...interval.counters.map((counter) => line("C", nameOf(counter), summarize(counter))),
     ...interval.samples.map((sample) => line("S", nameOf(sample), summarize(sample))),
   ].join("");
@@ -183,7 +192,7 @@ export function dumpMetrics(interval: MetricsInterval): string {
  * Returns the name of a metric with the values of its labels. The values can contain the input of
  * clients, so control characters and separators are replaced.
  */
-const nameOf = ({ name, labels }: Aggregate): string =>
+const nameOf = ({ name, labels = [] }: Omit<Gauge, "value">): string =>
   [name, ...labels.map(([, value]) => value.replace(/[: \p{Cc}]/gu, "_"))].join(".");
 
 function summarize(aggregate: Aggregate): string {

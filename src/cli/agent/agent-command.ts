@@ -195,6 +195,8 @@ async function runLogged(
   await using _reloads = await openReloadSocket(platform, log, () => reload(started, log));
   output.print(banner(running));
   output.startLog();
+  // Testcontainers and start scripts wait for Consul's message.
+  log.info("Consul agent running!", { implementation: "Rollcall" });
   output.print("==> Rollcall agent running!");
   isStarting = false;
   void reportReady(context, log);

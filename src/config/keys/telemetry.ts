@@ -32,7 +32,7 @@ export const TELEMETRY_KEYS: readonly KeyRow[] = [
   copied("telemetry.metrics_prefix", "text", "consul", "telemetry.metricsPrefix",
     "Prefix of all metric names."),
   copied("telemetry.disable_hostname", "flag", false, "telemetry.disableHostname",
-    "Omits the hostname from the names of gauges."),
+    "Omits the hostname from gauge names. Names sent to DogStatsD never include it."),
   copied("telemetry.service_health", "flag", false, "telemetry.serviceHealth",
     "Makes the leader export the metric `health.instances`, with the number of healthy and failing instances of each service. A token with `agent:read` then sees the names of all services."),
   copied("telemetry.prefix_filter", "texts", [], "telemetry.prefixFilter",

@@ -23,6 +23,8 @@ type GossipSettings = Pick<
 
 export interface SerfOptions extends GossipSettings, Partial<SerfSettings> {
   readonly platform: GossipOptions["platform"] & Pick<Platform, "disk">;
+  /** Receives the `memberlist:` log records. Default: `logger`. */
+  readonly gossipLogger?: GossipOptions["logger"];
   /** Receives the `serf.*` and `memberlist.*` metrics. Gauges are in `Serf.stats`. */
   readonly metrics?: Meter;
   /** Serf's protocol version: 4 in Consul, 5 in the Serf command. */

@@ -68,6 +68,7 @@ export async function startSerf(given: SerfOptions): Promise<Serf> {
     if (snapshot !== undefined) restoreClocks(components, snapshot.recovered);
     const gossip = await startGossip({
       ...options,
+      logger: options.gossipLogger ?? options.logger,
       meter: options.metrics ?? noMeter,
       vsn: Uint8Array.of(...VSN_PREFIX, options.protocol),
       delegate: gossipDelegate({

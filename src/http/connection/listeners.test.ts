@@ -29,9 +29,9 @@ test("listens on TCP addresses and Unix sockets, and logs them", async () => {
   const { open, lines, platform } = setUp(["127.0.0.1", "::1", "unix:///run/a.sock"]);
   const listeners = await open();
   expect(lines).toEqual([
-    "[INFO]  Started HTTP server: address=127.0.0.1:8500 network=tcp",
-    "[INFO]  Started HTTP server: address=[::1]:8500 network=tcp",
-    "[INFO]  Started HTTP server: address=/run/a.sock network=unix",
+    "[INFO]  Starting server: address=127.0.0.1:8500 network=tcp protocol=http",
+    "[INFO]  Starting server: address=[::1]:8500 network=tcp protocol=http",
+    "[INFO]  Starting server: address=/run/a.sock network=unix protocol=http",
   ]);
   const { signal } = new AbortController();
   (await platform.network.connect({ path: "/run/a.sock" }, { signal })).destroy();

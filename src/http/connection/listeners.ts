@@ -24,7 +24,8 @@ export async function openListeners(
       if ("path" in local) await removeStaleSocket(context, local);
       const accepting = isSecure ? accept.https : accept.http;
       listeners.push(await context.platform.network.listen(local, accepting));
-      context.logger.info(`Started ${isSecure ? "HTTPS" : "HTTP"} server`, logFields(local));
+      const protocol = isSecure ? "https" : "http";
+      context.logger.info("Starting server", { ...logFields(local), protocol });
     }
   } catch (error) {
     await closeListeners(listeners);

@@ -21,6 +21,11 @@ export interface Logger {
   info(message: string, fields?: LogFields): void;
   warn(message: string, fields?: LogFields): void;
   error(message: string, fields?: LogFields): void;
+  /**
+   * Returns whether the log or a monitor wants debug records right now. Hot paths ask before they
+   * build a record's fields.
+   */
+  isDebugging(): boolean;
   /** Returns a logger for a component. Names are nested, such as `agent.dns`. */
   named(name: string): Logger;
 }
@@ -33,6 +38,7 @@ export const noLogger: Logger = {
   info: ignore,
   warn: ignore,
   error: ignore,
+  isDebugging: () => false,
   named: () => noLogger,
 };
 
@@ -83,6 +89,7 @@ function loggerOver(sinks: Sinks, name: string): LineLogger {
     info: (message, fields) => sinks.log("info", name, message, fields),
     warn: (message, fields) => sinks.log("warn", name, message, fields),
     error: (message, fields) => sinks.log("error", name, message, fields),
+    isDebugging: () => sinks.isDebugging,
     named: (inner) => loggerOver(sinks, name === "" ? inner : `${name}.${inner}`),
     setLevel: (level) => sinks.setLevel(level),
     subscribe: (sink) => sinks.subscribe(sink),
@@ -115,6 +122,10 @@ class Sinks {
     this.#clock = clock;
     this.#zoneOffsetMinutes = zoneOffsetMinutes;
     this.#minRank = rankOf(main.level);
+  }
+
+  get isDebugging(): boolean {
+    return this.#minRank <= DEBUG_RANK;
   }
 
   setLevel(level: LogLevel): void {
@@ -175,6 +186,7 @@ function rankOf(level: LogLevel): number {
   return LOG_LEVELS.indexOf(level);
 }
 
+const DEBUG_RANK = rankOf("debug");
 /**
  * The lowest level that is rate-limited. Trace and debug records are only written for an operator
  * who wants all of them.

@@ -178,6 +178,13 @@ export class Metrics implements Meter {
   sample(name: string, value: number, labels = NO_LABELS): void {
     this.#measure("sample", name, value, labels);
   }
+  /** Returns a gauge's published name without the hostname. */
+  withoutHost(gaugeName: string): string {
+    const { prefix, gaugeHost } = this.#naming;
+    if (gaugeHost === "") return gaugeName;
+    const start = prefix === "" ? "" : `${prefix}.`;
+    return start + gaugeName.slice(start.length + gaugeHost.length + 1);
+  }
   /** Sends the current gauges to the listeners. */
   publishGauges(): void {
     for (const gauge of this.#gauges()) {

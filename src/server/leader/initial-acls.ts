@@ -171,7 +171,9 @@ async function createManagementToken(
   await apply(
     isFirst ? aclCommand.bootstrap({ Token, ResetIndex: 0 }) : aclCommand.setToken(Token),
   );
-  logger.info("Created ACL initial management token from configuration");
+  logger.info("Bootstrapped ACL token from configuration", {
+    description: "Initial Management Token",
+  });
   for (const earlier of store.view().acl.tokens()) {
     if (earlier.SecretID === SecretID || !isDescribedAsInitial(earlier)) continue;
     logger.warn(

@@ -185,10 +185,13 @@ test("advertise_addr_ipv4, advertise_addr_ipv6, advertise_addr_wan_ipv4, adverti
 
 test("client_addr, addresses.http, addresses.dns, ports.http and ports.dns are the addresses of the HTTP and DNS servers", async () => {
   const started = ({ lines }: TestAgent): string[] =>
-    lines.flatMap(
-      (line) =>
-        /Started (\w+) server: address=(\S+) network=(\w+)/.exec(line)?.slice(1).join(" ") ?? [],
-    );
+    lines.flatMap((line) => {
+      const [, address, network, protocol = "dns"] =
+        /(?:Started DNS|Starting) server: address=(\S+) network=(\w+)(?: protocol=(\w+))?/.exec(
+          line,
+        ) ?? [];
+      return address === undefined ? [] : `${protocol.toUpperCase()} ${address} ${network}`;
+    });
   await using running = await startTestAgent(
     'client_addr = "127.0.0.2 127.0.0.3", ports { http = 80, dns = 53 }',
   );

@@ -142,7 +142,7 @@ test.each([
   ["a server that disables it", `${FILES} ports { grpc_tls = -1 }`, SERVER],
 ])("%s does not open port 8503", async (_, hcl, argv) => {
   await using agent = await start(hcl, argv);
-  expect(agent.lines.join("\n")).not.toContain("Started gRPC server");
+  expect(agent.lines.join("\n")).not.toContain("Started gRPC listeners");
 });
 
 test("-dev with a certificate serves gRPC only with TLS", async () => {
@@ -165,7 +165,7 @@ test.each([
 
 test("ports.grpc is plaintext beside a certificate if ports.grpc_tls is set", async () => {
   await using agent = await start(`${FILES} ports { grpc = 8502, grpc_tls = -1 }`);
-  expect(agent.lines.join("\n")).toMatch(/Started gRPC server.* port=8502/);
+  expect(agent.lines.join("\n")).toMatch(/Started gRPC listeners.*:8502 /);
 });
 
 test("warns about a gRPC port without a certificate", async () => {

@@ -232,8 +232,9 @@ class HostileRun {
     agent.peers = this.#targets.filter((other) => other.host !== host).map((other) => other.host);
     agent.log = (_level, message, fields) => {
       this.#noteDamage(message);
-      if (message !== "role changed") return;
-      if ((fields as { readonly leader: string }).leader === "") this.#leaderless.add(name);
+      if (!/^entering \w+ state$/.test(message)) return;
+      const named = fields as Readonly<Record<string, string>>;
+      if (!named["leader"] && !named["leader-id"]) this.#leaderless.add(name);
       else this.#leaderless.delete(name);
     };
     return agent;

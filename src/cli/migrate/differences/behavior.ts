@@ -4,6 +4,7 @@ import { FAIL_OPEN } from "../../../model/index.ts";
 import { queriesWithExpressions, type ServiceRecord } from "../../../server/state/index.ts";
 import { entries, NO_CONFIG, ofConfig, type Facts } from "../facts.ts";
 import { BY_LATER_WRITES, BY_LOAD, BY_OUTAGES, BY_REQUESTS, EVERYWHERE, type Rows } from "./row.ts";
+import { TELEMETRY } from "./telemetry.ts";
 
 /** Names the services whose instances match. */
 const services =
@@ -556,14 +557,7 @@ export const AGENTS: Rows = {
     reason: "Every machine with Docker has several such addresses",
     noDetector: "No running agent of Consul has such a configuration",
   },
-  metrics: {
-    subject: "Metrics",
-    consul:
-      "Consul has additional metrics for Go, BoltDB, its caches, its gRPC connections, and internal steps of Raft and of replication. It also has old names that begin with `consul.consul`",
-    rollcall: "Rollcall has [the metrics in this list](../reference/metrics.md)",
-    reason: "The additional metrics describe internals that Rollcall does not have",
-    noDetector: "The check does not know your dashboards and alerts",
-  },
+  ...TELEMETRY,
   "web-ui": {
     subject: "Web UI",
     consul: "The agent serves Consul's web UI",

@@ -26,7 +26,7 @@ export function StatusCard({ dc }: { readonly dc: string }) {
       title="Status"
       note={
         <>
-          Same as <code>rollcall status</code>
+          From <code>rollcall status</code>, about every 10 s
         </>
       }
     >

@@ -127,24 +127,26 @@ function summarizeLookup(
   );
 
   const { source, destination } = question;
-  const { Status, Step, Summary } = summarize(question, Steps);
+  const { Status, Step, Summary } = summarize(question, Steps, { startsSentence: !isOutsideMesh });
   const verdict =
     Status === "passed" ? `${source} can find a healthy instance of ${destination}` : Summary;
-  return { Status, Step, Summary: isOutsideMesh ? `Outside the mesh: ${verdict}` : verdict, Steps };
+  return { Status, Step, Summary: isOutsideMesh ? `Outside the mesh, ${verdict}` : verdict, Steps };
 }
 
 function summarize(
   { source, destination, peer }: Question,
   steps: readonly TroubleshootingStep[],
+  { startsSentence = true } = {},
 ): Omit<Troubleshooting, "Steps"> {
   const Status = worstOf(steps);
   const Step = Status === "passed" ? "" : (steps.find((one) => one.Status === Status)?.Name ?? "");
   const to = peer === "" ? destination : `${destination} at ${peer}`;
+  const some = startsSentence ? "Some" : "some";
   const summaries = {
     passed: `Nothing in the mesh keeps ${source} from reaching ${to}`,
-    failed: `${source} cannot reach ${to}: the step "${Step}" fails`,
-    partial: `Some requests of ${source} to ${to} can fail: see the step "${Step}"`,
-    unknown: `It is unknown whether ${source} reaches ${to}: the step "${Step}" cannot be checked`,
+    failed: `${source} cannot reach ${to}: the "${Step}" step fails`,
+    partial: `${some} requests from ${source} to ${to} may fail: the "${Step}" step found a problem`,
+    unknown: `${source} may or may not reach ${to}: the "${Step}" step cannot be checked`,
   };
   return { Status, Step, Summary: summaries[Status] };
 }

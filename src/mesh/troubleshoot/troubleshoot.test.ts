@@ -255,7 +255,7 @@ test.for(LOOKUPS)(
     await apply(cluster, [...DIRECT, ...changes]);
     expect(await ask(cluster, "", ROOT, destination)).toMatchObject({
       answer,
-      summary: expect.stringMatching(/^Outside the mesh: /),
+      summary: expect.stringMatching(/^Outside the mesh, [a-z]/),
       text: expect.stringContaining(text),
     });
   },

@@ -48,7 +48,7 @@ for (const consul of ["consul-1.8", "consul-1.16"] as const) {
       );
     await expectAnswer('"registration" fails');
     await register("api", {}, "critical");
-    await expectAnswer('Outside the mesh: web cannot reach api: the step "instances" fails');
+    await expectAnswer('Outside the mesh, web cannot reach api: the "instances" step fails');
     await sidecar("web");
     await expectAnswer('"sidecar" fails');
     await sidecar("api");

@@ -166,7 +166,7 @@ describe("routing in the web UI", () => {
     await page.getByRole("link", { name: "Outgoing connections" }).click();
     await page.getByLabel("Destination", { exact: true }).fill("api");
     await page.getByRole("button", { name: "Check" }).click();
-    const name = 'web cannot reach api: the step "intention" fails';
+    const name = 'web cannot reach api: the "intention" step fails';
     await page.getByRole("heading", { name }).waitFor();
     await expectGoodLooks(page, "troubleshoot");
     const { code, stdout } = await run([
@@ -187,7 +187,7 @@ describe("routing in the web UI", () => {
       Sources: [{ Name: "web", Action: "allow" }],
     });
     await page
-      .getByRole("heading", { name: /^Some requests of web to api can fail.*"instances"/ })
+      .getByRole("heading", { name: /^Some requests from web to api may fail.*"instances"/ })
       .waitFor();
     await screenshot(page, "troubleshoot-partial");
     expect(faults).toEqual([]);
@@ -196,7 +196,7 @@ describe("routing in the web UI", () => {
   test("shows no step as passed that the token may not read", async () => {
     await using opened = await visit("web/troubleshoot?to=api", "");
     const { page, faults } = opened;
-    await page.getByRole("heading", { name: /"registration" cannot be checked/ }).waitFor();
+    await page.getByRole("heading", { name: /"registration" step cannot be checked/ }).waitFor();
     expect(await page.locator('.request-steps > li[data-status="unknown"]').count()).toBe(7);
     await screenshot(page, "troubleshoot-anonymous");
     expect(faults).toEqual([]);

@@ -41,7 +41,7 @@ export class DemoCluster implements AsyncDisposable {
     const { acl } = this.connect("server-1", this.#managementToken);
     await waitUntil(context, "the servers of dc1 have elected a leader", () =>
       acl.token.update(ANONYMOUS_ACCESSOR_ID, {
-        Description: "You (requests without a token)",
+        Description: "operator",
         Policies: [{ Name: "global-management" }],
       }),
     );

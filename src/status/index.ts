@@ -10,6 +10,7 @@ export { UNREACHABLE_RUNBOOK } from "./link-topics.ts";
 export * from "./member-faults.ts";
 export * from "./read-facts.ts";
 export * from "./rollouts.ts";
+export { rolloutProblemsOf } from "./rollouts-topic.ts";
 export { serversOf, type Server } from "./servers-topic.ts";
 export * from "./servers.ts";
 export * from "./services-overview.ts";

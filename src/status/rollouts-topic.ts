@@ -3,16 +3,20 @@
  * It uses only the catalog, because a monitoring token can't read keys. Without a problem, it is
  * omitted.
  */
+import type { ServiceState } from "@rollcall/client";
 import type { Facts } from "./facts.ts";
 import { gone, problem, resolved, UNKNOWN, type Findings, type Problem } from "./findings.ts";
 
 const RUNBOOK = "docs/runbooks/rollouts.md";
 
-export function judgeRollouts({ catalog, leader }: Facts): Findings {
-  const services = catalog.value?.Services ?? [];
-  const Problems = services.flatMap(({ Name, RolloutProblem }) =>
+export const rolloutProblemsOf = (services: readonly ServiceState[]): Problem[] =>
+  services.flatMap(({ Name, RolloutProblem }) =>
     RolloutProblem ? problemOf(Name, RolloutProblem) : [],
   );
+
+export function judgeRollouts({ catalog, leader }: Facts): Findings {
+  const services = catalog.value?.Services ?? [];
+  const Problems = rolloutProblemsOf(services);
   // The `Services` topic already reports each of these causes.
   const isBlind = catalog.error !== undefined || catalog.isPartial || !leader.value;
 

@@ -17,12 +17,15 @@ type Entry = Readonly<{ Key: string; Value: Uint8Array | null }>;
 /** Matches a name such as `.run`. It leaves out `.` and `..`, so that instances reject them. */
 const HIDDEN_NAME = /(?:^|\/)\.(?!\.?(?:\/|$))/;
 
+/** Whether a key, without its prefix, is a setting. A dot name such as `.run` is not. */
+export const isSettingName = (name: string): boolean => !HIDDEN_NAME.test(name);
+
 /** Returns the settings among the entries under a prefix, without dot names and empty folders. */
 export function settingsOf(prefix: string, entries: readonly Entry[]): Settings {
   const pairs = entries
     .filter(({ Key, Value }) => !Key.endsWith("/") || (Value?.length ?? 0) > 0)
     .map(({ Key, Value }) => [Key.slice(prefix.length), Value ?? new Uint8Array()] as const)
-    .filter(([name]) => !HIDDEN_NAME.test(name))
+    .filter(([name]) => isSettingName(name))
     .toSorted(([a], [b]) => (a < b ? -1 : 1));
 
   const hash = sha256.create();

@@ -23,7 +23,7 @@ async function screenshots(page: Page, name: string): Promise<void> {
   }
 }
 
-test("shows a denied token only on the pages of its service and its node", async () => {
+test("shows a denied token only for its service and its node", async () => {
   await using cluster = await startCluster({ serverFlags: ["-ui"] });
   const server = cluster.agent("s1");
   for (const Name of ["orders", "payments"]) {
@@ -49,6 +49,12 @@ test("shows a denied token only on the pages of its service and its node", async
     .first()
     .waitFor();
   expect(await finding.count()).toBe(0);
+
+  await page.goto(`${origin}/ui/`);
+  await heading(page, "orders is degraded");
+  const markOf = (hasText: string) =>
+    page.locator(".map-instance", { hasText }).getByRole("img").getAttribute("aria-label");
+  expect([await markOf("orders"), await markOf("payments")]).toEqual(["warning", "passing"]);
 });
 
 test("shows an agent that cannot update the catalog, a pair of nodes, and the result of an HTTP check", async () => {

@@ -289,6 +289,33 @@ test("runs a template only under a name that resolves to it", async () => {
   await expect.poll(() => itemsOf("Result")).toContain("2 instances from dc1.");
 });
 
+test("warns before a new query takes a name over from a template", async () => {
+  const id = await dc1.query.create({
+    Name: "prod",
+    Template: { Type: "name_prefix_match" },
+    Service: { Service: "${name.full}", Tags: ["!canary"] },
+  });
+  await visit("services/products?action=failover");
+  await button("Create query").waitFor();
+  await dc1.query.delete(id);
+  expect(await page.getByRole("dialog").innerText()).toContain("The prod* template answers");
+});
+
+test("stops calling a service healthy when its datacenter stops responding", async () => {
+  await visit("services/payments");
+  await shows("Both instances are healthy.");
+  await page.route(/v1\/health\/service\/payments/, (route) =>
+    route.fulfill({ status: 500, body: "No path to datacenter" }),
+  );
+  // This ends the blocking query that is already open.
+  await register(dc1, "payments-1", { build: "2" });
+  await shows(/last known state: .*No path to datacenter/);
+  expect(await page.locator(".page-header .pill").allInnerTexts()).toEqual(["Health unknown"]);
+
+  await page.unrouteAll();
+  await shows("Both instances are healthy.");
+});
+
 test("shows which local instances run the new setting, and undoes it", async () => {
   const token = await createToken("deploy", `key_prefix "${PREFIX}" { policy = "write" }`);
   const Key = `${PREFIX}limits.json`;

@@ -50,7 +50,9 @@ export function planFailover(
   return queries
     .flatMap((query) => {
       const name = nameFor(service, query);
-      if (name === undefined || (isTemplate(query) && resolve(name, queries) !== query)) return [];
+      if (name === undefined || (isTemplate(query) && resolveQuery(name, queries) !== query)) {
+        return [];
+      }
       const targets = targetsOf(query, others);
       return targets.length === 0 ? [] : { service, query, name, targets };
     })
@@ -70,7 +72,10 @@ function nameFor(service: string, query: PreparedQuery): string | undefined {
 }
 
 /** Returns the query with a name, or else the template with the longest matching prefix. */
-const resolve = (name: string, queries: readonly PreparedQuery[]): PreparedQuery | undefined =>
+export const resolveQuery = (
+  name: string,
+  queries: readonly PreparedQuery[],
+): PreparedQuery | undefined =>
   queries
     .filter((one) =>
       isTemplate(one) ? fold(name).startsWith(fold(one.Name)) : fold(name) === fold(one.Name),

@@ -1,7 +1,14 @@
 /** Reads the instances that the cards of a small map list. */
 import type { CheckServiceNode } from "@rollcall/client";
-import { instanceOf, withSidecars, type Instance } from "../../../src/status/index.ts";
-import { catalog } from "../api/catalog.ts";
+import {
+  faultsForService,
+  instanceOf,
+  NO_FAULTS,
+  withSidecars,
+  worstOf,
+  type Instance,
+} from "../../../src/status/index.ts";
+import { catalog, faults } from "../api/catalog.ts";
 import { usePolled } from "../api/use-polled.ts";
 
 /** A change of the catalog summary is read at once. This only finds replaced instances. */
@@ -22,9 +29,18 @@ export function useInstances(services: readonly string[]) {
         const sidecars = await Promise.all(proxies.map(({ Name }) => read(Name)));
         return [service, withSidecars(await read(service), sidecars.flat())] as const;
       });
-      return new Map(await Promise.all(all));
+      return await Promise.all(all);
     },
     { everyMs: POLL_MS, reloadKey: JSON.stringify([services, Services, failing]) },
   );
-  return error ? undefined : value;
+  if (error) return undefined;
+  return new Map(value?.map(([service, instances]) => [service, markStale(service, instances)]));
+}
+
+/** Gives a warning to the instances whose check results do not reach the catalog. */
+function markStale(service: string, instances: readonly Instance[]): readonly Instance[] {
+  const { unsynced } = faultsForService(faults.value ?? NO_FAULTS, service);
+  return instances.map((one) =>
+    unsynced.has(one.node) ? { ...one, status: worstOf([one.status, "warning"]) } : one,
+  );
 }

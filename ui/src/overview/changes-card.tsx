@@ -3,10 +3,11 @@ import type { StateChange } from "@rollcall/client";
 import { ArrowRight, Box, FileText, Network, ShieldCheck } from "lucide-static";
 import { useMemo } from "preact/hooks";
 import { useAllowed } from "../api/permission.ts";
+import { usePolled } from "../api/use-polled.ts";
 import { hrefOf } from "../app/location.ts";
 import { wallMs } from "../browser.ts";
 import { authorName, changeLines, EDIT_KINDS, type ChangeLine } from "../changes/changes.ts";
-import { useHistory } from "../changes/read-history.ts";
+import { readHistory } from "../changes/read-history.ts";
 import type { ShortChange } from "../changes/short-change.ts";
 import { UndoButton } from "../changes/undo-button.tsx";
 import { useValueChanges } from "../changes/value-changes.ts";
@@ -21,6 +22,7 @@ const ROWS_MAX = 4;
 const ROWS_PER_SUBJECT = 2;
 const UUID = /^([\da-f]{8})-[\da-f-]{27}$/;
 const PAGES_MAX = 5;
+const POLL_MS = 5000;
 const FILTER = { kind: [...EDIT_KINDS, "service"].join(","), limit: 200 };
 const ICONS: Readonly<Record<string, string>> = {
   keys: FileText,
@@ -50,12 +52,20 @@ function rowsOf(changes: readonly StateChange[], dc: string): readonly ChangeLin
   return rows.slice(0, ROWS_MAX);
 }
 
-export function ChangesCard({ dc }: { readonly dc: string }) {
-  const { value, error } = useHistory(
-    dc,
-    FILTER,
-    ({ changes, pageCount }) => pageCount < PAGES_MAX && rowsOf(changes, dc).length < ROWS_MAX,
+/** @param reloadKey changes with the problems, so that a new one appears with the edit before it */
+export function ChangesCard({ dc, reloadKey }: Readonly<{ dc: string; reloadKey: number }>) {
+  const read = useMemo(
+    () =>
+      readHistory(
+        FILTER,
+        ({ changes, pageCount }) => pageCount < PAGES_MAX && rowsOf(changes, dc).length < ROWS_MAX,
+      ),
+    [dc],
   );
+  const { value, error } = usePolled(async (_, options) => (await read(options)).value, {
+    everyMs: POLL_MS,
+    reloadKey,
+  });
   const changes = value?.changes ?? [];
   const rows = useMemo(() => rowsOf(changes, dc), [changes]);
   const valuesOf = useValueChanges(
@@ -112,7 +122,7 @@ function ChangeRow({ row, values }: { row: ChangeLine; values: ShortChange | und
         </small>
       </span>
       <small class="overview-author truncate desktop-only" title={author}>
-        {author.replace(/ \(.*\)$/, "")}
+        {author}
       </small>
       <small class="overview-ago desktop-only">
         {Number.isNaN(atMs) ? "" : agoOf(atMs, wallMs())}

@@ -90,9 +90,17 @@ function nodesCell(facts: Facts | undefined): Cell {
     : facts?.members.value
         ?.filter(({ Status }) => Status === ALIVE || Status === FAILED)
         .map(({ Status, Tags }) => [Status === ALIVE, Tags?.["role"] === "consul"]);
-  if (nodes === undefined || source?.isPartial) return unknownCell("Nodes", source);
+  if (!nodes?.length) return unknownCell("Nodes", source);
 
   const aliveCount = nodes.filter(([isAlive]) => isAlive).length;
+  if (source?.isPartial) {
+    return {
+      level: aliveCount < nodes.length ? "warning" : "unknown",
+      title: `${aliveCount.toLocaleString("en")} of ${countOf(nodes.length, "visible node")} alive`,
+      text: "Others may be hidden",
+    };
+  }
+
   const serverCount = nodes.filter(([, isServer]) => isServer).length;
   const externalCount = (facts?.catalog.value?.Nodes?.length ?? 0) - nodes.length;
   const external = externalCount > 0 ? ` · ${externalCount} more without an agent` : "";

@@ -50,7 +50,7 @@ export function OverviewPage({ dc }: { readonly dc: string }) {
 }
 
 function Content({ dc, health, calls }: Readonly<{ dc: string; health: Overview; calls: Calls }>) {
-  const { Nodes, FailingChecks } = catalog.value.value ?? {};
+  const { Nodes, Services, FailingChecks } = catalog.value.value ?? {};
   const topics = clusterStatus.value?.topics;
   const { services, impaired } = useMemo(() => servicesOf(health), [health]);
   const problems = useMemo(
@@ -60,6 +60,7 @@ function Content({ dc, health, calls }: Readonly<{ dc: string; health: Overview;
         overview: health,
         impaired,
         nodes: Nodes ?? [],
+        services: Services ?? [],
         checks: FailingChecks ?? [],
         topics: topics ?? [],
       }),
@@ -120,7 +121,7 @@ function Content({ dc, health, calls }: Readonly<{ dc: string; health: Overview;
           {...{ problems, recoveries, doubts }}
           isClear={verdict.status === "passing"}
         />
-        <ChangesCard dc={dc} />
+        <ChangesCard dc={dc} reloadKey={problems.length} />
       </div>
       <ClusterStrip dc={dc} />
     </div>

@@ -1,6 +1,8 @@
+import type { ServiceState } from "@rollcall/client";
 import { expect, test } from "vitest";
-import { overviewOf, type Level } from "../../../src/status/index.ts";
+import { NO_FAULTS, overviewOf, type Level, type Problem } from "../../../src/status/index.ts";
 import { problemsOf } from "./problems.ts";
+import { verdictOf } from "./verdict.ts";
 
 const problem = (ID: string, Status: Level, Text: string) => ({ ID, Status, Text, Runbook: "" });
 
@@ -34,7 +36,15 @@ test("lists each problem once, the worst first, and causes before their effects"
   ];
   const impaired = [...overview.all.values()];
 
-  const problems = problemsOf({ dc: "dc1", overview, impaired, nodes, checks: [], topics });
+  const problems = problemsOf({
+    dc: "dc1",
+    overview,
+    impaired,
+    nodes,
+    services: [],
+    checks: [],
+    topics,
+  });
   expect(problems.map(({ title }) => title)).toEqual([
     "s1 is stalled",
     "old is down in dc1",
@@ -46,4 +56,58 @@ test("lists each problem once, the worst first, and causes before their effects"
     "mail is in maintenance in dc1",
     "The cluster stops if one server fails",
   ]);
+});
+
+function listProblems(services: ServiceState[], Problems: Problem[], faults = NO_FAULTS) {
+  const overview = overviewOf({ Services: services, Nodes: [], FailingChecks: [] }, faults);
+  const impaired = [...overview.attention, ...overview.maintenance];
+  const topics = [
+    { Name: "", Status: "warning", IsUnknown: false, Summary: "", Problems } as const,
+  ];
+  return problemsOf({ dc: "dc1", overview, impaired, nodes: [], services, checks: [], topics });
+}
+
+test("names a denied token once, also for a service that fails or could not register", () => {
+  const names = ["web", "db", "new"];
+  const text = "Its token is denied on n1, so its changes do not reach the catalog";
+  const problems = listProblems(
+    [
+      { Name: "web", Passing: 1 },
+      { Name: "db", Critical: 1 },
+    ],
+    names.map((Service) => ({
+      ...problem(`services:denied/${Service}`, "warning", `${Service}: ${text}`),
+      Service,
+    })),
+    { ...NO_FAULTS, denied: new Map([["n1", names]]) },
+  );
+  expect(problems.map(({ title }) => title)).toEqual([
+    "db is down in dc1",
+    "db cannot update the catalog",
+    "new cannot update the catalog",
+    "web is degraded",
+  ]);
+});
+
+test("lists a stopped rollout once, and does not say that it has failed over", () => {
+  const RolloutProblem = "rejected by web-1 on n1: exit status 3";
+  const judged = problem("rollouts/web", "warning", `web: rollout ${RolloutProblem}`);
+  const problems = listProblems(
+    [{ Name: "web", Maintenance: 1, RolloutProblem }],
+    [{ ...judged, Service: "web" }],
+  );
+  expect(problems.map(({ id }) => id)).toEqual(["rollouts/web", "services/web"]);
+
+  const { title } = verdictOf({
+    dc: "dc1",
+    problems,
+    failovers: new Map([["web", { state: "failed-over", answering: "dc2", answerCount: 1 }]]),
+    connection: "connected",
+    unknown: [],
+    isDenied: false,
+    counts: { services: 1, maintenance: 1, nodes: 1, datacenters: 2 },
+    lastResolvedMs: undefined,
+    nowMs: 0,
+  });
+  expect(title).toBe("The rollout of web has stopped");
 });

@@ -2,12 +2,13 @@
  * The open problems of a datacenter, worst first. Those of services and nodes come from the live
  * catalog summary, and all others from the rules of `rollcall status`, which are read less often.
  */
-import type { FailingCheck, NodeState } from "@rollcall/client";
+import type { FailingCheck, NodeState, ServiceState as ServiceSummary } from "@rollcall/client";
 import {
   compareStatus,
   effectText,
   isMaintenanceCheck,
   reasonOf,
+  rolloutProblemsOf,
   sinceMsOf,
   type NodeProblem,
   type Overview,
@@ -39,6 +40,7 @@ export interface ProblemSources {
   /** The services that are not healthy, worst first. */
   readonly impaired: readonly ServiceHealth[];
   readonly nodes: readonly NodeState[];
+  readonly services: readonly ServiceSummary[];
   readonly checks: readonly FailingCheck[];
   readonly topics: readonly Topic[];
 }
@@ -56,11 +58,18 @@ export function problemsOf(sources: ProblemSources): readonly OpenProblem[] {
     .flatMap((health) => serviceProblem(health, sources));
 
   const listed = new Set(["services:unsynced", ...nodes.map(({ id }) => id)]);
-  const isListed = ({ ID, Service = "" }: Problem): boolean =>
-    listed.has(ID) || (ID.startsWith("services/") && overview.all.has(Service));
+  const isListed = ({ ID, Text, Service = "" }: Problem): boolean =>
+    listed.has(ID) ||
+    ID.startsWith("rollouts/") ||
+    (ID.startsWith("services/") && overview.all.has(Service)) ||
+    // A denied token is already the reason of a service that has no failing check.
+    Text === `${Service}: ${overview.all.get(Service)?.reason}`;
   const cluster = topics.flatMap((topic) =>
-    topic.Problems.filter((one) => !isListed(one)).flatMap((one) => clusterProblem(one, topic, dc)),
+    topic.Problems.filter((one) => !isListed(one)).flatMap((one) =>
+      clusterProblem(one, dc, topic.Summary),
+    ),
   );
+  const rollouts = rolloutProblemsOf(sources.services).flatMap((one) => clusterProblem(one, dc));
 
   // The summary shows a lost server, or a lost node without services, before the rules run again.
   const known = new Set([...cluster, ...nodes].map(({ id }) => id));
@@ -76,14 +85,15 @@ export function problemsOf(sources: ProblemSources): readonly OpenProblem[] {
     }))
     .filter(({ id }) => !known.has(id));
 
-  const all = [...cluster, ...lost, ...nodes, ...services];
+  const all = [...cluster, ...lost, ...nodes, ...rollouts, ...services];
   return all.toSorted(
     (a, b) =>
       Number(ADVICE.has(a.id)) - Number(ADVICE.has(b.id)) || compareStatus(a.status, b.status),
   );
 }
 
-function clusterProblem(problem: Problem, topic: Topic, dc: string): OpenProblem[] {
+/** @param summary the summary of the problem's topic */
+function clusterProblem(problem: Problem, dc: string, summary = ""): OpenProblem[] {
   const { ID: id, Status: status, Text, Runbook: runbook, Service: service } = problem;
   if (status !== "critical" && status !== "warning") return [];
   const common = { id, status, runbook, sinceMs: 0 };
@@ -91,15 +101,18 @@ function clusterProblem(problem: Problem, topic: Topic, dc: string): OpenProblem
   if (service !== undefined) {
     const page = { name: "service", dc, service } as const;
     const detail = capitalize(Text.replace(`${service}: `, "").replace(/^rollout /, ""));
+    const title = id.startsWith("rollouts/")
+      ? `The rollout of ${service} has stopped`
+      : `${service} cannot update the catalog`;
     return id.startsWith("services/")
       ? [{ ...common, page, service, detail, state: "down", title: `${service} is down in ${dc}` }]
-      : [{ ...common, page, service, detail, title: `The rollout of ${service} has stopped` }];
+      : [{ ...common, page, service, detail, title }];
   }
 
-  const text = id === "servers:no-leader" ? `${topic.Summary}. ${Text}` : Text;
+  const text = id === "servers:no-leader" ? `${summary}. ${Text}` : Text;
   // The title is the first clause that is more than a name.
   const [, title = text, rest = ""] = /^(\S+ .*?)[:.] (.*)$/s.exec(text) ?? [];
-  const detail = capitalize(rest) || (text.includes(topic.Summary) ? "" : topic.Summary);
+  const detail = capitalize(rest) || (text.includes(summary) ? "" : summary);
   return [{ ...common, title, detail, page: { name: "cluster", dc } }];
 }
 

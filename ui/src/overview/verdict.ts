@@ -88,7 +88,7 @@ function problemVerdict(worst: OpenProblem, sources: VerdictSources): Verdict {
   );
   return {
     status,
-    title: worst.title + (target ? ` and has failed over to ${target}` : ""),
+    title: worst.title + (target && state ? ` and has failed over to ${target}` : ""),
     detail,
   };
 }

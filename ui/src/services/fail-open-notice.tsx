@@ -77,7 +77,7 @@ export function FailOpenNotice({ failOpen, isOffered }: NoticeProps) {
 }
 
 export function FailOpenDialog({
-  failOpen: { obstacle, toggle },
+  failOpen: { state, obstacle, toggle },
   close,
 }: Readonly<{ failOpen: FailOpenSwitch; close: () => void }>) {
   return (
@@ -89,7 +89,7 @@ export function FailOpenDialog({
         <button
           type="button"
           class="primary"
-          disabled={obstacle !== ""}
+          disabled={obstacle !== "" || state !== "off"}
           onClick={() => void toggle().then(close)}
         >
           Fail open

@@ -7,8 +7,9 @@ import { useLoaded } from "../api/live-query.ts";
 import { Dialog, DialogHeading } from "../components/dialog.tsx";
 import { Findings } from "../components/findings.tsx";
 import { CardFailure } from "../components/states.tsx";
+import { resolveQuery } from "../map/failover.ts";
 import { FailoverFields } from "../queries/failover-fields.tsx";
-import { draftOf, isTemplate, selects } from "../queries/query-draft.ts";
+import { draftOf, isTemplate, labelOf, selects } from "../queries/query-draft.ts";
 import { QueryForm } from "../queries/query-form.tsx";
 import { dnsNameOf } from "./dns-name.tsx";
 import { MaintenanceForm, type DialogProps } from "./maintenance-dialog.tsx";
@@ -30,21 +31,30 @@ export function FailoverDialog({ view, close }: DialogProps) {
       {error !== undefined && <CardFailure error={error} needs="`query:read`" />}
       {isForcing && <MaintenanceForm {...{ view, close }} mode="start" />}
       {!isForcing && queries !== undefined && !failover.isLoading && (
-        <Targets key={stored?.ID} {...{ view, stored, close }} force={() => setForcing(true)} />
+        <Targets
+          key={stored?.ID}
+          {...{ view, queries, stored, close }}
+          force={() => setForcing(true)}
+        />
       )}
     </Dialog>
   );
 }
 
 type TargetsProps = DialogProps &
-  Readonly<{ stored: PreparedQuery | undefined; force: () => void }>;
+  Readonly<{
+    queries: readonly PreparedQuery[];
+    stored: PreparedQuery | undefined;
+    force: () => void;
+  }>;
 
-function Targets({ view, stored, force, close }: TargetsProps) {
+function Targets({ view, queries, stored, force, close }: TargetsProps) {
   const { service, dc, failover } = view;
   const [initial] = useState(draftOf(stored, service));
   const [draft, setDraft] = useState(initial);
   const obstacle = draft === initial ? findObstacle(view) : "Save your changes first.";
   const isShared = stored !== undefined && isTemplate(stored);
+  const replaced = stored === undefined ? resolveQuery(service, queries) : undefined;
 
   return (
     <QueryForm {...{ stored, draft }} onSaved={close} onCancel={close}>
@@ -57,6 +67,9 @@ function Targets({ view, stored, force, close }: TargetsProps) {
         texts={[
           stored === undefined ? failover.doubt : "",
           isShared ? "This query is a template, so changes affect every service it matches." : "",
+          replaced && isTemplate(replaced)
+            ? `The ${labelOf(replaced)} template answers for this name now. A new query takes its place, without its filters or token.`
+            : "",
         ]}
       />
       <FailoverFields draft={draft} onChange={setDraft} />

@@ -155,7 +155,7 @@ function Version({ view, instance }: Readonly<{ view: ServiceView; instance: Ins
     <>
       <code>{own.version}</code>
       {own.isCurrent && <small>Latest</small>}
-      {!own.isCurrent && rollout.state !== "unknown" && <small class="warning">Outdated</small>}
+      {!own.isCurrent && rollout.version !== undefined && <small class="warning">Outdated</small>}
     </>
   );
 }

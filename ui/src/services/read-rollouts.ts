@@ -4,13 +4,13 @@ import {
   rolloutKeysOf,
   rolloutOf,
   settingsPrefixesOf,
-  type Rollout,
   type RolloutKeys,
   type RolloutTarget,
 } from "../../../src/status/index.ts";
 import { isAllowed } from "../api/permission.ts";
 import { usePolled } from "../api/use-polled.ts";
 import { readTree } from "../kv/read-entries.ts";
+import type { VersionedRollout } from "./service-view.ts";
 
 const POLL_MS = 5000;
 /** Each instance names its own prefix, and each prefix costs a request. */
@@ -20,7 +20,7 @@ const PREFIXES_MAX = 4;
 export function useRollouts(
   service: string,
   records: readonly CheckServiceNode[],
-): ReadonlyMap<string, Rollout> {
+): ReadonlyMap<string, VersionedRollout> {
   const prefixes = settingsPrefixesOf(records).slice(0, PREFIXES_MAX);
   const { value, error } = usePolled(
     async (_, options) => {
@@ -33,13 +33,14 @@ export function useRollouts(
     { everyMs: POLL_MS, reloadKey: records.map(({ Service }) => Service.ModifyIndex).join() },
   );
 
-  const rollouts = new Map<string, Rollout>();
+  const rollouts = new Map<string, VersionedRollout>();
   for (const prefix of prefixes) {
     if (error !== undefined) {
       const text = `unknown: ${error.message}`;
       rollouts.set(prefix, { ...rolloutOf(prefix, records, undefined), state: "unknown", text });
     } else if (value?.has(prefix)) {
-      rollouts.set(prefix, rolloutOf(prefix, records, value.get(prefix)));
+      const keys = value.get(prefix);
+      rollouts.set(prefix, { ...rolloutOf(prefix, records, keys), version: keys?.version });
     }
   }
   return rollouts;

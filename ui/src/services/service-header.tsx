@@ -22,19 +22,24 @@ import { healthOfInstances, STATE_ICONS, stateOf } from "../map/service-state.ts
 import { FailOpenDialog, type FailOpenSwitch } from "./fail-open-notice.tsx";
 import { describeCause, type ServiceView } from "./service-view.ts";
 
+/** @param error why the instances could not be read again, in which case `view` may be outdated */
 export function ServiceHeader({
   view,
+  error,
   failOpen,
-}: Readonly<{ view: ServiceView; failOpen: FailOpenSwitch }>) {
+}: Readonly<{ view: ServiceView; error: Error | undefined; failOpen: FailOpenSwitch }>) {
   const { service, dc, instances } = view;
   const [isAsking, setAsking] = useState(false);
   const cause = describeCause(instances, catalog.value.value?.FailingChecks ?? []);
-  const detail = `${describeInstances(instances, faults.value)} ${cause}`.trim();
+  const detail = error
+    ? `This page shows the last known state: ${error.message}`
+    : `${describeInstances(instances, faults.value)} ${cause}`.trim();
+  const pills = error ? <Pill tone="none">Health unknown</Pill> : <Pills {...view} />;
   const dashboard = dashboardUrlOf(agentSettings.dashboardUrl, service, dc);
   const link = urlOf(hrefOf({ name: "service", dc, service }));
 
   return (
-    <PageHeader title={service} detail={detail} pills={<Pills {...view} />}>
+    <PageHeader title={service} detail={detail} pills={pills}>
       <button type="button" onClick={() => setQueryValue("action", "maintenance")}>
         <Icon of={Wrench} class="desktop-only" />
         Maintenance…

@@ -91,7 +91,7 @@ export function ServicePage({ page }: PageProps) {
   const view = { service, dc, instances, proxies, failover, rollouts };
   return (
     <Service
-      {...{ page, view, isPartial }}
+      {...{ page, view, error, isPartial }}
       isInMesh={endpoints.length > 0 || instances.some(isGateway)}
     />
   );
@@ -101,9 +101,9 @@ const isGateway = ({ record }: Instance): boolean =>
   record.Service.Kind?.endsWith("-gateway") === true;
 
 type ServiceProps = PageProps &
-  Readonly<{ view: ServiceView; isPartial: boolean; isInMesh: boolean }>;
+  Readonly<{ view: ServiceView; error: Error | undefined; isPartial: boolean; isInMesh: boolean }>;
 
-function Service({ page, view, isPartial, isInMesh }: ServiceProps) {
+function Service({ page, view, error, isPartial, isInMesh }: ServiceProps) {
   const { service, dc, instances, proxies } = view;
   const failOpen = useFailOpenSwitch(view);
   const current = page.instance === undefined ? page.tab : "instances";
@@ -125,7 +125,7 @@ function Service({ page, view, isPartial, isInMesh }: ServiceProps) {
 
   return (
     <>
-      <ServiceHeader view={view} failOpen={failOpen} />
+      <ServiceHeader view={view} error={error} failOpen={failOpen} />
       <Tabs label="Service" tabs={tabs} />
       <PartialNote isPartial={isPartial} />
       {(current === undefined || current === "instances") && (

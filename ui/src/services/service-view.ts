@@ -14,6 +14,9 @@ import { dayOf, timeOfDay } from "../components/time.ts";
 import type { Failover } from "../map/failover.ts";
 import { healthOfInstances } from "../map/service-state.ts";
 
+/** A rollout with the latest version of its settings, which is absent if they cannot be read. */
+export type VersionedRollout = Rollout & { readonly version?: string | undefined };
+
 export interface ServiceView {
   readonly service: string;
   readonly dc: string;
@@ -22,7 +25,7 @@ export interface ServiceView {
   readonly proxies: readonly Instance[];
   readonly failover: Readonly<{ value: Failover | undefined; isLoading: boolean; doubt: string }>;
   /** The rollouts of the instances' settings, by key prefix. */
-  readonly rollouts: ReadonlyMap<string, Rollout>;
+  readonly rollouts: ReadonlyMap<string, VersionedRollout>;
 }
 
 /** Returns a text that changes whenever an instance comes, goes or changes its status. */

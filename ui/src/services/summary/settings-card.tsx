@@ -1,19 +1,20 @@
 /** The rollout of a service's settings, and their last change. */
-import type { Rollout } from "../../../../src/status/index.ts";
+import { isSettingName } from "../../../../src/status/index.ts";
 import { hrefOf } from "../../app/location.ts";
 import { wallMs } from "../../browser.ts";
 import { authorName, changeLines } from "../../changes/changes.ts";
 import { useHistory } from "../../changes/read-history.ts";
 import { UndoButton } from "../../changes/undo-button.tsx";
+import { useValueChanges } from "../../changes/value-changes.ts";
 import { Card, MoreLink } from "../../components/card.tsx";
 import { duration } from "../../components/time.ts";
-import { capitalize } from "../service-view.ts";
+import { capitalize, type VersionedRollout } from "../service-view.ts";
 
 const BARS_MAX = 24;
 
-type Props = Readonly<{ dc: string; prefix: string; rollout: Rollout }>;
+type Props = Readonly<{ dc: string; prefix: string; rollout: VersionedRollout }>;
 
-export function SettingsCard({ dc, prefix, rollout: { state, text, instances } }: Props) {
+export function SettingsCard({ dc, prefix, rollout: { state, text, instances, version } }: Props) {
   const [, headline = text, detail] = /^(.*?)[,:] (.*)$/s.exec(text) ?? [];
   const current = instances.filter(({ isCurrent }) => isCurrent);
   const barCount = Math.min(BARS_MAX, instances.length);
@@ -30,22 +31,29 @@ export function SettingsCard({ dc, prefix, rollout: { state, text, instances } }
           {capitalize(headline)}
         </b>
         <small>{detail}</small>
-        {state !== "unknown" && (
+        {version !== undefined && (
           <div class="meter" aria-hidden="true">
             {Array.from({ length: barCount }, (_, at) => (
               <i key={at} class={at < filledCount ? "filled" : ""} />
             ))}
           </div>
         )}
-        <LastChange dc={dc} prefix={prefix} />
+        {version !== undefined && <LastChange key={version} dc={dc} prefix={prefix} />}
       </div>
     </Card>
   );
 }
 
+/**
+ * Shows the change that produced the latest version. It must be mounted again for each version, or
+ * Undo would refer to an earlier, harmless change until the next poll.
+ */
 function LastChange({ dc, prefix }: Omit<Props, "rollout">) {
-  const changes =
-    useHistory(`${dc} ${prefix}`, { kind: "key", prefix, limit: 200 }).value?.changes ?? [];
+  const { value } = useHistory(`${dc} ${prefix}`, { kind: "key", prefix, limit: 200 });
+  const changes = (value?.changes ?? []).filter(({ Name }) =>
+    isSettingName(Name.slice(prefix.length)),
+  );
+  const valuesOf = useValueChanges(changes.slice(0, 1));
   const [change] = changes;
   const [line] = changeLines(
     { changes: changes.filter(({ Index }) => Index === change?.Index) },
@@ -54,11 +62,13 @@ function LastChange({ dc, prefix }: Omit<Props, "rollout">) {
   if (change === undefined || line === undefined) return null;
 
   const ago = Number.isNaN(line.atMs) ? "" : ` ${duration(Math.max(0, wallMs() - line.atMs))} ago`;
+  const values = valuesOf(line.index, line.subject);
   const author = authorName(change);
   return (
     <div class="inline">
       <span class="grow">
         {line.subject.slice(prefix.length) || prefix}
+        {values && `: ${values.before} → ${values.after}`}
         <small>
           {capitalize(change.Action)}
           {ago}

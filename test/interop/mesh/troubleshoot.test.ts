@@ -46,15 +46,15 @@ for (const consul of ["consul-1.8", "consul-1.16"] as const) {
         () => run([ROLLCALL, "troubleshoot", `-http-addr=${client}:8500`, "web", "api"]),
         ({ stdout }) => stdout.includes(part),
       );
-    await expectAnswer('"registration" fails');
+    await expectAnswer('"registration" step fails');
     await register("api", {}, "critical");
     await expectAnswer('Outside the mesh, web cannot reach api: the "instances" step fails');
     await sidecar("web");
-    await expectAnswer('"sidecar" fails');
+    await expectAnswer('"sidecar" step fails');
     await sidecar("api");
-    await expectAnswer('"route" fails');
+    await expectAnswer('"route" step fails');
     await sidecar("web", [{ DestinationName: "api", LocalBindPort: 9191 }]);
-    await expectAnswer('"instances" fails');
+    await expectAnswer('"instances" step fails');
     await register("api");
     expect((await expectAnswer("Nothing in the mesh")).code).toBe(0);
     await send(
@@ -62,7 +62,7 @@ for (const consul of ["consul-1.8", "consul-1.16"] as const) {
       { SourceName: "web", DestinationName: "api", Action: "deny" },
       "POST",
     );
-    expect((await expectAnswer('"intention" fails')).code).toBe(2);
+    expect((await expectAnswer('"intention" step fails')).code).toBe(2);
   });
 }
 

@@ -95,6 +95,27 @@ async function audited(agent: TestAgent, request: string, body?: unknown, token 
   return { ...(JSON.parse(line) as Event).payload, line, answer: response.body };
 }
 
+test("records a transaction from the web UI only if it writes or is denied", async () => {
+  await using agent = await startTestAgent(ONE_FILE);
+  for (const [Verb, token] of [
+    ["set", ROOT],
+    ["get", ROOT],
+    ["get", "unknown"],
+  ] as const) {
+    const headers = { "X-Consul-Token": token, "X-Rollcall-Visit": "true" };
+    const body = JSON.stringify([{ KV: { Verb, Key: "a" } }]);
+    await agent.send({ method: "PUT", path: "/v1/txn", headers, body });
+  }
+
+  await agent.platform.clock.settle();
+  const text = new TextDecoder().decode(await agent.platform.disk.read("/audit/audit.json"));
+  const records = text
+    .trimEnd()
+    .split("\n")
+    .map((line) => (JSON.parse(line) as Event).payload);
+  expect(records).toMatchObject([{ objects: [{ verb: "set" }] }, { decision: "denied" }]);
+});
+
 test("the record of each writing route has an object", async () => {
   await using agent = await startTestAgent(ONE_FILE);
   const without: string[] = [];

@@ -28,7 +28,8 @@ export async function withAudit(
   const accessor = isWrite ? await accessorOf(request) : undefined;
   const report = async (status: number, error: string, result?: unknown): Promise<void> => {
     const isDenied = status === 403 || request.denial !== "" || DENIED_KEYRING.test(error);
-    if (!isWrite && !isDenied) return;
+    // The web UI reads values with transactions, so an open tab would flood the log.
+    if ((!isWrite || request.isVisit) && !isDenied) return;
     const { query, pathParameter } = request;
     const body: Partial<Record<string, string>> = request.decodedBody ?? {};
     const parts = { method: described.method, query, pathParameter, body, result: result ?? {} };

@@ -54,6 +54,8 @@ export class HttpRequest {
   denial = "";
   /** The decoded JSON body, for the audit log. */
   decodedBody: unknown;
+  /** Whether this is a transaction that only reads, although its method is PUT. */
+  isReadOnlyTransaction = false;
   /**
    * What the request uses, for the record of usage. It is set only on a server that records usage.
    */
@@ -99,10 +101,8 @@ export class HttpRequest {
   }
   /** Whether this is a read of the web UI, or of another tool with which people browse. */
   get isVisit(): boolean {
-    return this.hasVisitHeader && this.#exchange.method === "GET";
-  }
-  get hasVisitHeader(): boolean {
-    return this.headers["x-rollcall-visit"] === "true";
+    const isRead = this.#exchange.method === "GET" || this.isReadOnlyTransaction;
+    return isRead && this.headers["x-rollcall-visit"] === "true";
   }
   get headers(): IncomingHttpHeaders {
     return this.#exchange.headers;

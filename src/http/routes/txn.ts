@@ -47,10 +47,9 @@ async function runTransaction(request: HttpRequest): Promise<HttpResponse> {
   noteKeysOfTransaction(request, ops);
   if (ops.some(isTxnWrite)) return write(request, ops);
 
-  // A transaction that only reads can be a visit, although its method is PUT.
-  const IsVisit = request.hasVisitHeader;
-  if (request.use !== undefined) request.use.isVisit = IsVisit;
-  const options = { ...queryOptions(request), ...(IsVisit && { IsVisit }) };
+  request.isReadOnlyTransaction = true;
+  if (request.use !== undefined) request.use.isVisit = request.isVisit;
+  const options = queryOptions(request);
   const { value, meta } = await request.context.delegate.call("Txn.Read", { ...options, Ops: ops });
   noteDenial(request, value);
   const body = resultsBody({ ...value, ...metaFields({ ...meta, LastContactMs: 0 }) });

@@ -5,8 +5,9 @@
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
-import { build, type Plugin, type Rolldown } from "vite";
+import { build, type Rolldown } from "vite";
 import { buildManual } from "./build-manual.ts";
+import { omitAppFeatures } from "./omit-app-features.ts";
 
 /** Limit of the first page: scripts and styles, compressed. The font does not count. */
 const FIRST_PAGE_MAX_BYTES = 90_000;
@@ -14,23 +15,6 @@ const root = fileURLToPath(new URL("../../ui", import.meta.url));
 
 const contentOf = (file: Rolldown.OutputChunk | Rolldown.OutputAsset) =>
   file.type === "chunk" ? file.code : file.source;
-
-/**
- * Leaves out the client's features for apps, such as locks and load balancing. They are methods of
- * `Client`, so the bundler cannot tell that the UI never calls them.
- */
-const omitAppFeatures: Plugin = {
-  name: "omit-app-features",
-  transform: {
-    filter: {
-      id: /client\/src\/(grpc-resolver|live-config|lock|registration|resolver?|service-fetch)\.ts$/,
-    },
-    handler: (code) =>
-      [...code.matchAll(/^export (?:async )?(?:class|const|function\*?) (\w+)/gm)]
-        .map(([, name]) => `export function ${name}() { throw Error("The UI omits ${name}"); }`)
-        .join("\n"),
-  },
-};
 
 /** @throws {Error} if the first page is larger than its limit */
 export async function buildUi() {
@@ -78,7 +62,7 @@ async function bundle(entry: string) {
     base: "./",
     configFile: false,
     resolve: { alias: { "@rollcall/client": join(root, "../client/src/index.ts") } },
-    plugins: [omitAppFeatures],
+    plugins: [{ name: "omit-app-features", transform: omitAppFeatures }],
     logLevel: "warn",
     build: {
       write: false,

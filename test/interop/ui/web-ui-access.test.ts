@@ -100,11 +100,13 @@ test("creates an auth method and a binding rule that a login then uses, and dele
   await page.keyboard.press("Enter");
   await click(page, "Actions for the on-call rule");
   await click(page, "Edit…");
-  await dialog.getByLabel("Name").fill("oncall");
+  await dialog.getByLabel("Name").fill("OnCall");
+  await dialog.getByText("the OnCall role").waitFor();
+  expect(await dialog.innerText()).not.toContain("no effect");
   await click(page, "Save");
   await page
     .getByRole("listitem")
-    .getByText('Logins with value.team == "ops" get the oncall role.')
+    .getByText('Logins with value.team == "ops" get the OnCall role.')
     .waitFor();
 
   const login = { AuthMethod: "ci", BearerToken: jwtOf({ team: "ops" }) };
@@ -115,7 +117,7 @@ test("creates an auth method and a binding rule that a login then uses, and dele
   await page.getByText("Logins with").waitFor();
   expect(await faultsOfLooks(opened, "auth-method")).toEqual([]);
 
-  await click(page, "Actions for the oncall rule");
+  await click(page, "Actions for the OnCall rule");
   await click(page, /^Delete./);
   await click(page, "Delete");
   await page.getByText("Nobody can log in yet").waitFor();

@@ -249,3 +249,87 @@ test("imports an export after a preview, keeps a later change, and undoes the im
   await page.getByLabel("File", { exact: true }).setInputFiles(file);
   await page.getByText("file/a is outside empty/.").waitFor();
 });
+
+test("reports and undoes an import that fails after its first transaction", async () => {
+  const rules = 'key_prefix "half/" { policy = "write" } key "half/64" { policy = "read" }';
+  await using opened = await cluster.visit("kv/half/", await cluster.createToken("half", rules));
+  const { page } = opened;
+  const items = Array.from({ length: 65 }, (_, at) => ({ key: `half/${at}`, value: "" }));
+  const buffer = Buffer.from(JSON.stringify(items));
+
+  await click(page, "Import…");
+  await page
+    .getByLabel("File", { exact: true })
+    .setInputFiles({ name: "keys.json", mimeType: "application/json", buffer });
+  await click(page, "Import 65 keys");
+  expect(await page.getByRole("dialog").getByRole("alert").innerText()).toMatch(
+    /^Stopped after 64 of 65 keys: .*Permission denied/,
+  );
+
+  await click(page, "Cancel");
+  await click(page, "Undo");
+  await page.getByText("Undone: Imported 64 keys").waitFor();
+  expect(await cluster.send("GET kv/?keys&separator=/")).not.toContain("half/");
+});
+
+test("doesn't report a move if the token may not delete the originals", async () => {
+  await cluster.writeKeys(["from/a", "from/b"]);
+  const rules = 'key_prefix "from/" { policy = "read" } key_prefix "to/" { policy = "write" }';
+  await using opened = await cluster.visit("kv/from/", await cluster.createToken("mover", rules));
+  const { page } = opened;
+
+  await click(page, "Folder actions");
+  await click(page, "Copy or move…");
+  await page.getByLabel("New folder").fill("to/");
+  await click(page, "Move");
+  expect(await page.getByText("2 keys from from/").last().innerText()).toMatch(
+    /Copied 2 keys .* Could not delete 2 /,
+  );
+});
+
+test("warns that an export without a login can be incomplete", async () => {
+  await cluster.writeKeys(["public/a", "public/b"]);
+  await cluster.send("PUT acl/policy", {
+    Name: "public",
+    Rules: 'key "public/a" { policy = "read" }',
+  });
+  await cluster.send("PUT acl/token/00000000-0000-0000-0000-000000000002", {
+    Policies: [{ Name: "public" }],
+  });
+  await using opened = await cluster.visit("kv/public/", "");
+  const { page } = opened;
+
+  await Promise.all([page.waitForEvent("download"), click(page, "Export")]);
+  expect(await page.getByText(/^Exported/).innerText()).toContain("visible without a login");
+});
+
+test("lets you delete a rollout's key in a replicated folder", async () => {
+  await using opened = await cluster.visit("kv/");
+  const { page } = opened;
+  const json = [
+    { Type: "keys", Prefix: "config/", From: "dc2", Writable: false, Lag: "0s", LastError: "" },
+  ];
+  await page.route(/operator\/replication/, (route) => route.fulfill({ json }));
+
+  await page.goto(cluster.urlOf(`kv/${FOLDER}currency/edit`));
+  await page.getByText("Copied from dc2").waitFor();
+
+  await page.goto(cluster.urlOf(`kv/${runKeyOf(TARGET, "good")}/edit`));
+  await page.getByText("takes its settings from").waitFor();
+  await click(page, "Key actions");
+  expect(await page.getByRole("button", { name: "Delete key…" }).count()).toBe(1);
+});
+
+test("finds a rollout's keys only in a search for .run", async () => {
+  await using opened = await cluster.visit("kv/");
+  const { page } = opened;
+  const keys = page.getByRole("group", { name: "Keys" });
+
+  await page.keyboard.press("Control+k");
+  await page.keyboard.insertText(FOLDER);
+  await keys.getByText("currency").waitFor();
+  expect(await keys.innerText()).not.toContain(".run");
+
+  await page.keyboard.insertText(".run");
+  await keys.getByText(runKeyOf(TARGET, "good")).waitFor();
+});

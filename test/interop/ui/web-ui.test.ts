@@ -281,7 +281,7 @@ describe("web UI", () => {
     await page.getByLabel("New folder").fill("new");
     await screenshot(page, "move a folder");
     await page.getByRole("button", { name: "Move", exact: true }).click();
-    const message = "Moved 1 key from old/ to new/. 1 exists there, and was kept";
+    const message = "Moved 1 key from old/ to new/. Skipped 1 existing or read-only key";
     await page.getByText(message, { exact: true }).waitFor();
     expect(await names()).toEqual(["new/a", "new/b/c", "old/a"]);
     await page.locator(".message").getByRole("button", { name: "Undo", exact: true }).click();

@@ -6,11 +6,11 @@ import type {
   ACLTokenListStub,
 } from "@rollcall/client";
 import { KeyRound, LogIn, ScrollText, Users } from "lucide-static";
-import { hrefOf, queryValue } from "../app/location.ts";
+import { hrefOf } from "../app/location.ts";
 import type { AccessKind } from "../app/routes.ts";
 import { columnWidths } from "../components/column-widths.ts";
 import { commandLine } from "../components/command-line.ts";
-import { matchesFilter, TextFilter } from "../components/filters.tsx";
+import { matchesFilter, needsFilter, TextFilter } from "../components/filters.tsx";
 import { FirstStep, manualHref, shownTarget } from "../components/first-step.tsx";
 import { Icon } from "../components/icon.tsx";
 import { Rows, type Column } from "../components/rows.tsx";
@@ -18,9 +18,9 @@ import { Empty } from "../components/states.tsx";
 import { useUsage, useVerdicts } from "../usage/read-usage.ts";
 import { matchesUnused, UnknownNote, UnusedFilter, unusedPeriod } from "../usage/unused-filter.tsx";
 import { DEFAULT_PERIOD, lastUseText, stateOf } from "../usage/usage.ts";
-import { ACCESS_KINDS, AUTH_TYPES, grantsText, SINGULAR, tokenName, untilText } from "./access.ts";
+import { ACCESS_KINDS, AUTH_TYPES, grantsText, SINGULAR, untilText } from "./access.ts";
+import { tokenName } from "./token-name.ts";
 
-const FILTERED_ROWS_MIN = 10;
 const ICONS = { tokens: KeyRound, policies: ScrollText, roles: Users, "auth-methods": LogIn };
 
 export interface AccessLists {
@@ -153,7 +153,7 @@ export function AccessList(props: ListsProps) {
 
   return (
     <>
-      {(all.length >= FILTERED_ROWS_MIN || queryValue("filter") + unusedPeriod() !== "") && (
+      {(needsFilter(all.length) || unusedPeriod() !== "") && (
         <div class="filters">
           <TextFilter label="Filter" />
           {isTokens && <UnusedFilter />}

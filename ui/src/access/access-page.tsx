@@ -16,14 +16,8 @@ import { PageHeader } from "../components/page-header.tsx";
 import { CardFailure, Command, Empty, Loading } from "../components/states.tsx";
 import { Tabs } from "../components/tabs.tsx";
 import { AccessList, type AccessLists } from "./access-list.tsx";
-import {
-  ACCESS_KINDS,
-  grantsText,
-  managersTitle,
-  PURPOSES,
-  SINGULAR,
-  tokenName,
-} from "./access.ts";
+import { ACCESS_KINDS, grantsText, managersTitle, PURPOSES, SINGULAR } from "./access.ts";
+import { tokenName } from "./token-name.ts";
 import { PermissionCheck } from "./permission-check.tsx";
 import "./access.css";
 

@@ -7,7 +7,8 @@ import type {
   Client,
 } from "@rollcall/client";
 import type { AccessKind } from "../app/routes.ts";
-import { tokenName, type AccessRecord } from "./access.ts";
+import type { AccessRecord } from "./access.ts";
+import { tokenName } from "./token-name.ts";
 
 /** The requests of each kind. The records have different types, and nearly the same fields. */
 interface Requests {

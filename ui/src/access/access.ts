@@ -44,11 +44,6 @@ const GLOBAL_MANAGEMENT_ID = "00000000-0000-0000-0000-000000000001";
 export const isBuiltIn = (id: string): boolean =>
   id === ANONYMOUS_ID || id === GLOBAL_MANAGEMENT_ID;
 
-export const tokenName = ({
-  Description,
-  AccessorID,
-}: Pick<ACLToken, "Description" | "AccessorID">): string => Description || AccessorID;
-
 /** Returns the time until a moment, such as `in 6 days`. */
 export const untilText = (time: string): string =>
   `in ${duration(Math.max(0, parseTimeMs(time) - wallMs()))}`;

@@ -13,10 +13,16 @@ export function formatConfig(config: Config): string {
 /**
  * Parses an edited configuration. Each secret that is still hidden keeps its stored value.
  *
- * @throws {SyntaxError} if the text is not JSON
+ * @throws {Error} if the text is not JSON, or a hidden secret has no stored value
  */
-export const parseConfig = (text: string, stored: Config): Config =>
-  JSON.parse(text, (name, value: unknown) => (value === HIDDEN ? stored[name] : value)) as Config;
+export function parseConfig(text: string, stored: Config): Config {
+  const reveal = (name: string, value: unknown): unknown => {
+    if (value !== HIDDEN) return value;
+    if (!Object.hasOwn(stored, name)) throw new Error(`replace ${HIDDEN} with the real ${name}.`);
+    return stored[name];
+  };
+  return JSON.parse(text, reveal) as Config;
+}
 
 /**
  * Returns the configuration that a new auth method starts from.

@@ -121,8 +121,9 @@ export function BindingRules({
 type RuleProps = Readonly<{ rule: ACLBindingRule; targets: Targets }>;
 
 function Sentence({ rule: { Selector, BindType, BindName, BindVars }, targets }: RuleProps) {
-  const isMissing =
-    BindName !== "" && !BindName.includes("${") && targets[BindType]?.includes(BindName) === false;
+  // Logins ignore the case of these names.
+  const exists = targets[BindType]?.some((name) => name.toLowerCase() === BindName.toLowerCase());
+  const isMissing = BindName !== "" && !BindName.includes("${") && exists === false;
   return (
     <p class="binding-sentence">
       {Selector.trim() === "" ? (

@@ -4,8 +4,8 @@ import { useState } from "preact/hooks";
 import { datacenter } from "../api/connection.ts";
 import { hrefOf } from "../app/location.ts";
 import { Card } from "../components/card.tsx";
+import { countOf } from "../components/count-of.ts";
 import { Icon } from "../components/icon.tsx";
-import { countOf } from "../kv/kv-value.ts";
 import type { Dependent } from "./access-requests.ts";
 
 const SHOWN_MAX = 6;

@@ -11,10 +11,10 @@ import {
   answerReason,
   answerTitle,
   RESOURCES,
-  tokenName,
   type AccessQuestion,
   type Resource,
 } from "./access.ts";
+import { tokenName } from "./token-name.ts";
 import { DependentList } from "./dependent-list.tsx";
 
 export function PermissionCheck({ dc, tokens }: Omit<QuestionProps, "question">) {

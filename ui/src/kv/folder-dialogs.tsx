@@ -3,13 +3,13 @@ import { useState } from "preact/hooks";
 import { asArguments, commandLine } from "../components/command-line.ts";
 import { client } from "../api/connection.ts";
 import { copyFolder, createKeys, deleteKeys } from "./kv-changes.ts";
-import { countOf } from "./kv-value.ts";
 import { sizeOf } from "./read-entries.ts";
 import { useLive } from "../api/live-query.ts";
 import { hrefOf, open } from "../app/location.ts";
 import { useUsage } from "../usage/read-usage.ts";
 import { DEFAULT_PERIOD } from "../usage/usage.ts";
 import { NameField } from "../components/confirm-button.tsx";
+import { countOf } from "../components/count-of.ts";
 import { Dialog } from "../components/dialog.tsx";
 import { shownTarget } from "../components/first-step.tsx";
 import { say, sayChanged } from "../components/messages.tsx";
@@ -106,22 +106,19 @@ export function CopyFolder({ dc, folder, close }: CopyFolderProps) {
     const api = client.peek();
     setBusy(true);
     try {
-      const { copies, copied, keptCount } = await copyFolder(api, folder, target);
+      const { copies, copied, skippedCount } = await copyFolder(api, folder, target);
       const removed = isMove ? await deleteKeys(api, copied) : [];
-      const count = countOf(copies.length, "key");
-      const kept =
-        keptCount === 0
-          ? ""
-          : keptCount === 1
-            ? ". 1 exists there, and was kept"
-            : `. ${keptCount} exist there, and were kept`;
-      sayChanged(
-        `${isMove ? "Moved" : "Copied"} ${count} from ${folder} to ${target}${kept}`,
-        async () => {
-          await createKeys(api, removed);
-          await deleteKeys(api, copies);
-        },
-      );
+      const leftCount = isMove ? copied.length - removed.length : 0;
+      const verb = isMove && leftCount === 0 ? "Moved" : "Copied";
+      const sentences = [
+        `${verb} ${countOf(copies.length, "key")} from ${folder} to ${target}`,
+        skippedCount > 0 && `Skipped ${countOf(skippedCount, "existing or read-only key")}`,
+        leftCount > 0 && `Could not delete ${countOf(leftCount, "changed or read-only original")}`,
+      ];
+      sayChanged(sentences.filter(Boolean).join(". "), async () => {
+        await createKeys(api, removed);
+        await deleteKeys(api, copies);
+      });
       close();
       open(hrefOf({ name: "kv", dc, path: target }));
     } catch (failure) {

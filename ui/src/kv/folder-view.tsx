@@ -9,7 +9,8 @@ import { token } from "../api/token.ts";
 import { hrefOf, queryValue } from "../app/location.ts";
 import { authorName } from "../changes/changes.ts";
 import { asArguments, commandLine } from "../components/command-line.ts";
-import { matchesFilter, TextFilter } from "../components/filters.tsx";
+import { countOf } from "../components/count-of.ts";
+import { matchesFilter, needsFilter, TextFilter } from "../components/filters.tsx";
 import { FirstStep, shownTarget } from "../components/first-step.tsx";
 import { Icon } from "../components/icon.tsx";
 import { Menu } from "../components/menu.tsx";
@@ -26,12 +27,9 @@ import { exportFolder, ImportDialog } from "./import-dialog.tsx";
 import { DialogButton, FolderActions } from "./key-actions.tsx";
 import { agoText } from "./key-history.tsx";
 import { KeyTable, type KeyTableProps } from "./key-table.tsx";
-import { countOf } from "./kv-value.ts";
 import { LastDelete } from "./last-delete.tsx";
 import { folderOf, isFolder, readNames } from "./read-entries.ts";
 import { useRollouts, useWrites } from "./read-folder.ts";
-
-const FILTERED_ROWS_MIN = 10;
 
 type FolderProps = Readonly<{ dc: string; folder: string }>;
 
@@ -163,7 +161,7 @@ function FilteredKeys(props: KeyTableProps) {
 
   return (
     <>
-      {(names.length >= FILTERED_ROWS_MIN || queryValue("filter") + period !== "") && (
+      {(needsFilter(names.length) || period !== "") && (
         <div class="filters">
           <TextFilter label="Filter this folder" />
           <UnusedFilter />

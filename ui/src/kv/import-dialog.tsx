@@ -1,14 +1,16 @@
 /** Exports a folder as a file, and imports such a file after a preview. */
 import type { KvEntry } from "@rollcall/client";
 import { useState } from "preact/hooks";
+import { agentSettings } from "../api/agent-settings.ts";
 import { client, consistency, datacenter } from "../api/connection.ts";
 import { reloadQueries } from "../api/live-query.ts";
+import { token } from "../api/token.ts";
 import { download } from "../browser.ts";
+import { countOf } from "../components/count-of.ts";
 import { Dialog } from "../components/dialog.tsx";
 import { say, sayChanged } from "../components/messages.tsx";
 import { formatExport, parseExport, type ExportedKey } from "./export-format.ts";
-import { deleteKeys, putKeys } from "./kv-changes.ts";
-import { countOf } from "./kv-value.ts";
+import { deleteKeys, putKeys, type KeyRecord } from "./kv-changes.ts";
 import { readEntries, readTree } from "./read-entries.ts";
 import { ValueDiff } from "./value-view.tsx";
 
@@ -20,6 +22,10 @@ export async function exportFolder(folder: string): Promise<void> {
     if (isPartial) throw new Error("your token may not read all keys in this folder");
     const name = [datacenter.peek(), ...folder.split("/")].filter(Boolean).join("-");
     download(`${name}.json`, new Blob([formatExport(entries)]));
+    // Agents don't tell anonymous callers that keys were left out.
+    if (agentSettings.hasAcls && token.peek() === "") {
+      say("Exported only the keys that are visible without a login");
+    }
   } catch (failure) {
     say(`Not exported: ${(failure as Error).message}`, { isError: true });
   }
@@ -49,10 +55,11 @@ async function planImport(file: File, folder: string): Promise<ImportPlan> {
 /** Writes the keys that have not changed since the preview, and offers to undo that. */
 async function runImport({ changed, stored }: ImportPlan): Promise<void> {
   const api = client.peek();
-  const written = await putKeys(
-    api,
-    changed.map((one) => ({ ...one, ModifyIndex: stored.get(one.Key)?.ModifyIndex ?? 0 })),
-  );
+  const planned = changed.map((one) => ({
+    ...one,
+    ModifyIndex: stored.get(one.Key)?.ModifyIndex ?? 0,
+  }));
+  const written: KeyRecord[] = [];
 
   const undo = async (): Promise<void> => {
     const replaced = written.flatMap(({ Key, ModifyIndex }) => {
@@ -67,8 +74,16 @@ async function runImport({ changed, stored }: ImportPlan): Promise<void> {
     const keptCount = written.length - restored.length - deleted.length;
     if (keptCount > 0) throw new Error(`${countOf(keptCount, "key")} changed after the import`);
   };
-  if (written.length > 0) sayChanged(`Imported ${countOf(written.length, "key")}`, undo);
-  reloadQueries();
+
+  try {
+    await putKeys(api, planned, written);
+  } catch (cause) {
+    const progress = `${written.length} of ${countOf(planned.length, "key")}`;
+    throw new Error(`Stopped after ${progress}: ${(cause as Error).message}`, { cause });
+  } finally {
+    if (written.length > 0) sayChanged(`Imported ${countOf(written.length, "key")}`, undo);
+    reloadQueries();
+  }
 
   if (written.length < changed.length) {
     throw new Error(

@@ -9,10 +9,11 @@ import { draftOf, setDraft } from "../app/drafts.ts";
 import { hrefOf, open } from "../app/location.ts";
 import { UndoButton } from "../changes/undo-button.tsx";
 import { Card, MoreLink } from "../components/card.tsx";
+import { countOf } from "../components/count-of.ts";
 import { Icon } from "../components/icon.tsx";
 import { Segmented } from "../components/tabs.tsx";
 import { actionOf, bylineOf, HiddenVersions, useVersions } from "./key-history.tsx";
-import { countOf, textOf } from "./kv-value.ts";
+import { textOf } from "./kv-value.ts";
 import { useReplication, type FolderRollout } from "./read-folder.ts";
 import { ValueDiff, ValueView } from "./value-view.tsx";
 

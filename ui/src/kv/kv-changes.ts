@@ -14,7 +14,7 @@ const BATCH_MAX = 64;
 const BATCH_MAX_BYTES = 350_000;
 
 /** The parts of an entry that a copy has too. */
-type KeyRecord = Pick<KvEntry, "Key" | "Value" | "exactFlags" | "ModifyIndex">;
+export type KeyRecord = Pick<KvEntry, "Key" | "Value" | "exactFlags" | "ModifyIndex">;
 
 /**
  * Writes a key with check-and-set.
@@ -70,12 +70,14 @@ export const createKeys = (
 /**
  * Writes the keys that still have the given `ModifyIndex`, where 0 stands for no key.
  *
+ * @param written collects the written keys, so that the caller knows them if a later request fails
  * @returns the written keys, with their new indexes
  */
 export const putKeys = (
   api: Client,
   entries: readonly KeyRecord[],
-): Promise<readonly KeyRecord[]> => writeKeys(api, entries, "put");
+  written: KeyRecord[] = [],
+): Promise<readonly KeyRecord[]> => writeKeys(api, entries, "put", written);
 
 /**
  * Deletes the keys that have not changed since they were read.
@@ -107,15 +109,15 @@ export async function copyFolder(api: Client, from: string, to: string): Promise
   return {
     copies,
     copied: originals.filter(({ Key }) => created.has(target(Key))),
-    keptCount: originals.length - copies.length,
+    skippedCount: originals.length - copies.length,
   };
 }
 export interface FolderCopy {
   readonly copies: readonly KeyRecord[];
   /** The original entries of which `copies` were made. */
   readonly copied: readonly KeyRecord[];
-  /** Number of keys that exist at the target, and were not replaced. */
-  readonly keptCount: number;
+  /** The number of keys that already exist at the target, or that the token may not write. */
+  readonly skippedCount: number;
 }
 
 type Write = "put" | "delete";
@@ -124,8 +126,8 @@ async function writeKeys(
   api: Client,
   entries: readonly KeyRecord[],
   write: Write,
+  written: KeyRecord[] = [],
 ): Promise<readonly KeyRecord[]> {
-  const written: KeyRecord[] = [];
   for (const batch of batchesOf(entries)) written.push(...(await writeBatch(api, batch, write)));
   return written;
 }

@@ -17,10 +17,6 @@ export function textOf(bytes: Uint8Array): string | undefined {
   }
 }
 
-/** Returns `1 key` or `1,200 keys`. */
-export const countOf = (count: number, noun: string): string =>
-  `${count.toLocaleString("en")} ${noun}${count === 1 ? "" : "s"}`;
-
 /** @throws {DOMException} if the text is not Base64 */
 export const decodeBase64 = (text: string): Uint8Array =>
   Uint8Array.from(atob(text), (unit) => unit.charCodeAt(0));

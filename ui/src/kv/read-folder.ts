@@ -8,6 +8,7 @@ import type {
 } from "@rollcall/client";
 import { useEffect, useMemo, useState } from "preact/hooks";
 import {
+  parseRunKey,
   rolloutKeysOf,
   rolloutOf,
   type Rollout,
@@ -125,6 +126,8 @@ async function readRollout(target: RolloutTarget, options: CallOptions): Promise
 /** Returns the replication that owns a key. Without `operator:read`, it is never known. */
 export function useReplication(name: string): KvReplicationState | undefined {
   const { value } = useLoaded(() => client.peek().operator.replication(), name);
+  // Each datacenter has its own rollouts, so their keys are never replicated.
+  if (parseRunKey(name) !== undefined) return undefined;
   return value?.find(
     ({ Type, Prefix, Writable }) => Type === "keys" && !Writable && name.startsWith(Prefix),
   );

@@ -1,8 +1,9 @@
 /** A key's value: in full, as one line, or as its difference from another. Secrets are masked. */
 import type { KvEntry } from "@rollcall/client";
+import { countOf } from "../components/count-of.ts";
 import { DiffView } from "../editor/diff-view.tsx";
 import { TextView } from "../editor/text-view.tsx";
-import { countOf, formatOf, hexLines, textOf } from "./kv-value.ts";
+import { formatOf, hexLines, textOf } from "./kv-value.ts";
 import { Masked } from "./masked.tsx";
 
 const PREVIEW_CHARS = 200;

@@ -131,7 +131,7 @@ function NodeSections({
       >
         <a class="button" href={hrefOf({ name: "changes", dc }, { filter: name })}>
           <Icon of={History} />
-          Changes{" "}
+          Changes
         </a>
         {isDown ? (
           <RemoveNode name={name} />
@@ -141,7 +141,7 @@ function NodeSections({
           )
         )}
       </PageHeader>
-      <PartialNote isPartial={isPartial} />{" "}
+      <PartialNote isPartial={isPartial} />
       <Findings
         texts={[
           ...conflictTexts(reported, name),
@@ -211,7 +211,6 @@ function NodeSections({
         <div class="stack node-facts">
           <Section tab="metadata" title="Details">
             <div class="pad stack">
-              {" "}
               <Fields
                 title="Node"
                 fields={[

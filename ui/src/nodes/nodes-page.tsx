@@ -59,7 +59,6 @@ export function NodesPage() {
       <PartialNote isPartial={isPartial} />
       {needsFilter(nodes.length) && (
         <div class="filters">
-          {" "}
           <TextFilter label="Filter by name or address" />
           <Choice
             name="status"

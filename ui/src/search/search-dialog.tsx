@@ -3,7 +3,7 @@ import { BookOpen, FileText, Stethoscope, Tag } from "lucide-static";
 import type { ACLToken, Session } from "@rollcall/client";
 import { computed } from "@preact/signals";
 import { useEffect, useState } from "preact/hooks";
-import { tokenName } from "../access/access.ts";
+import { tokenName } from "../access/token-name.ts";
 import { agentSettings } from "../api/agent-settings.ts";
 import { after } from "../browser.ts";
 import { brokenNodes, catalog, overview } from "../api/catalog.ts";
@@ -141,7 +141,9 @@ function useKeys(text: string): readonly string[] {
     };
   }, [text]);
   // Until the response arrives, the keys are those of an earlier text.
-  return keys.filter((key) => key.toLowerCase().includes(text.toLowerCase()));
+  const matches = keys.filter((key) => key.toLowerCase().includes(text.toLowerCase()));
+  // A rollout's keys contain its service's name, and would crowd out the service's settings.
+  return text.includes(".run") ? matches : matches.filter((key) => !key.includes("/.run/"));
 }
 
 const UUID = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;

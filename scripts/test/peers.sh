@@ -193,14 +193,21 @@ WRAPPER
 }
 provide nginx get_nginx
 
-get_consul_template() {
-  # Neither Debian nor conda-forge has it, so Go builds it. This release is under the MPL 2.0.
+# get_from_go PROGRAM MODULE@VERSION: builds a program that neither Debian nor conda-forge has.
+get_from_go() {
+  export GOBIN=$home/root GOTOOLCHAIN=auto CGO_ENABLED=0
+  # `go install MODULE@VERSION` also needs the list of all versions, which some module proxies lack.
+  go mod download "$2" >&2
+  cd "$(go env GOMODCACHE)/$2"
   # Without optimization and debugging information, the build is faster.
-  GOBIN=$home/root GOTOOLCHAIN=auto CGO_ENABLED=0 go install -gcflags='all=-N -l -dwarf=false' -ldflags='-s -w' \
-    github.com/hashicorp/consul-template@v0.41.1 >&2
-  save consul-template
+  go install -mod=readonly -gcflags='all=-N -l -dwarf=false' -ldflags='-s -w' . >&2
+  save "$1"
 }
-provide consul-template get_consul_template
+# Fabio is under the MIT license, and this release of consul-template is under the MPL 2.0.
+for module in hashicorp/consul-template@v0.41.1 fabiolb/fabio@v1.6.3; do
+  program=$(basename "${module%@*}")
+  provide "$program" get_from_go "$program" "github.com/$module"
+done
 
 get_node_consul() {
   # Runs Node programs that require the npm package `consul`.

@@ -64,7 +64,10 @@ function classifyTest(test: TestCase): Outcome {
   if (state === "pending") return failure(title, "has no result; its process may have crashed");
 
   // No registry has Consul 1.16.4, so it is required only if the run was given its path.
-  const isOptional = test.tags.includes("consul-1_16") && !process.env["CONSUL_1_16"];
+  // The suites do not install envconsul either.
+  const isOptional =
+    test.tags.includes("envconsul") ||
+    (test.tags.includes("consul-1_16") && !process.env["CONSUL_1_16"]);
   const needs = test.tags.filter((tag) => !["ci", "nightly", "fuzz"].includes(tag)).join(", ");
   const reason = needs === "" ? `in ${file}` : `need ${needs}`;
   if (process.env["REQUIRE_PROGRAMS"] === "1" && !isOptional) {

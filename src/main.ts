@@ -9,6 +9,7 @@ import { runCli, type Child, type ChildEnd, type ChildRequest, type CliHost } fr
 import {
   exitIfDiskHangs,
   exitProcess,
+  killTree,
   nodePlatform,
   notifySystemd,
   originalEnv,
@@ -154,14 +155,15 @@ async function readBundled(name: string): Promise<Uint8Array> {
   return readFile(new URL(name, import.meta.url));
 }
 
-async function startChild({ argv, env, stdin, isSupervised }: ChildRequest): Promise<Child> {
+async function startChild(request: ChildRequest): Promise<Child> {
+  const { env, stdin, isSupervised } = request;
   const watchdog =
     isSupervised === true && process.platform !== "win32" ? startWatchdog() : undefined;
   // A process group of its own would separate the program from the terminal that it reads.
   const hasGroup =
     watchdog !== undefined &&
     !(stdin === "inherit" && process.getBuiltinModule("node:tty").isatty(0));
-  const { child, input } = await spawnPiped(argv, {
+  const { child, input } = await spawnPiped(request, {
     detached: hasGroup,
     env: { ...originalEnv(), ...env, ...watchdog?.env },
     input: stdin === "inherit" ? "inherit" : stdin === "none" ? "ignore" : "pipe",
@@ -178,9 +180,11 @@ async function startChild({ argv, env, stdin, isSupervised }: ChildRequest): Pro
 
   let isTerminating = false;
   const exited = new Promise<ChildEnd>((resolve) =>
-    child.once("exit", (code, signal) =>
-      resolve(signal === null ? { kind: "exit", code: code ?? -1 } : { kind: "signal", signal }),
-    ),
+    child.once("exit", (code, reported) => {
+      // Windows has no signals: a process that `killTree` has ended exits with 1.
+      const signal = isTerminating && process.platform === "win32" ? "SIGTERM" : reported;
+      resolve(signal === null ? { kind: "exit", code: code ?? -1 } : { kind: "signal", signal });
+    }),
   );
   const ended = exited.then(async (end) => {
     if (hasGroup && isTerminating) await waitForGroup(pid);
@@ -194,6 +198,7 @@ async function startChild({ argv, env, stdin, isSupervised }: ChildRequest): Pro
     kill: (signal, target = "group") => {
       isTerminating ||= signal === "SIGTERM";
       if (hasGroup && target === "group") signalGroup(pid, signal);
+      else if (process.platform === "win32") killTree(child);
       else child.kill(signal);
     },
     ended,

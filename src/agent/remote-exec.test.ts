@@ -45,7 +45,7 @@ async function underTest(program: SimProgram, job = jobOf({ Command: "work" })) 
     runs.push(process);
     return program(process);
   };
-  for (const name of ["/bin/sh", "work"]) platform.processes.register(name, record);
+  for (const name of ["/bin/sh", "cmd", "work"]) platform.processes.register(name, record);
   await platform.disk.makeDirectory("/tmp");
   apply({ type: "Register", body: registration("n1") });
   apply(session("create", { ID: SESSION, Node: "n1", Behavior: "delete" }));
@@ -135,6 +135,18 @@ test("runs a script from a temporary file", async () => {
   expect(content).toBe("#!/bin/awk");
   expect(await platform.disk.list("/tmp")).toEqual([]);
   expect(await results()).toEqual({ ack: "", exit: "0" });
+});
+
+test.each([
+  ["a command", { Command: 'echo "a b"' }, /^cmd \/C "echo "a b""$/],
+  ["a script", { Script: Buffer.from("dir") }, /^cmd \/C ""C:\\My Temp\\rexec-[\w-]+\.cmd""$/],
+])("runs %s with cmd on Windows", async (_, job, expected) => {
+  const { remoteExec, platform, runs } = await underTest(() => 0, jobOf(job));
+  platform.host.os = "windows";
+  platform.host.setEnv("TEMP", "C:\\My Temp");
+  remoteExec.start(EVENT);
+  await platform.clock.run(0);
+  expect(runs[0]?.argv.join(" ")).toMatch(expected);
 });
 
 test("reports exit code 255 if the program does not exist", async () => {

@@ -15,7 +15,16 @@ import {
   ZERO_KV_ENTRY,
   type UserEvent,
 } from "../model/index.ts";
-import { SerialQueue, type Clock, type Logger, type Platform } from "../platform/index.ts";
+import {
+  SerialQueue,
+  shellCommand,
+  temporaryScript,
+  withJoinedOutput,
+  type Clock,
+  type CommandLine,
+  type Logger,
+  type Platform,
+} from "../platform/index.ts";
 import { DEFAULT_QUERY, type Delegate } from "../rpc/index.ts";
 
 /** Size of the parts in which the output is written, as in Consul. */
@@ -33,8 +42,6 @@ const KILLED = -1;
 const decodeEvent = jsonDecoder(RemoteExecEvent, { unknown: "ignore" });
 const decodeJob = jsonDecoder(RemoteExecJob, { unknown: "ignore" });
 const NOTHING = new Uint8Array(0);
-
-type Argv = readonly [string, ...string[]];
 
 export interface RemoteExecOptions {
   readonly platform: Platform;
@@ -117,26 +124,25 @@ export class RemoteExec implements AsyncDisposable {
   async #execute(job: RemoteExecJob, write: Write): Promise<number> {
     const { Args, Command, Script } = job;
     if (Script === null || Script.length === 0 || (Args ?? []).length > 0) {
-      return this.#runProgram(this.#argvOf(Args ?? [], Command), job, write);
+      return this.#runProgram(this.#commandOf(Args ?? [], Command), job, write);
     }
     const { disk, host, random } = this.#options.platform;
-    const path = `${host.env("TMPDIR") || "/tmp"}/rexec-${createUuid(random.bytes(16))}`;
+    const { path, line } = temporaryScript(host, `rexec-${createUuid(random.bytes(16))}`);
     await disk.replace(path, Script, { mode: 0o750 });
     try {
-      return await this.#runProgram(this.#argvOf([], path), job, write);
+      return await this.#runProgram(this.#commandOf([], line), job, write);
     } finally {
       await disk.remove(path);
     }
   }
 
-  #argvOf([program, ...rest]: readonly string[], command: string): Argv {
-    if (program !== undefined) return [program, ...rest];
-    const shell = this.#options.platform.host.env("SHELL") || "/bin/sh";
-    // The outer shell joins stdout and stderr into one pipe, which keeps their order.
-    return ["/bin/sh", "-c", 'exec "$@" 2>&1', "sh", shell, "-c", command];
+  #commandOf([program, ...rest]: readonly string[], line: string): CommandLine {
+    if (program !== undefined) return { argv: [program, ...rest] };
+    const { host } = this.#options.platform;
+    return withJoinedOutput(host, shellCommand(host, line));
   }
 
-  async #runProgram(argv: Argv, { Wait }: RemoteExecJob, write: Write): Promise<number> {
+  async #runProgram(command: CommandLine, { Wait }: RemoteExecJob, write: Write): Promise<number> {
     const { platform, logger } = this.#options;
     const { clock, processes } = platform;
     const output = new OutputWriter({
@@ -144,16 +150,17 @@ export class RemoteExec implements AsyncDisposable {
       heartbeatMs: Math.min(Math.max(Wait / MILLISECOND, HEARTBEAT_MIN_MS), HEARTBEAT_MAX_MS),
       write,
     });
-    logger.info("remote exec", { command: argv.at(-1) });
+    const details = { command: command.argv.at(-1) };
+    logger.info("remote exec", details);
     const result = await processes.run({
-      argv,
+      ...command,
       outputMaxBytes: 0,
       onOutput: (bytes) => output.push(bytes),
       signal: this.#closed.signal,
     });
     await output.end();
     if (result.kind === "unstartable") throw new Error(result.message);
-    if (result.kind === "killed") logger.warn("remote exec killed", { command: argv.at(-1) });
+    if (result.kind === "killed") logger.warn("remote exec killed", details);
     if (output.hasFailed) return FAILED;
     return result.kind === "exit" ? result.code : KILLED;
   }

@@ -110,6 +110,7 @@ describe("a Docker check", () => {
 
   test.each([
     ["unix:///run/d.sock", { path: "/run/d.sock" }],
+    ["npipe:////./pipe/docker_engine", { path: String.raw`\\.\pipe\docker_engine` }],
     ["tcp://10.0.0.1:2375", { host: "10.0.0.1", port: 2375 }],
     ["tcp://10.0.0.1:2375/", { host: "10.0.0.1", port: 2375 }],
   ])("DOCKER_HOST=%s", (dockerHost, address) => {

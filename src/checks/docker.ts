@@ -7,7 +7,7 @@
  */
 import { messageOf } from "../errors/index.ts";
 import { parseDialAddress, roundTrip, type HttpResponse } from "../http-client/index.ts";
-import type { IpAddress, SocketPath } from "../platform/index.ts";
+import { dockerHostOf, type IpAddress, type SocketPath } from "../platform/index.ts";
 import { startActiveCheck, timeoutMsOf } from "./active-check.ts";
 import type { CheckContext, CheckResult, RunningCheck } from "./check-context.ts";
 import { capturedTail, textOf } from "./output.ts";
@@ -18,7 +18,6 @@ import { statusOfExitCode } from "./script.ts";
  * stuck check.
  */
 const DEFAULT_DOCKER_TIMEOUT_MS = 300_000;
-export const DEFAULT_DOCKER_HOST = "unix:///var/run/docker.sock";
 /** The size limit for Docker's responses other than the command's output. */
 const RESPONSE_MAX_BYTES = 64 * 1024;
 
@@ -118,7 +117,7 @@ async function callEngine(
   const bodyMaxBytes = step === "start" ? outputMaxBytes : RESPONSE_MAX_BYTES;
   let response: HttpResponse;
   try {
-    const daemon = daemonAddress(platform.host.env("DOCKER_HOST") || DEFAULT_DOCKER_HOST);
+    const daemon = daemonAddress(dockerHostOf(platform.host));
     const stream = await platform.network.connect(daemon, { signal });
     response = await roundTrip(stream, request, { signal, bodyMaxBytes, followsRedirects: false });
     if (response.bodyProblem !== undefined) throw new Error(response.bodyProblem);
@@ -142,9 +141,13 @@ async function callEngine(
 /**
  * Parses the address of the Docker daemon.
  *
- * @throws {Error} unless `dockerHost` is `unix:///path` or `tcp://host:port`
+ * @throws {Error} unless `dockerHost` is `unix:///path`, `npipe:////./pipe/name` or
+ *   `tcp://host:port`
  */
 export function daemonAddress(dockerHost: string): IpAddress | SocketPath {
+  const [, pipe] = /^npipe:\/\/(.+)$/.exec(dockerHost) ?? [];
+  if (pipe !== undefined) return { path: pipe.replaceAll("/", "\\") };
+
   const [, protocol, rest = ""] = /^(unix|tcp|http):\/\/(.*)$/.exec(dockerHost) ?? [];
   if (protocol === "unix" && rest !== "") return { path: rest };
   if (protocol === undefined || protocol === "unix") {

@@ -6,7 +6,7 @@ export type {
   RunningCheck,
 } from "./check-context.ts";
 export { decisiveChecks } from "./alias.ts";
-export { daemonAddress, DEFAULT_DOCKER_HOST } from "./docker.ts";
+export { daemonAddress } from "./docker.ts";
 export { GRPC_HEALTH_PATH } from "./grpc.ts";
 export { startCheck } from "./start-check.ts";
 export {

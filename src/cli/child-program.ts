@@ -1,12 +1,13 @@
 /** Runs programs for `lock` and `watch`, with the error messages of Go. */
 import { messageOf } from "../errors/index.ts";
+import { isSearchedInPath, shellCommand, type CommandLine } from "../platform/index.ts";
 import { Failure, type Child, type ChildEnd, type ChildRequest, type CliHost } from "./command.ts";
 import { flag, type CommandFlag, type CommandFlags } from "./flags.ts";
 
 export const shellFlag: CommandFlag = flag(
   "bool",
   "shell",
-  "Run the command in a shell: $SHELL, or /bin/sh. Default: true.",
+  "Run the command in a shell: $SHELL, or else sh (cmd on Windows). Default: true.",
 );
 
 /**
@@ -15,14 +16,14 @@ export const shellFlag: CommandFlag = flag(
  *
  * @param words the program and its arguments; at least one
  */
-export function toChildArgv(
+export function toChildCommand(
   words: readonly string[],
   flags: CommandFlags,
   { platform }: CliHost,
-): readonly [string, ...string[]] {
+): CommandLine {
   const [program = "", ...args] = words;
-  if (flags.has("shell") && !flags.bool("shell")) return [program, ...args];
-  return [platform.host.env("SHELL") || "/bin/sh", "-c", words.join(" ")];
+  if (flags.has("shell") && !flags.bool("shell")) return { argv: [program, ...args] };
+  return shellCommand(platform.host, words.join(" "));
 }
 
 /**
@@ -49,7 +50,7 @@ const START_ERRORS: Readonly<Record<string, string>> = {
 /** Describes why `startChild` has failed, with Go's text. */
 export function describeStartError(program: string, error: unknown): string {
   const code = error instanceof Error && "code" in error ? String(error.code) : "";
-  if (code === "ENOENT" && !program.includes("/")) {
+  if (code === "ENOENT" && isSearchedInPath(program)) {
     return `exec: "${program}": executable file not found in $PATH`;
   }
   return `fork/exec ${program}: ${START_ERRORS[code] ?? messageOf(error)}`;

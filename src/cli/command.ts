@@ -5,7 +5,7 @@
  */
 import type { CommandFlag, CommandFlags } from "./flags.ts";
 import { messageOf, RollcallError } from "../errors/index.ts";
-import type { Clock, Disk, Platform } from "../platform/index.ts";
+import type { Clock, CommandLine, Disk, Platform } from "../platform/index.ts";
 
 /** The process that runs the command line. */
 export interface CliHost {
@@ -86,9 +86,7 @@ export type TerminalSize = Readonly<{ columns: number; rows: number }>;
 export type SignalName = "SIGINT" | "SIGTERM" | "SIGHUP" | "SIGQUIT" | "SIGUSR1" | "SIGUSR2";
 
 /** A program that a command runs. It inherits stdout and stderr. */
-export interface ChildRequest {
-  /** The program and its arguments. The program is looked up in PATH. */
-  readonly argv: readonly [string, ...string[]];
+export interface ChildRequest extends CommandLine {
   /** The variables that the child gets in addition to the environment of this process. */
   readonly env: Readonly<Record<string, string>>;
   /**

@@ -5,7 +5,7 @@
 import { messageOf } from "../errors/index.ts";
 import { formatDuration, MILLISECOND } from "../encoding/go/index.ts";
 import { jsonDecoder, struct, text } from "../model/index.ts";
-import { listLogFiles, pause, secondsTimestamp } from "../platform/index.ts";
+import { listLogFiles, makeParentDirectory, pause, secondsTimestamp } from "../platform/index.ts";
 import { packFiles } from "../server/snapshot/index.ts";
 import { createApiClient, type ApiClient } from "./api/api-client.ts";
 import { clientFlags } from "./client-flags.ts";
@@ -141,7 +141,7 @@ async function run(context: CommandContext): Promise<number> {
   } else {
     for (const [name, bytes] of files) {
       const path = `${plan.output}/${name}`;
-      await disk.makeDirectory(path.slice(0, path.lastIndexOf("/")));
+      await makeParentDirectory(disk, path);
       await disk.replace(path, bytes);
     }
   }
@@ -223,7 +223,7 @@ async function collectLogFiles(
     return;
   }
   const sinceNs = BigInt(Math.floor(platform.clock.wallMs() - sinceMs)) * BigInt(MILLISECOND);
-  const logs = await listLogFiles(LogFilePath, platform.disk);
+  const logs = await listLogFiles(LogFilePath, platform);
   for (const { name, path, rotatedAtNs = sinceNs } of logs) {
     if (rotatedAtNs < sinceNs) continue;
     await record(`logs/${name}`, readNamedFile(path, platform.disk));

@@ -55,6 +55,8 @@ export interface ScriptedRun {
   readonly hasTerminal?: boolean;
   /** Called with each text on stderr. */
   readonly onStderr?: (text: string, platform: SimPlatform) => void;
+  /** The operating system, by Go's name. */
+  readonly os?: string | undefined;
   /** The agent's responses, one for each request. Further requests get the status 500. */
   readonly responses?: readonly ScriptedResponse[];
 }
@@ -78,6 +80,7 @@ export interface ScriptedResult {
 
 export async function runScripted(run: ScriptedRun): Promise<ScriptedResult> {
   const platform = simPlatform({ seed: 1 });
+  platform.host.os = run.os ?? "linux";
   for (const [name, value] of Object.entries({ CONSUL_HTTP_ADDR: AGENT_ADDRESS, ...run.env })) {
     platform.host.setEnv(name, value);
   }

@@ -53,6 +53,16 @@ test("resets the retry delay to 5 s after a response", async () => {
   expect(await running.exitCode).toBe(0);
 });
 
+test.each(["watch -type=key -key=k", "lock job"])("%s uses cmd on Windows", async (command) => {
+  await using fixture = await startCommandFixture();
+  fixture.platform.host.os = "windows";
+  const running = fixture.run(...command.split(" "), "work", "now");
+  await fixture.waitFor(() => running.programs.length === 1);
+  expect(running.programs[0]?.argv).toEqual(["cmd", "/C", '"work now"']);
+  running.programs[0]?.end(ended);
+  running.signal("SIGINT");
+});
+
 test("runs the program once for each change, with the data and the index", async () => {
   await using fixture = await startCommandFixture();
   const running = fixture.run("watch", "-type=key", "-key=k", "work");

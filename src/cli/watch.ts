@@ -4,7 +4,7 @@ import { prettyJson } from "../model/index.ts";
 import { lineLogger, type Logger } from "../platform/index.ts";
 import { watchChanges, planWatch, type WatchParameter } from "../agent/watches/index.ts";
 import { createApiClient, readSelfIfAllowed } from "./api/api-client.ts";
-import { toChildArgv, describeExitError, shellFlag, startProgram } from "./child-program.ts";
+import { toChildCommand, describeExitError, shellFlag, startProgram } from "./child-program.ts";
 import { clientFlags, serverFlags } from "./client-flags.ts";
 import {
   abortOnSignal,
@@ -148,7 +148,7 @@ async function runHandler(
   interrupted: Interruption,
 ): Promise<boolean> {
   const child = await startProgram(context, {
-    argv: toChildArgv(context.args, context.flags, context),
+    ...toChildCommand(context.args, context.flags, context),
     env: { CONSUL_INDEX: String(index) },
     stdin: encodeKeyText(`${json}\n`),
   });

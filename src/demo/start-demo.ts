@@ -4,7 +4,7 @@
 import { join } from "node:path";
 import { demoDirectoryName } from "../status/index.ts";
 import { createUuid } from "../model/index.ts";
-import type { Disk } from "../platform/index.ts";
+import { temporaryPath, type Disk } from "../platform/index.ts";
 import { DemoCluster } from "./demo-cluster.ts";
 import type { DemoContext } from "./demo-context.ts";
 import { createIncidents, type Incident } from "./incidents.ts";
@@ -29,8 +29,7 @@ export async function startDemo(context: DemoContext): Promise<Demo> {
 
 async function createDirectory({ platform, scope }: DemoContext): Promise<string> {
   const { disk, host, random } = platform;
-  const parent = host.env(host.os === "windows" ? "TEMP" : "TMPDIR") || "/tmp";
-  const path = join(parent, demoDirectoryName(createUuid(random.bytes(16))));
+  const path = temporaryPath(host, demoDirectoryName(createUuid(random.bytes(16))));
   await disk.makeDirectory(path, { mode: 0o700 });
   scope.defer(() => removeTree(disk, path));
   return path;

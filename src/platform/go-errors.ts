@@ -3,6 +3,7 @@
  * tools match on Consul's text. Both platforms use them.
  */
 import { ERRORS, messageOf, RollcallError } from "../errors/index.ts";
+import { isSearchedInPath } from "./os-conventions.ts";
 import type { IpAddress, SocketPath } from "./platform.ts";
 
 /** Linux's texts by the `code` of Node's errors. */
@@ -158,13 +159,12 @@ function fullClientMessageOf(error: unknown): string {
 }
 
 /**
- * Returns Go's text for a process that could not be started. A program without a slash is searched
- * in PATH.
+ * Returns Go's text for a process that could not be started. A program without a directory is
+ * searched in PATH.
  */
 export function startErrorText(program: string, cause: unknown): string {
   const code = errnoOf(cause);
-  const isSearchedInPath = !program.includes("/");
-  if (program === "" || (isSearchedInPath && (code === "ENOENT" || code === "EACCES"))) {
+  if (program === "" || (isSearchedInPath(program) && (code === "ENOENT" || code === "EACCES"))) {
     return `exec: ${JSON.stringify(program)}: executable file not found in $PATH`;
   }
   const text = code === "ERR_INVALID_ARG_VALUE" ? "invalid argument" : errnoText(cause);

@@ -47,6 +47,17 @@ export { replaceWithSlices, slicesOfFile } from "./file-slices.ts";
 export { drained } from "./drained.ts";
 export { writeInPieces } from "./write-in-pieces.ts";
 export { overlayDisk } from "./overlay-disk.ts";
+export {
+  dockerHostOf,
+  isSearchedInPath,
+  makeParentDirectory,
+  nullDevice,
+  shellCommand,
+  temporaryPath,
+  temporaryScript,
+  withJoinedOutput,
+} from "./os-conventions.ts";
+export { answersPing } from "./ping.ts";
 export { OutputTail } from "./output-tail.ts";
 export { clientMessageOf, hostPort } from "./go-errors.ts";
 export { LinkedQueue } from "./linked-queue.ts";

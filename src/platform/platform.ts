@@ -398,9 +398,15 @@ export interface DiskFile extends AsyncDisposable {
   sync(): Promise<void>;
 }
 
-export interface ProcessRequest {
+/** A program with its arguments. */
+export interface CommandLine {
   /** The program and its arguments. The program is searched in PATH. */
   readonly argv: readonly [string, ...string[]];
+  /** Whether Windows gets the arguments without added quotes, as `cmd` requires. */
+  readonly isVerbatim?: boolean;
+}
+
+export interface ProcessRequest extends CommandLine {
   /** The variables that the process gets in addition to the agent's environment. */
   readonly env?: Readonly<Record<string, string>>;
   readonly stdin?: Uint8Array;

@@ -14,10 +14,16 @@
  * change.
  */
 import { messageOf } from "../../errors/index.ts";
-import { daemonAddress, DEFAULT_DOCKER_HOST } from "../../checks/index.ts";
+import { daemonAddress } from "../../checks/index.ts";
 import { roundTrip } from "../../http-client/index.ts";
 import { sameRecord, type ServiceDefinition } from "../../model/index.ts";
-import { deadlineSignal, pause, type Logger, type Platform } from "../../platform/index.ts";
+import {
+  deadlineSignal,
+  dockerHostOf,
+  pause,
+  type Logger,
+  type Platform,
+} from "../../platform/index.ts";
 import type { LocalServices } from "../local/local-services.ts";
 import type { LocalState } from "../local/local-state.ts";
 import { prepareService } from "../local/prepare-service.ts";
@@ -264,7 +270,7 @@ class ContainerWatch {
     { signal, onData }: { readonly signal: AbortSignal; readonly onData?: () => void },
   ): Promise<string> {
     const { platform, host } = this.#options;
-    const engine = host || platform.host.env("DOCKER_HOST") || DEFAULT_DOCKER_HOST;
+    const engine = host || dockerHostOf(platform.host);
     const stream = await platform.network.connect(daemonAddress(engine), { signal });
     const response = await roundTrip(
       stream,

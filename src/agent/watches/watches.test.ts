@@ -14,7 +14,7 @@ interface Run {
 function machine(exitCode = 0): { platform: SimPlatform; runs: Run[] } {
   const platform = simPlatform({ seed: "watches", hostname: "n1" });
   const runs: Run[] = [];
-  for (const name of ["handle", "/bin/sh"]) {
+  for (const name of ["handle", "/bin/sh", "cmd"]) {
     platform.processes.register(name, ({ argv, env, stdin, print }) => {
       runs.push({ argv, index: env["CONSUL_INDEX"], stdin: Buffer.from(stdin).toString() });
       print("done\n");
@@ -101,6 +101,15 @@ test("a reload stops removed watches and starts new ones", async () => {
   await expect(running.agent.reload()).rejects.toThrow("Must define a watch handler");
   await running.put("/v1/kv/p/b", "1");
   await until(running, () => runs.length === 4);
+});
+
+test("runs a handler with cmd on Windows", async () => {
+  const { platform, runs } = machine();
+  platform.host.os = "windows";
+  const watch = 'watches = [{ type = "key", key = "k", handler = "echo %CONSUL_INDEX%" }]';
+  await using running = await startTestAgent(watch, { platform });
+  await until(running, () => runs.length === 1);
+  expect(runs[0]?.argv).toEqual(["cmd", "/C", '"echo %CONSUL_INDEX%"']);
 });
 
 test("a reload neither restarts unchanged watches nor calls their handlers", async () => {

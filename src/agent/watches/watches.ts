@@ -10,6 +10,7 @@ import { clientError, roundTrip, sendWithRedirects, showUrl } from "../../http-c
 import {
   deadlineExceeded,
   deadlineSignal,
+  shellCommand,
   type Logger,
   type Platform,
   type ProcessResult,
@@ -149,9 +150,10 @@ export class Watches implements Disposable {
       return;
     }
     const { platform, logger } = this.#options;
-    const shell = platform.host.env("SHELL") || "/bin/sh";
     const result = await platform.processes.run({
-      argv: handler.kind === "program" ? handler.argv : [shell, "-c", handler.text],
+      ...(handler.kind === "program"
+        ? { argv: handler.argv }
+        : shellCommand(platform.host, handler.text)),
       env: { CONSUL_INDEX: String(change.index) },
       stdin: encodeKeyText(`${change.json}\n`),
       outputMaxBytes: OUTPUT_MAX_BYTES,

@@ -2,7 +2,7 @@
  * `rollcall login` and `rollcall logout`: exchange an identity for a token, and delete that token.
  */
 import { jsonEncoder, map, omitEmpty, struct, text, type AclToken } from "../../model/index.ts";
-import type { Disk } from "../../platform/index.ts";
+import { makeParentDirectory, type Disk } from "../../platform/index.ts";
 import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
 import {
@@ -104,8 +104,7 @@ function sendLogin(api: ApiClient, login: Parameters<typeof encodeLogin>[0]): Pr
 
 /** Writes a secret to a file that only its owner can read. */
 async function writeSecret(path: string, secret: string, disk: Disk): Promise<void> {
-  const folder = path.slice(0, Math.max(0, path.lastIndexOf("/")));
-  if (folder !== "") await disk.makeDirectory(folder);
+  await makeParentDirectory(disk, path);
   await disk.replace(path, Buffer.from(secret, "utf8"));
 }
 

@@ -13,7 +13,7 @@ import {
   text,
   type Static,
 } from "../../model/index.ts";
-import { hostPort, pause, type Platform } from "../../platform/index.ts";
+import { hostPort, nullDevice, pause, temporaryPath, type Platform } from "../../platform/index.ts";
 import { createApiClient, readSelfIfAllowed, type ApiClient } from "../api/api-client.ts";
 import { readApiConfig, type ApiConfig } from "../api/api-config.ts";
 import { describeExitError, startProgram } from "../child-program.ts";
@@ -367,7 +367,7 @@ async function bootstrapOptions(
     tokenFile,
     grpc: await findGrpcAddress(context, api),
     admin: await resolveAddress(context, flags.text("admin-bind") || "localhost:19000"),
-    adminAccessLog: flags.text("admin-access-log-path") || "/dev/null",
+    adminAccessLog: flags.text("admin-access-log-path") || nullDevice(platform.host),
     ...(ready === "" ? {} : { ready: await resolveAddress(context, ready) }),
     prometheus: {
       path: flags.text("prometheus-scrape-path") || "/metrics",
@@ -455,7 +455,7 @@ async function runEnvoy(
   // Pass the configuration in a file that only this user can read, because Envoy cannot read it
   // from a pipe, and other users could read it in Envoy's arguments.
   const unique = Buffer.from(platform.random.bytes(8)).toString("hex");
-  const path = `${platform.host.env("TMPDIR") || "/tmp"}/envoy-${unique}-bootstrap.json`;
+  const path = temporaryPath(platform.host, `envoy-${unique}-bootstrap.json`);
   await platform.disk.replace(path, Buffer.from(json), { mode: 0o600 });
 
   try {

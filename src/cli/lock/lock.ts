@@ -5,7 +5,7 @@
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { pause } from "../../platform/index.ts";
 import { createApiClient, readSelfIfAllowed } from "../api/api-client.ts";
-import { toChildArgv, describeExitError, shellFlag, startProgram } from "../child-program.ts";
+import { toChildCommand, describeExitError, shellFlag, startProgram } from "../child-program.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import {
   abortOnSignal,
@@ -190,7 +190,7 @@ async function runProgram(
   let child: Child;
   try {
     child = await startProgram(context, {
-      argv: toChildArgv(words, flags, context),
+      ...toChildCommand(words, flags, context),
       env: {
         CONSUL_LOCK_HELD: "true",
         ...(fence === undefined ? {} : { ROLLCALL_LOCK_FENCE: String(fence) }),

@@ -55,18 +55,26 @@ Usage: rollcall migrate check [options] [FILE_OR_DIRECTORY...]
     const state = await (flags.has("snapshot")
       ? prefixErrors("Error reading the snapshot", readFile(context))
       : prefixErrors("Error reading the cluster", readDatacenter(context)));
-    const report = createReport({ ...state, config: await checkConfig(context) }, accepted);
+    const report = createReport(
+      { ...state, host: context.platform.host, config: await checkConfig(context) },
+      accepted,
+    );
     stdout(format === "json" ? `${JSON.stringify(report, undefined, 4)}\n` : formatReport(report));
     return report.Ready ? 0 : 2;
   },
 };
 
-async function readFile({ flags, platform }: CommandContext): Promise<Omit<Facts, "config">> {
+async function readFile({
+  flags,
+  platform,
+}: CommandContext): Promise<Pick<Facts, "snapshot" | "cluster">> {
   const archive = await readNamedFile(flags.text("snapshot"), platform.disk);
   return { snapshot: await takeInventory(archive), cluster: undefined };
 }
 
-async function readDatacenter(context: CommandContext): Promise<Omit<Facts, "config">> {
+async function readDatacenter(
+  context: CommandContext,
+): Promise<Pick<Facts, "snapshot" | "cluster">> {
   using api = await createApiClient(context);
   const snapshot = await takeInventory(await downloadSnapshot(api));
   const alive = [...snapshot.agents].filter(([, isAlive]) => isAlive).map(([name]) => name);

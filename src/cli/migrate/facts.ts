@@ -9,6 +9,7 @@ import {
   type ConfigEntryOf,
   type NodeService,
 } from "../../model/index.ts";
+import type { Host } from "../../platform/index.ts";
 import type { Cluster, ClusterAgent } from "./read-cluster.ts";
 import type { SnapshotInventory } from "./snapshot-inventory.ts";
 
@@ -18,6 +19,8 @@ export interface Facts {
   readonly cluster: Cluster | undefined;
   /** The result of loading the configuration files. Undefined if none were given. */
   readonly config: CheckedConfig | undefined;
+  /** The machine on which the check runs. */
+  readonly host: Pick<Host, "hostname" | "os">;
 }
 
 /** The configuration files as an agent on this machine would load them. */

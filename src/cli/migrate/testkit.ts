@@ -49,6 +49,7 @@ export const proxyOnClient = (Service: OpaqueRecord): Uint8Array =>
 export interface Changes {
   readonly args?: readonly string[];
   readonly files?: Readonly<Record<string, string>>;
+  readonly os?: string;
   readonly snapshot?: Buffer;
   /** Further tags, by name of member. */
   readonly tags?: Readonly<Record<string, Row>>;
@@ -86,7 +87,7 @@ export function check({
     ok(changes.datacenters ?? ["dc1"]),
     changes.gates ?? ok([{ Name: "consul-ai" }]),
   ];
-  return runScripted({ args: ["migrate", "check", ...args], files, responses });
+  return runScripted({ args: ["migrate", "check", ...args], files, responses, os: changes.os });
 }
 
 export async function reportOf(changes: Changes): Promise<Report> {

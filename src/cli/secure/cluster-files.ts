@@ -16,7 +16,7 @@
 import { createAgentAuthority, createAgentCertificate, type KeyPair } from "../../mesh/ca/index.ts";
 import { encodeBase64, ipText, parseIp } from "../../encoding/go/index.ts";
 import { createUuid } from "../../model/index.ts";
-import type { Disk, Platform } from "../../platform/index.ts";
+import { makeParentDirectory, type Disk, type Platform } from "../../platform/index.ts";
 import { Failure } from "../command.ts";
 
 interface DatacenterOptions {
@@ -169,7 +169,7 @@ export async function writeNewDirectory(
 ): Promise<void> {
   await requireEmptyDirectory(disk, output);
   for (const [path, text] of files) {
-    await disk.makeDirectory(`${output}/${path}`.replace(/\/[^/]*$/, ""));
+    await makeParentDirectory(disk, `${output}/${path}`);
     await disk.replace(`${output}/${path}`, Buffer.from(text));
   }
 }

@@ -1,6 +1,6 @@
 /** The files of certificates and their keys, as `consul tls` names them. */
 import type { KeyPair } from "../../mesh/ca/index.ts";
-import type { Disk } from "../../platform/index.ts";
+import { makeParentDirectory, type Disk } from "../../platform/index.ts";
 import { Failure, type CommandContext } from "../command.ts";
 
 /** The paths of the two files of a key pair: `<prefix>.pem` and `<prefix>-key.pem`. */
@@ -32,8 +32,7 @@ export async function existingFile(
 
 /** Writes a certificate and its private key. Only the owner can read the key. */
 export async function writeKeyPair(disk: Disk, files: KeyPairFiles, pair: KeyPair): Promise<void> {
-  const directory = /^.*(?=\/)/s.exec(files.certificate)?.[0] ?? "";
-  if (directory !== "") await disk.makeDirectory(directory);
+  await makeParentDirectory(disk, files.certificate);
   await disk.replace(files.certificate, Buffer.from(pair.certificate), { mode: PUBLIC_MODE });
   await disk.replace(files.privateKey, Buffer.from(pair.privateKey));
 }

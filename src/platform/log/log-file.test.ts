@@ -115,3 +115,13 @@ test("limits the queue for a slow disk, and writes the queue before closing", as
   expect(text.startsWith("0\n1\n")).toBe(true);
   expect(text.split("\n").length).toBeLessThan(12_000);
 });
+
+test.each([
+  ["windows", "logs\\consul.log"],
+  ["darwin", "logs\\"],
+])("on %s, a log_file that ends with a backslash writes to %s", async (os, expected) => {
+  const { open, names, host } = await setup();
+  host.os = os;
+  await using _log = await open({ path: "/log/logs\\" });
+  expect(await names()).toEqual([expected]);
+});

@@ -11,7 +11,8 @@
  */
 import { join, parse } from "node:path";
 import { messageOf, RollcallError } from "../../errors/index.ts";
-import type { Clock, Disk, Platform } from "../platform.ts";
+import { isDirectoryPath } from "../os-conventions.ts";
+import type { Clock, Disk, Host, Platform } from "../platform.ts";
 
 /** Maximum number of records that wait for the disk. Newer ones are dropped. */
 const QUEUE_MAX = 10_000;
@@ -40,8 +41,8 @@ interface LogName {
   readonly extension: string;
 }
 
-function parseLogPath(path: string): LogName {
-  const { dir, base, name, ext } = parse(path.endsWith("/") ? `${path}consul.log` : path);
+function parseLogPath(path: string, host: Host): LogName {
+  const { dir, base, name, ext } = parse(isDirectoryPath(host, path) ? `${path}consul.log` : path);
   return { directory: dir, current: base, prefix: `${name}-`, extension: ext || ".log" };
 }
 
@@ -53,8 +54,11 @@ export interface FoundLogFile {
 }
 
 /** Returns the existing files of `log_file`, the oldest first. */
-export async function listLogFiles(logPath: string, disk: Disk): Promise<readonly FoundLogFile[]> {
-  const { directory, current, prefix, extension } = parseLogPath(logPath);
+export async function listLogFiles(
+  logPath: string,
+  { disk, host }: Pick<Platform, "disk" | "host">,
+): Promise<readonly FoundLogFile[]> {
+  const { directory, current, prefix, extension } = parseLogPath(logPath, host);
   const entries = (await disk.list(directory || ".")) ?? [];
   const files = entries
     .filter(({ kind }) => kind === "file")
@@ -74,7 +78,7 @@ export async function listLogFiles(logPath: string, disk: Disk): Promise<readonl
  */
 export async function openLogFile(
   settings: LogFileSettings,
-  platform: Pick<Platform, "clock" | "disk">,
+  platform: Pick<Platform, "clock" | "disk" | "host">,
 ): Promise<LogFile> {
   const log = new LogFile(settings, platform);
   await log.open();
@@ -85,6 +89,7 @@ export class LogFile implements AsyncDisposable {
   readonly #settings: LogFileSettings;
   readonly #disk: Disk;
   readonly #clock: Clock;
+  readonly #host: Host;
   readonly #name: LogName;
   readonly #path: string;
   #sizeBytes = 0;
@@ -94,11 +99,15 @@ export class LogFile implements AsyncDisposable {
   #queue: string[] = [];
   #writing: Promise<void> | undefined;
 
-  constructor(settings: LogFileSettings, { clock, disk }: Pick<Platform, "clock" | "disk">) {
+  constructor(
+    settings: LogFileSettings,
+    { clock, disk, host }: Pick<Platform, "clock" | "disk" | "host">,
+  ) {
     this.#settings = settings;
     this.#disk = disk;
     this.#clock = clock;
-    this.#name = parseLogPath(settings.path);
+    this.#host = host;
+    this.#name = parseLogPath(settings.path, host);
     this.#path = join(this.#name.directory, this.#name.current);
   }
 
@@ -190,7 +199,7 @@ export class LogFile implements AsyncDisposable {
   }
 
   async #listRotated(): Promise<readonly FoundLogFile[]> {
-    const files = await listLogFiles(this.#settings.path, this.#disk);
+    const files = await listLogFiles(this.#settings.path, { disk: this.#disk, host: this.#host });
     return files.filter(({ rotatedAtNs }) => rotatedAtNs !== undefined);
   }
 

@@ -15,7 +15,9 @@ import { once } from "node:events";
 import { closeSync, constants, existsSync, openSync } from "node:fs";
 import type { Socket } from "node:net";
 import type { Readable, Writable } from "node:stream";
+import type { CommandLine } from "../platform.ts";
 import { SerialQueue } from "../serial-queue.ts";
+import { wrapBatchFile } from "./windows-processes.ts";
 
 export interface PipedOptions extends Pick<SpawnOptions, "detached" | "env" | "windowsHide"> {
   readonly input: "pipe" | "ignore" | "inherit";
@@ -41,9 +43,12 @@ export interface PipedChild {
  * @throws {NodeJS.ErrnoException} if the program cannot be started; the reason of the signal
  */
 export async function spawnPiped(
-  [program, ...args]: readonly [string, ...string[]],
+  command: CommandLine,
   { input, output, signal, ...options }: PipedOptions,
 ): Promise<PipedChild> {
+  const { argv, isVerbatim } = process.platform === "win32" ? wrapBatchFile(command) : command;
+  const [program, ...args] = argv;
+
   const toChild = input === "pipe" ? await openPipe("input") : undefined;
   const fromChild = output === "pipe" ? await openPipe("output") : undefined;
   try {
@@ -51,6 +56,7 @@ export async function spawnPiped(
     const outputFd = fromChild?.childFd ?? output;
     const child = spawn(program, args, {
       ...options,
+      ...(isVerbatim === true && { windowsVerbatimArguments: true, argv0: `"${program}"` }),
       stdio: [toChild?.childFd ?? input, outputFd, outputFd],
     });
     await once(child, "spawn");

@@ -1,6 +1,6 @@
 /**
  * Child processes. Each has its own process group, so that an abort kills its children too. Windows
- * has no process groups; there only the child itself is killed.
+ * has no process groups; there `killTree` finds the children.
  */
 import type { ChildProcess } from "node:child_process";
 import type { EventEmitter } from "node:events";
@@ -9,6 +9,7 @@ import { OutputTail } from "../output-tail.ts";
 import type { Processes, ProcessRequest, ProcessResult } from "../platform.ts";
 import { spawnPiped, type PipedChild } from "./child-pipes.ts";
 import { signalGroup } from "./process-group.ts";
+import { killTree } from "./windows-processes.ts";
 
 const HAS_GROUPS = process.platform !== "win32";
 
@@ -18,7 +19,7 @@ async function run(request: ProcessRequest): Promise<ProcessResult> {
   const { argv, env, stdin, signal } = request;
   const tail = new OutputTail(request.outputMaxBytes);
   try {
-    const started = await spawnPiped(argv, {
+    const started = await spawnPiped(request, {
       detached: HAS_GROUPS,
       env: { ...originalEnv(), ...env },
       input: stdin === undefined ? "ignore" : "pipe",
@@ -94,8 +95,8 @@ async function resultOf(
 }
 
 function killGroup(child: ChildProcess): void {
-  if (HAS_GROUPS && child.pid !== undefined) signalGroup(child.pid, "SIGKILL");
-  else child.kill("SIGKILL");
+  if (!HAS_GROUPS) killTree(child);
+  else if (child.pid !== undefined) signalGroup(child.pid, "SIGKILL");
 }
 
 function outputOf(tail: OutputTail): { output: Uint8Array; outputTotalBytes: number } {

@@ -10,6 +10,7 @@ import { messageOf, RollcallError } from "../../errors/index.ts";
 import { errnoOf, errnoText } from "../go-errors.ts";
 import { hasFinalHello, withHandshakeLimits } from "./handshake-limits.ts";
 import { nameMismatch } from "./certificate-names.ts";
+import { storedAuthorities } from "./certificate-store.ts";
 import { nodeClock } from "./clock.ts";
 import { onTlsError, verificationErrorOf } from "./internals.ts";
 import { authorityBlocks, certificateBlocks, chainBlocks, normalizePrivateKey } from "./pem.ts";
@@ -390,14 +391,18 @@ const BATCH_FILES = 32;
 
 /**
  * Reads the authorities of the system where Go looks for them. `SSL_CERT_FILE` and `SSL_CERT_DIR`
- * replace the default places.
+ * replace the default files. On Windows and macOS, they add to the system's store.
  */
 async function readSystemAuthorities(): Promise<readonly string[]> {
   const { SSL_CERT_FILE: file = "", SSL_CERT_DIR: directories = "" } = process.env;
+  const stored = storedAuthorities(process.platform, process.getBuiltinModule("node:tls"));
+  // On Windows, every user could create the Unix directories, and so add an authority.
+  const [bundles, folders] = stored === undefined ? [BUNDLES, DIRECTORIES] : [[], []];
+
   let bundle = "";
-  for (const path of file === "" ? BUNDLES : [file]) bundle ||= await readText(path);
-  const texts = [bundle];
-  for (const directory of directories === "" ? DIRECTORIES : directories.split(delimiter)) {
+  for (const path of file === "" ? bundles : [file]) bundle ||= await readText(path);
+  const texts = [bundle, ...(stored ?? [])];
+  for (const directory of directories === "" ? folders : directories.split(delimiter)) {
     const names = await fs.readdir(directory).catch(() => []);
     while (names.length > 0) {
       const batch = names.splice(0, BATCH_FILES).map((name) => readText(join(directory, name)));

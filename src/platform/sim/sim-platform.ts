@@ -74,7 +74,8 @@ function simProfiles(clock: SimClock): Profiles {
 export class SimHost implements Host {
   readonly hostname: string;
   readonly pid = 1;
-  readonly os = "linux";
+  /** A test can set it to "windows" or "darwin". The simulated disk keeps Unix paths. */
+  os = "linux";
   readonly arch = "amd64";
   readonly cpuCount = 1;
   /** The simulated memory limit. A test can change it before it starts an agent. */

@@ -26,6 +26,7 @@ import {
   type TxnOp,
 } from "../../model/index.ts";
 import {
+  answersPing,
   deadlineSignal,
   pause,
   type Clock,
@@ -317,9 +318,6 @@ function definitionForAgent(of: HealthCheckDefinition): CheckDefinition {
 /** Port of the echo service. It is usually closed, and a refused connection is an answer too. */
 const ECHO_PORT = 7;
 const CONNECT_TIMEOUT_MS = 2000;
-const PING_TIMEOUT_S = 3;
-/** Exit code of ping without a reply. Higher codes are errors of ping itself. */
-const NO_REPLY = 1;
 
 /**
  * Checks whether a host is up. A host that accepts or refuses a TCP connection is up. Otherwise the
@@ -328,7 +326,7 @@ const NO_REPLY = 1;
  * @returns the reason if there is no result, because `ping` is missing or not permitted
  */
 async function probe(
-  platform: Pick<Platform, "clock" | "network" | "processes">,
+  platform: Pick<Platform, "clock" | "host" | "network" | "processes">,
   addresses: readonly [string, ...string[]],
   signal: AbortSignal,
 ): Promise<CheckResult | string> {
@@ -354,17 +352,6 @@ async function answersTcp(
   } catch (error) {
     return messageOf(error).endsWith("connection refused");
   }
-}
-
-async function answersPing(
-  { processes }: Pick<Platform, "processes">,
-  host: string,
-  signal: AbortSignal,
-): Promise<boolean | undefined> {
-  const argv = ["ping", "-n", "-c", "1", "-W", String(PING_TIMEOUT_S), host] as const;
-  const result = await processes.run({ argv, outputMaxBytes: 0, signal });
-  if (result.kind !== "exit" || result.code > NO_REPLY) return undefined;
-  return result.code === 0;
 }
 
 const WAIT_MS = 300_000;

@@ -1,20 +1,37 @@
 /**
- * The executable for Windows, under Wine. It contains Node 20 here, because Node 24 crashes in
+ * The executable for Windows, under Wine. It contains Node 22 here, because Node 24 crashes in
  * Debian's Wine 8.
  *
  * @module-tag wine
  * @module-tag root-namespaces
  */
+import { X509Certificate } from "node:crypto";
 import { Resolver } from "node:dns/promises";
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
+import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { nodeProgram } from "../../../scripts/build/node-programs.ts";
 import { createDirectory, eventually, http, Program, run } from "../harness/index.ts";
 import { Machines } from "../harness/machines.ts";
 
+const NODE_VERSION = "22.21.1";
+const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 /** The first of the five ports of an agent. */
 const PORTS = { first: 8500, second: 9500 };
+
+const toWinePath = (path: string): string => `Z:${path.replaceAll("/", "\\")}`;
+
+/** Returns a registry file that adds an authority to the machine's certificate store. */
+function toRegistryFile(pem: Buffer): string {
+  const { raw, fingerprint } = new X509Certificate(pem);
+  // A serialized property: its ID (32 is the certificate itself), the encoding, and the length.
+  const header = Buffer.from(Uint32Array.of(32, 1, raw.length).buffer);
+  const bytes = Buffer.concat([header, raw]).toString("hex").match(/../g) ?? [];
+  const store = String.raw`HKEY_LOCAL_MACHINE\Software\Microsoft\SystemCertificates\Root`;
+  const key = `${store}\\Certificates\\${fingerprint.replaceAll(":", "")}`;
+  return `REGEDIT4\r\n\r\n[${key}]\r\n"Blob"=hex:${bytes.join()}\r\n`;
+}
 
 describe("the executable for Windows", () => {
   let directory = "";
@@ -24,20 +41,22 @@ describe("the executable for Windows", () => {
    */
   let machines: Machines;
   let address = "";
+  let nodeDirectory = "";
   const environment = (): readonly string[] => [
     ...machines.commandPrefix("windows"),
     "env",
     `WINEPREFIX=${join(directory, "wine")}`,
+    `WINEPATH=${toWinePath(nodeDirectory)}`,
     "WINEDEBUG=-all",
     // Wine reports an old version of Windows.
     "NODE_SKIP_PLATFORM_CHECK=1",
   ];
   /** Redirects the output to a file: Node cannot write to a pipe of Linux under Wine. */
-  const commandOf = (log: string, flags: string): readonly string[] => [
+  const commandOf = (log: string, flags: string, program = "rollcall.exe"): readonly string[] => [
     ...environment(),
     "sh",
     "-c",
-    `cd ${directory} && exec wine rollcall.exe ${flags} </dev/null >${log} 2>&1`,
+    `cd ${directory} && exec wine ${program} ${flags} </dev/null >${log} 2>&1`,
   ];
   const outputOf = (log: string): string => readFileSync(join(directory, log), "utf8");
   const serverFlags = (port: number): string =>
@@ -58,10 +77,11 @@ describe("the executable for Windows", () => {
     directory = createDirectory();
     machines = await Machines.create(["windows"]);
     address = machines.address("windows");
-    const build = fileURLToPath(new URL("../../../scripts/build/build-exe.ts", import.meta.url));
+    nodeDirectory = dirname(nodeProgram("windows-x64", NODE_VERSION));
+    const build = join(ROOT, "scripts/build/build-exe.ts");
     const { code, stderr } = await run([
       "env",
-      "NODE_VERSION_TO_EMBED=20.19.5",
+      `NODE_VERSION_TO_EMBED=${NODE_VERSION}`,
       process.execPath,
       build,
       "windows-x64",
@@ -139,5 +159,64 @@ describe("the executable for Windows", () => {
 
     const found = await run(["find", join(directory, "wine"), "-name", "rollcall-demo-*"]);
     expect(found.stdout).toBe("");
+  });
+
+  test("passes the smoke test: a lock, a watch, checks and a log directory", async () => {
+    copyFileSync(join(ROOT, "scripts/release/smoke-test.ts"), join(directory, "smoke.mts"));
+
+    const { code } = await run(commandOf("smoke.log", "smoke.mts rollcall.exe", "node.exe"));
+    expect(outputOf("smoke.log")).toContain("the smoke test passed");
+    expect(code).toBe(0);
+  });
+
+  test("an HTTPS check trusts the authorities in the certificate store", async () => {
+    const files = join(ROOT, "src/platform/node/testdata");
+    const serve = `const [cert, key] = process.argv.slice(1).map((path) => fs.readFileSync(path));
+      https.createServer({ cert, key }, (_, response) => response.end()).listen(8443)`;
+    const pair = [join(files, "server.pem"), join(files, "server.key")];
+    await using _target = new Program([...environment(), process.execPath, "-e", serve, ...pair]);
+
+    const expectOutput = async (Name: string, expected: string): Promise<void> => {
+      await using agent = new Program(commandOf("agent.log", serverFlags(PORTS.first)));
+      await waitForLeader();
+      const body = JSON.stringify({ Name, HTTP: "https://127.0.0.1:8443", Interval: "1s" });
+      await http(address, "/v1/agent/check/register", { method: "PUT", body });
+      await eventually(
+        `the check reports ${expected}`,
+        async () => (await http(address, "/v1/agent/checks")).body,
+        (checks) => checks.includes(expected),
+      );
+      await http(address, `/v1/agent/check/deregister/${Name}`, { method: "PUT" });
+      await agent.kill("SIGKILL");
+    };
+    await expectOutput("before", "unknown authority");
+
+    writeFileSync(join(directory, "ca.reg"), toRegistryFile(readFileSync(join(files, "ca.pem"))));
+    const { code } = await run(commandOf("reg.log", "import ca.reg", "reg"));
+    expect(code, outputOf("reg.log")).toBe(0);
+    await expectOutput("after", "200 OK");
+  });
+
+  // This test is the last one, because its app runs until Wine stops.
+  test("runs the README's first service in cmd", async () => {
+    const readme = readFileSync(join(ROOT, "README.md"), "utf8");
+    const [, args] = /^\$ bin\/rollcall (run .*) 2> blog.log &$/m.exec(readme) ?? [];
+    expect(args).toBeDefined();
+    const lines = [
+      `set CONSUL_HTTP_ADDR=${address}:${PORTS.first}`,
+      `cd /d "${toWinePath(ROOT)}"`,
+      `bin\\rollcall ${args}`,
+    ];
+    writeFileSync(join(directory, "readme.cmd"), `${lines.join("\r\n")}\r\n`);
+
+    await using _agent = new Program(commandOf("agent.log", serverFlags(PORTS.first)));
+    await waitForLeader();
+    await using _shell = new Program(commandOf("readme.log", "/C readme.cmd", "cmd"));
+    await eventually(
+      "the blog is passing",
+      async () => (await http(address, "/v1/health/service/blog?passing")).body,
+      (instances) => instances.includes('"Port":3000'),
+    );
+    expect(await (await fetch(`http://${address}:3000`)).text()).toBe("Hello");
   });
 });

@@ -335,6 +335,17 @@ export const SPELLINGS: Rows = {
 };
 
 export const AGENTS: Rows = {
+  "windows-service": {
+    subject: "The agent runs as a Windows service",
+    consul: "Windows starts the executable directly",
+    rollcall:
+      "The agent needs [a service wrapper](moving-from-consul.md#on-windows), such as WinSW",
+    reason: "Node cannot call the Windows service control manager without a native addon",
+    difference: [
+      "Rollcall cannot run as a Windows service by itself, so replacing consul.exe is not enough. Run the agent under a service wrapper, such as WinSW.",
+      ({ host }) => (host.os === "windows" ? [host.hostname] : []),
+    ],
+  },
   "join-lookup": {
     subject: "A host name with a dot in `retry_join` or `join`",
     consul: "The agent first asks one name server directly, with a query of type ANY over TCP",

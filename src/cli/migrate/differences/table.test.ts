@@ -73,6 +73,7 @@ const FOR_PEER = entry({
 
 const CASES: readonly (readonly [Given, ...findings: string[]])[] = [
   [{ health: unhealthy }, "wait servers-not-ready: s3"],
+  [{ os: "windows" }, "difference windows-service: sim"],
   [
     entry({ Kind: "service-defaults", Name: "a", Meta: { "fail-open": "true" } }),
     "difference fail-open: service-defaults a",

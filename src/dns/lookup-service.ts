@@ -132,7 +132,7 @@ export function virtualIpReply(
       reusable: false,
     };
   }
-  const answers = [toAnswer(addressRecord(name, ip, serviceTtlS(question)))];
+  const answers = [toAnswer(addressRecord(name, ip, question.config.dns.nodeTtlS))];
   return { reply: reply({ answers }), reusable: true };
 }
 

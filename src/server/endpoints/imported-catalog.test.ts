@@ -173,7 +173,7 @@ test.each([
   ["db.service.eu.peer.consul", "A", "10.0.0.2"],
   ["_db._tcp.service.us.peer.consul", "SRV", "5432 n.node.us.peer.consul"],
   ["n.node.us.peer.consul", "A", "10.0.0.3"],
-  ["db.virtual.consul", "A", "240.0.0.1"],
+  ["db.virtual.consul", "A", " 7 IN A 240.0.0.1"],
   ["db.virtual.eu.consul", "A", "240.0.0.2"],
   ["db.virtual.us.peer.consul", "A", "240.0.0.3"],
 ])("DNS resolves %s %s to %s", async (name, type, data) => {
@@ -183,7 +183,7 @@ test.each([
     memory: testMemory(),
     meter: noMeter,
     logger: noLogger,
-    config: () => testConfig(),
+    config: () => testConfig({ dns: { nodeTtlS: 7 } }),
     delegate: { call: (method, args) => delegate.call(method, { ...args, Token }) },
     recursors: testRecursors(platform),
   });

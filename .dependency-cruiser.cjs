@@ -342,6 +342,8 @@ for (const [name, imports] of Object.entries(MODULES)) {
 const TESTS = "\\.(test|sim)\\.ts$|testkit\\.ts$|/testdata/";
 /** The endpoints ask the gates, which depend only on the state. */
 const GATES = "^src/server/(feature|entry)-gates\\.ts$";
+/** `migrate compare` isolates an agent on the simulated platform. */
+const PRIVATE_COPY = "^src/cli/migrate/compare/private-copy\\.ts$";
 const names = Object.keys(MODULES);
 /** A path pattern for the files of a module, without those of the modules inside it. */
 const filesOf = (name) => {
@@ -380,7 +382,7 @@ module.exports = {
       severity: "error",
       from: {
         path: "^src/",
-        pathNot: ["^src/(main|index)\\.ts$", "^src/embed/testing/", "^src/platform/", TESTS],
+        pathNot: ["^src/(main|index)\\.ts$", "^src/embed/testing/", PRIVATE_COPY, "^src/platform/", TESTS],
       },
       to: { path: "^src/platform/(node|sim)/" },
     },

@@ -1,4 +1,5 @@
 /** Generates the lists of differences from Consul, from the table that `migrate check` runs. */
+import { DOCUMENTED } from "../../src/cli/migrate/compare/documented.ts";
 import { API } from "../../src/cli/migrate/differences/api.ts";
 import { ENVOY } from "../../src/cli/migrate/differences/envoy.ts";
 import { LIMIT_ROWS } from "../../src/cli/migrate/differences/limits.ts";
@@ -11,6 +12,7 @@ const CHECK = "`migrate check`";
 
 function detectionOf(id: string, row: Detection): string {
   if ("noDetector" in row) {
+    if (id in DOCUMENTED) return `Not detected, but \`migrate compare\` reports it as \`${id}\``;
     return `Not detected: ${row.noDetector.replace(/^\w/, (c) => c.toLowerCase())}`;
   }
   return `\`${"detectedBy" in row ? row.detectedBy : id}\``;

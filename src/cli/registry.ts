@@ -365,6 +365,10 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     synopsis: "Tells whether and how a datacenter can move from Consul",
     load: async () => (await import("./migrate/check.ts")).migrateCheck,
   },
+  "migrate compare": {
+    synopsis: "Compares Consul's answers with Rollcall's, on your own data",
+    load: async () => (await import("./migrate/compare/compare.ts")).migrateCompare,
+  },
   monitor: {
     synopsis: "Streams the logs of the agent",
     load: async () => (await import("./monitor.ts")).monitor,

@@ -28,6 +28,8 @@ export interface ServerRules {
    * can leave it.
    */
   readonly wakesQueries: boolean;
+  /** Whether a leader maintains the cluster. The read-only copy of `migrate compare` does not. */
+  readonly runsLeaderTasks: boolean;
   /** Lets a simulation watch the condition and the configuration of the server. */
   readonly observe?: (consensus: Consensus) => void;
   /** Changes the server's gossip tags, so that the feature gates take it for an older version. */
@@ -42,4 +44,5 @@ export const SERVER_RULES: ServerRules = {
   acceptsFence: (fence, lowest, highest) => fence >= lowest && fence <= highest,
   awaitsInvalidations: true,
   wakesQueries: true,
+  runsLeaderTasks: true,
 };

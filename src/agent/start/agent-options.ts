@@ -26,6 +26,6 @@ export interface StartAgentOptions {
   readonly onWaiting?: () => void;
   /** Reads the files of the web UI. Without this function, there is no web UI. */
   readonly readWebUi?: HttpContext["readWebUi"];
-  /** Overrides rules of the server. Only for tests. */
+  /** Overrides rules of the server, for tests and `migrate compare`. */
   readonly serverRules?: Partial<ServerRules> | undefined;
 }

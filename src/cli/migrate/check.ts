@@ -85,7 +85,7 @@ async function readDatacenter(
 /**
  * Placeholders for settings that agents often get as flags. The configuration files override them.
  */
-const USUAL_FLAGS = { data_dir: "/nonexistent", bind_addr: "127.0.0.1" };
+export const USUAL_FLAGS = { data_dir: "/nonexistent", bind_addr: "127.0.0.1" };
 
 async function checkConfig({ args, platform }: CommandContext): Promise<Facts["config"]> {
   if (args.length === 0) return undefined;

@@ -108,6 +108,21 @@ export const aclChanges = oncePer((state: ReadView): AccessChanges => {
   return changes;
 });
 
+/** Returns a test of whether ignoring case changes the read access of policies to a name. */
+export function createCaseTest(
+  policies: readonly NamedPolicy[],
+  defaultPolicy: "allow" | "deny",
+): (name: string) => boolean {
+  const consul = createAuthorizer(policies.map(withExactNames), defaultPolicy);
+  const rollcall = createAuthorizer(policies, defaultPolicy);
+  return (name) =>
+    (["node", "service", "intention", "session", "query"] as const).some(
+      (resource) =>
+        consul.allows(resource, exactName(name), "read") !==
+        rollcall.allows(resource, name, "read"),
+    );
+}
+
 /**
  * Encodes a name in hexadecimal, so that rules distinguish its upper and lower case. A prefix of a
  * name remains a prefix after the encoding.

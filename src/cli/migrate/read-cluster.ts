@@ -187,5 +187,5 @@ function agentOf(name: string, isAlive: boolean, tags: ClusterAgent["tags"]): Cl
 const byName = (a: { readonly name: string }, b: { readonly name: string }): number =>
   a.name < b.name ? -1 : 1;
 
-const missingPermission = (rule: string, purpose: string): RollcallError =>
+export const missingPermission = (rule: string, purpose: string): RollcallError =>
   refused(`the token needs the rule ${rule} to ${purpose}. Pass a management token with -token`);

@@ -75,6 +75,12 @@ const WRAPPER_FLAGS = [
   "--no-maglev",
 ];
 
+/**
+ * Early collections for `migrate compare`, which holds a server's data beside a running Consul, and
+ * mostly waits for its rate limit. With 100,000 keys, its peak memory is about 180 MB.
+ */
+const COMPARISON_FLAGS = ["--heap-growing-percent=15", ...SMALL_MEMORY_FLAGS, ...WRAPPER_FLAGS];
+
 /** Only the V8 of Node 24 is known to have all flags of this file. */
 const HAS_FLAGS_OF_NODE_24 = process.versions.v8.startsWith("13.");
 /**
@@ -138,6 +144,9 @@ function heapFlagsOf(state: HeapState): readonly string[] {
 export function tuneV8(args: readonly string[], readQuota: () => number = readCpuQuota): void {
   const [command = ""] = args;
   if (command === "run" && HAS_FLAGS_OF_NODE_24) return setFlags(WRAPPER_FLAGS);
+  if (command === "migrate" && args[1] === "compare" && HAS_FLAGS_OF_NODE_24) {
+    return setFlags(COMPARISON_FLAGS);
+  }
 
   const hasSmallQuota = command === "agent" && readQuota() < SMALL_QUOTA_CORES;
 

@@ -2,7 +2,7 @@
 import type { Delegate, RpcPool } from "../../rpc/index.ts";
 import type { BackupSchedule } from "../backup/index.ts";
 import { createBootstrapEntries, migrateIntentions, valueOf } from "../endpoints/index.ts";
-import { LeaderLoop } from "../leader/leader-loop.ts";
+import { LeaderLoop, type LeaderLoopOptions } from "../leader/leader-loop.ts";
 import { initialAutopilot, LeaderRoutines, type MaintainedCa } from "../leader/leader-routines.ts";
 import { enableVirtualIps } from "../leader/virtual-ips.ts";
 import type { Store } from "../state/index.ts";
@@ -94,9 +94,19 @@ export function createLeader(setup: ServerSetup, options: LeaderOptions): Leader
       if (backups !== undefined) termScope.use(backups.start());
       onEstablished();
     },
+    ...(!setup.rules.runsLeaderTasks && withoutTasks(onEstablished)),
   });
   return { loop, routines, established, bootstrapConfigEntries };
 }
+
+/** Returns the steps of a leader that only answers reads. */
+const withoutTasks = (onEstablished: () => void): Partial<LeaderLoopOptions> => ({
+  createInitialAcls: async () => {},
+  bootstrapMesh: async () => {},
+  apply: async () => {},
+  hasTooManyTombstones: () => false,
+  startRoutines: async () => onEstablished(),
+});
 
 /** Creates the background tasks of a leader, such as autopilot and the replicators. */
 function createRoutines(

@@ -55,7 +55,7 @@ export interface ServerOptions {
   readonly importedIndex?: number;
   /** Called when the server cannot continue. */
   readonly onFailure: (message: string) => void;
-  /** Replaces rules of `SERVER_RULES`, in tests only. */
+  /** Replaces rules of `SERVER_RULES`, for tests and `migrate compare`. */
   readonly rules?: Partial<ServerRules> | undefined;
 }
 

@@ -206,12 +206,19 @@ export const ACCESS_CONTROL: Rows = {
   },
   filters: {
     subject:
-      "`?filter=`, `?node-meta=` and lists of keys, with a token that may read only some records",
+      "`?filter=`, `?node-meta=`, `?tag=`, `?passing`, checks by state, and lists of keys, with a token that may read only some records",
     consul:
       "The result and its index can reveal the contents of records that the token may not read",
     rollcall:
-      "These requests consider only the records that the token may read. The header `X-Consul-Results-Filtered-By-Acls` is `true` whenever the token may not read all records, even if no hidden record matches",
+      "These requests consider only the records that the token may read. The `X-Consul-Results-Filtered-By-Acls` header is `true` whenever the token may not read all records, even if no hidden record matches",
     reason: "A token must not learn about records that it may not read",
+    noDetector: BY_REQUESTS,
+  },
+  "anonymous-header": {
+    subject: "A request that sends `anonymous` as its token, and may read only some records",
+    consul: "The response has the `X-Consul-Results-Filtered-By-Acls` header",
+    rollcall: "The response omits the header, as both do for a request without a token",
+    reason: "Anyone can send this token, so it must not reveal that hidden records exist",
     noDetector: BY_REQUESTS,
   },
   "jwt-algorithms": {

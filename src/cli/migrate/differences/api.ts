@@ -58,7 +58,7 @@ export const API = {
     noDetector: BY_REQUESTS,
   },
   "query-headers": {
-    text: "The header `X-Consul-Query-Backend` is always `blocking-query`, and `use_streaming_backend` has no effect. Some responses have the headers of blocking queries, such as `X-Consul-Index`, although they lack them in Consul",
+    text: "The `X-Consul-Query-Backend` header is always `blocking-query`, and `use_streaming_backend` has no effect. Some responses have the headers of blocking queries, such as `X-Consul-Index`, although they lack them in Consul",
     reason:
       "Rollcall's agents do not use Consul's streaming. They get changes through Rollcall's own [feeds](../deploy/sizing.md#large-services), also from other datacenters. If the servers that own a service run Consul, or a token may not read all nodes, they use blocking queries. Each change then sends the whole list of instances, except between two datacenters that run this version",
     noDetector: BY_REQUESTS,

@@ -76,6 +76,13 @@ export const HTTP_API: Rows = {
       "An index must rise whenever its result changes, or blocking queries would miss the change",
     noDetector: BY_REQUESTS,
   },
+  "gateway-indexes": {
+    subject: "`CreateIndex` and `ModifyIndex` in `/v1/catalog/gateway-services`",
+    consul: "They show when the service was linked to the gateway",
+    rollcall: "They are the indexes of the gateway's config entry",
+    reason: "Rollcall derives these links instead of storing them",
+    noDetector: BY_REQUESTS,
+  },
   "connect-tag": {
     subject: "`?tag` for `/v1/health/connect`",
     consul: "The parameter applies only to blocking and cached queries",
@@ -246,6 +253,14 @@ export const DNS: Rows = {
         (instances, facts) => instances.filter((one) => hasHostName(one, facts)).length > 32,
       ),
     ],
+  },
+  "srv-version": {
+    subject: "The TXT records with node metadata that accompany an SRV answer",
+    consul: "They include `consul-version`",
+    rollcall: "They omit `consul-version`. A node lookup still returns it",
+    reason:
+      "Each instance would repeat it, which makes replies too long for clients such as HAProxy",
+    noDetector: EVERYWHERE,
   },
   "named-ports": {
     subject: "DNS queries for a named port, such as `web.service.admin.port.consul`",

@@ -1,0 +1,130 @@
+/** `rollcall migrate compare`: asks Consul and a private copy of its data the same questions. */
+import { isAtLeast } from "../../../model/index.ts";
+import { ApiClient } from "../../api/api-client.ts";
+import { readApiConfig } from "../../api/api-config.ts";
+import { clientFlags } from "../../client-flags.ts";
+import {
+  checkFlagOrder,
+  Failure,
+  prefixErrors,
+  type Command,
+  type CommandContext,
+} from "../../command.ts";
+import { flag } from "../../flags.ts";
+import { versionIn } from "../read-cluster.ts";
+import { readCallers, TOKEN_FILES } from "./callers.ts";
+import { compareAll } from "./comparison.ts";
+import { listen } from "./listen.ts";
+import { connectLiveAgent, type LiveAgent } from "./live-agent.ts";
+import type { Request } from "./questions.ts";
+import { formatCount, formatJson, formatText, Tally } from "./report.ts";
+
+const DEFAULT_RATE = 20;
+
+export const migrateCompare: Command = {
+  name: "migrate compare",
+  usage: `
+Usage: rollcall migrate compare [options] [FILE_OR_DIRECTORY...]
+
+  Sends the same reads to a running Consul agent and to a private Rollcall copy
+  of its data, and prints where the answers differ. It joins nothing, writes
+  nothing, and opens no port. The arguments are that agent's configuration
+  files. With ACLs, use a management token.
+
+  Exits with 0 if all differences are documented, with 2 if not, and with 1
+  after an error.
+
+      $ rollcall migrate compare -listen=5m /etc/consul.d`,
+  flags: [
+    ...clientFlags.filter(({ name }) => name !== "token-file"),
+    {
+      ...flag(
+        "list",
+        "token-file",
+        "File with an app's ACL token, with which each HTTP request is repeated. Can be given several times. Without -token, CONSUL_HTTP_TOKEN or CONSUL_HTTP_TOKEN_FILE, the first file has your own token.",
+        { value: "file" },
+      ),
+      joins: TOKEN_FILES,
+    },
+    flag(
+      "bool",
+      "details",
+      "Show an example of every difference, including documented ones. This adds names and values to the JSON.",
+    ),
+    flag(
+      "text",
+      "dns-addr",
+      "The agent's DNS address as host:port, or none to skip DNS. Default: the agent's DNS port on the host of -http-addr.",
+      { value: "address" },
+    ),
+    flag("text", "format", "Output format: pretty, or json for bug reports. Default: pretty."),
+    flag(
+      "duration",
+      "listen",
+      "First collect your apps' requests from the agent's debug log for this long.",
+    ),
+    flag(
+      "int",
+      "rate",
+      `Maximum number of requests to Consul per second. Default: ${DEFAULT_RATE}.`,
+    ),
+  ],
+  async run(context) {
+    const { flags, platform } = context;
+    checkFlagOrder(context.args);
+    const format = flags.text("format") || "pretty";
+    if (format !== "pretty" && format !== "json") throw new Failure(`Unknown format: ${format}`);
+    const rate = flags.has("rate") ? flags.int("rate") : DEFAULT_RATE;
+    if (rate < 1) throw new Failure("The -rate flag must be at least 1");
+    if (flags.durationMs("listen") < 0) throw new Failure("The -listen flag must not be negative");
+
+    const config = await prefixErrors("Error connecting to Consul agent", readApiConfig(context));
+    const reading = readCallers(context, config.headers["X-Consul-Token"]);
+    const callers = await prefixErrors("Error reading a token", reading);
+    const headers = { ...config.headers, "X-Consul-Token": callers[0].secret };
+    using api = new ApiClient({ ...config, headers }, platform, context.setAdvice);
+
+    const live = await connectLiveAgent(context, api, config.remote, rate);
+    if (!isAtLeast(versionIn(live.version), "1.16.0")) {
+      context.stderr(
+        "Rollcall has Consul 1.16's API, so expect differences from older versions.\n",
+      );
+    }
+    if (context.args.length === 0) {
+      context.stderr(
+        "No configuration files were given, so the agent's own DNS and HTTP settings can show up as differences.\n",
+      );
+    }
+
+    const tally = new Tally();
+    const logged = await collectLogged(context, live, tally);
+    await prefixErrors("Error comparing", compareAll({ context, live, callers, logged, tally }));
+
+    const report = tally.toReport(live.version);
+    context.stdout((format === "json" ? formatJson : formatText)(report, flags.bool("details")));
+    return report.Different === 0 ? 0 : 2;
+  },
+};
+
+async function collectLogged(
+  { flags, platform, stderr }: CommandContext,
+  live: LiveAgent,
+  tally: Tally,
+): Promise<readonly Request[]> {
+  const durationMs = flags.durationMs("listen");
+  if (durationMs === 0) {
+    tally.addGap("your apps' own requests: collect them with -listen");
+    return [];
+  }
+
+  stderr(`Listening to the agent's requests for ${durationMs / 1000}s.\n`);
+  await live.pace();
+  const listening = listen(live.api, platform.clock, durationMs);
+  const { requests, isFull } = await prefixErrors("Error reading the agent's log", listening);
+
+  const count = formatCount(requests.length);
+  stderr(`Distinct reads in the log: ${count}.\n`);
+  if (isFull) tally.addGap(`your apps' requests after the first ${count}`);
+  if (requests.length === 0) tally.addGap("your apps' own requests, because the agent logged none");
+  return requests;
+}

@@ -1,0 +1,120 @@
+/**
+ * Recognizes the mismatches that the table of differences describes. Each rule must be narrow,
+ * because a mismatch that it accepts no longer fails the comparison.
+ */
+import type { ReadView } from "../../../server/state/index.ts";
+import type { Answer } from "./ask.ts";
+import { isRecord, type Mismatch } from "./mismatches.ts";
+import type { Question } from "./questions.ts";
+
+export interface Evidence extends Mismatch {
+  readonly question: Question;
+  readonly answers: readonly [consul: Answer, rollcall: Answer];
+  readonly state: ReadView;
+  /** Whether the token's access to a name changes if ACL rules ignore case. */
+  readonly dependsOnCase: (name: string) => boolean;
+  /** Whether the token may read a service. */
+  readonly mayRead: (service: string) => boolean;
+}
+
+const FILTERED = "headers.x-consul-results-filtered-by-acls";
+const NAME_FIELDS = /^(Node|Service|Name|(Service|Source|Destination)Name)$/;
+
+const hasParameter = ({ question }: Evidence, name: string): boolean =>
+  question.kind === "http" && question.query.some(([key]) => key === name);
+
+/** Whether only one side has an element of a list, or an entry of a map of services. */
+const isOneSided = ({ field, consul, rollcall }: Evidence): boolean =>
+  /(\[\]|^body(\.Services)?(\.\*)?)$/.test(field) &&
+  [consul, rollcall].some((value) => value === undefined || value === null);
+
+/** Returns the names of the nodes and services in a value. */
+function namesIn(value: unknown): string[] {
+  if (typeof value !== "object" || value === null) return [];
+  return Object.entries(value).flatMap(([key, part]: [string, unknown]) =>
+    typeof part === "string" && NAME_FIELDS.test(key) ? part : namesIn(part),
+  );
+}
+
+function isAclCase(it: Evidence): boolean {
+  const { question, state, field, path, consul, rollcall } = it;
+  if (field !== "status" && field !== FILTERED && !isOneSided(it)) return false;
+  if (/\/kv\/|\/acl\//.test(question.route)) return false;
+  if (field === "status" && [consul, rollcall].some((status) => Number(status) >= 500)) {
+    return false;
+  }
+
+  const values = isOneSided(it) ? [consul, rollcall] : it.answers.map(({ body }) => body);
+  // DNS records do not show the registered spelling of a name.
+  const registered =
+    question.kind === "dns"
+      ? [state.node(question.subject), state.instances(question.subject)]
+      : [];
+  const key = field === "body.*" ? [String(path.at(-1))] : [];
+  const subject = question.subject.replace(/^.*\//, "");
+  return [subject, ...key, ...namesIn([values, registered])].some(it.dependsOnCase);
+}
+
+function isNodeServices(it: Evidence): boolean {
+  if (it.question.route !== "GET /v1/catalog/node/:name") return false;
+  const affected = it.state
+    .servicesOfNode(it.question.subject)
+    .filter(({ Service }) => it.mayRead(Service.ID) !== it.mayRead(Service.Service));
+  if (it.field === FILTERED) return affected.length > 0;
+  return (
+    it.field === "body.Services.*" && affected.some(({ Service }) => Service.ID === it.path[2])
+  );
+}
+
+/** The rules, by the ID of their row in the table of differences. */
+export const DOCUMENTED: Readonly<Record<string, (it: Evidence) => boolean>> = {
+  "acl-case": isAclCase,
+  "node-services": isNodeServices,
+  filters: (it) =>
+    it.field === FILTERED &&
+    it.consul === undefined &&
+    (it.question.route.includes("health/state") ||
+      ["filter", "node-meta", "tag", "passing", "keys", "recurse"].some((name) =>
+        hasParameter(it, name),
+      )),
+  "gateway-indexes": ({ question, field }) =>
+    question.route.includes("gateway-services") && /\.(Create|Modify)Index$/.test(field),
+  "srv-version": ({ question, consul, rollcall }) =>
+    question.route.startsWith("DNS SRV ") &&
+    rollcall === undefined &&
+    isRecord(consul) &&
+    String(consul["Text"]).startsWith("consul-version="),
+  "connect-tag": (it) =>
+    /health\/(connect|ingress)/.test(it.question.route) &&
+    hasParameter(it, "tag") &&
+    it.field === "body[]" &&
+    it.rollcall === undefined,
+  "fail-open": ({ state, question, consul, rollcall }) =>
+    consul === "NXDOMAIN" &&
+    rollcall === "NOERROR" &&
+    state.configEntries.find("service-defaults", question.subject)?.Meta?.["fail-open"] === "true",
+  "host-names": ({ question, answers, field, rollcall }) =>
+    /^DNS (A|AAAA) /.test(question.route) &&
+    field === "body.Answer[]" &&
+    rollcall === undefined &&
+    answers.every(({ body }) => isRecord(body) && JSON.stringify(body).includes('"CNAME"')),
+  "query-headers": ({ field, consul }) =>
+    field === "headers.x-consul-query-backend" ||
+    (consul === undefined && /^headers\.x-consul-(index|knownleader|lastcontact)$/.test(field)),
+  undocumented: ({ question, field, consul, rollcall }) =>
+    (question.route.includes("gateway-services") &&
+      field === "body[].ServiceKind" &&
+      rollcall === undefined) ||
+    (field.endsWith(".ExpirationTime") && String(consul).startsWith("0001-")) ||
+    (field.endsWith(".Failover.*") && JSON.stringify([consul, rollcall]) === "[[],null]"),
+  faults: (it) =>
+    (it.field === "headers.x-consul-knownleader" && it.consul === "false") ||
+    (hasParameter(it, "merge-central-config") &&
+      /^body\[\]\.(Address|Datacenter|ID|NodeMeta|TaggedAddresses)$/.test(it.field) &&
+      !it.consul),
+  "error-texts": ({ field, answers }) => field === "body" && Number(answers[0].status) >= 400,
+};
+
+/** Returns the ID of the documented difference that explains a mismatch, if one does. */
+export const findDocumented = (evidence: Evidence): string | undefined =>
+  Object.entries(DOCUMENTED).find(([, matches]) => matches(evidence))?.[0];

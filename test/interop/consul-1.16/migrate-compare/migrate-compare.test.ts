@@ -1,0 +1,275 @@
+/** `migrate compare` against running agents. Without Consul 1.16, a Rollcall agent stands in. */
+import { readFileSync } from "node:fs";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
+import { ApiClient, type ApiResponse } from "../../../../src/cli/api/api-client.ts";
+import type { ComparisonReport } from "../../../../src/cli/migrate/compare/report.ts";
+import { runCli } from "../../../../src/cli/run-cli.ts";
+import { createTestHost } from "../../../../src/cli/testkit.ts";
+import { nodePlatform } from "../../../../src/platform/node/index.ts";
+import { simPlatform } from "../../../../src/platform/sim/index.ts";
+import { CONSUL_1_16, eventually, Program, ROLLCALL, run, tagsOf } from "../../harness/index.ts";
+import {
+  addRecords,
+  APP,
+  DNS,
+  PASSWORD,
+  readRules,
+  ROOT,
+  startDatacenter,
+  type Datacenter,
+} from "./datacenter.ts";
+
+const CONSUL = tagsOf("consul-1.16");
+const SECRETS = new RegExp([ROOT, APP, DNS, PASSWORD, btoa(PASSWORD)].join("|"));
+
+let dc: Datacenter;
+let appFlag = "";
+beforeAll(async () => {
+  const servers = [CONSUL_1_16 ? "consul-1.16" : "rollcall"] as const;
+  dc = await startDatacenter({ servers, flags: ["-log-level=debug"] });
+  await addRecords(dc);
+  // The datacenter is idle only once the agent has written its own node.
+  await eventually(
+    "the agent's first sync",
+    () => dc.agent.request("/v1/catalog/node/s1"),
+    ({ body }) => body.includes("consul-network-segment"),
+  );
+  appFlag = `-token-file=${dc.saveFile("app.token", APP)}`;
+});
+afterAll(() => dc[Symbol.asyncDispose]());
+
+const parse = (json: string) => JSON.parse(json) as ComparisonReport;
+const undocumented = (json: string): string[] =>
+  parse(json).Differences.flatMap(({ ID, Route, Field }) => (ID ? [] : `${Route} ${Field}`));
+
+test("names the documented differences, and finds no others", { tags: CONSUL }, async () => {
+  const { code, stdout } = await dc.compare(appFlag, "-format=json");
+
+  expect(undocumented(stdout)).toEqual([]);
+  expect(code).toBe(0);
+  expect(Object.keys(parse(stdout).DocumentedByID)).toEqual(
+    expect.arrayContaining(["acl-case", "fail-open", "node-services", "srv-version"]),
+  );
+});
+
+test(
+  "changes no index, opens no port, and reaches only the agent",
+  { tags: [...CONSUL, "strace"] },
+  async () => {
+    const snapshot = dc.saveFile("state.snap", "");
+    const readIndexes = async (): Promise<string[]> => {
+      await run([
+        ROLLCALL,
+        "snapshot",
+        "save",
+        `-http-addr=${dc.agent.address}:8500`,
+        `-token=${ROOT}`,
+        snapshot,
+      ]);
+      const { stdout } = await run([ROLLCALL, "snapshot", "decode", snapshot]);
+      return stdout.split("\n").filter((line) => line.includes('"Type":"Index"'));
+    };
+    const before = await readIndexes();
+    const logStart = dc.agent.output.length;
+
+    const trace = dc.saveFile("trace", "");
+    const calls = "-etrace=connect,bind,listen,sendto,sendmsg,sendmmsg";
+    const { code } = await run([
+      "strace",
+      "-fqq",
+      "--seccomp-bpf",
+      calls,
+      `-o${trace}`,
+      ROLLCALL,
+      ...dc.argv(appFlag),
+    ]);
+
+    expect(code).toBe(0);
+    expect(before.length).toBeGreaterThan(20);
+    expect(await readIndexes()).toEqual(before);
+    const sockets = readFileSync(trace, "utf8")
+      .split("\n")
+      .filter((line) => /sa_family=AF_(INET|UNIX)|listen\(/.test(line))
+      .map((line) => line.replace(/^\d+ +(\w+)\(.*htons\((\d+)\).*"([\d.]+)".*/, "$1 $3:$2"));
+    expect(new Set(sockets)).toEqual(
+      new Set([8500, 8600].map((port) => `connect ${dc.agent.address}:${port}`)),
+    );
+    const log = dc.agent.output.slice(logStart);
+    expect(log).toContain("url=/v1/query/nearest/execute");
+    expect(log).not.toMatch(/method=(?!GET)|ca\/leaf|query\/remote|remote\.query/);
+  },
+);
+
+test("repeats the safe requests from the agent's log", { tags: [...CONSUL, "dig"] }, async () => {
+  const logStart = dc.agent.output.length;
+  await using command = new Program([ROLLCALL, ...dc.argv(appFlag, "-listen=4s")]);
+  const paths = `
+    kv/logged?index=1&wait=1ms&stale health/service/web?cached&tag=v1 kv/app/password?raw kv/?keys
+    health/service/web?filter=Service.Port==80 health/service/WEB?near=_agent health/state/any
+    health/connect/web?tag=v1 health/ingress/web health/checks/api catalog/connect/web?merge-central-config
+    catalog/node-services/node-1 catalog/nodes?node-meta=rack:a catalog/nodes?filter=( session/node/node-1
+    connect/intentions/check?source=web&destination=api connect/intentions/exact?source=web&destination=api
+    query/nearest/execute?limit=1 query/nearest/explain config/service-defaults/none acl/policy/name/app
+    acl/role/name/web coordinate/node/node-1 catalog/service/none catalog/node/none
+    catalog/nodes?dc=dc2 agent/connect/ca/leaf/web query/remote/execute`;
+  const names =
+    "v1.web.service.dc1.consul _web._tcp.service.consul SRV web.connect.consul web.ingress.consul node-1.node.consul TXT db.service.consul AAAA billing.service.consul AAAA none.service.consul web.service.dc2.consul";
+
+  let roundCount = 0;
+  while (command.isRunning && !command.output.includes("Distinct reads")) {
+    for (const path of paths.trim().split(/\s+/)) await dc.agent.request(`/v1/${path}`);
+    await run(["dig", `@${dc.agent.address}`, "-p8600", ...names.split(" ")]);
+    roundCount += 1;
+  }
+  await eventually(
+    "the report",
+    async () => command.isRunning,
+    (isRunning) => !isRunning,
+  );
+
+  expect(command.child.exitCode, command.output).toBe(0);
+  const lines = dc.agent.output
+    .slice(logStart)
+    .split("\n")
+    .filter((line) => /Request finished|request served/.test(line));
+  const count = (text: string): number => lines.filter((line) => line.includes(text)).length;
+  expect(count("url=/v1/kv/logged ")).toBe(3);
+  expect(count("name=v1.web.service")).toBe(roundCount + 1);
+  for (const unsafe of ["dc=dc2", "ca/leaf", "remote/execute", "service.dc2"]) {
+    expect(count(unsafe), unsafe).toBe(roundCount);
+  }
+});
+
+describe("with deliberate changes to Rollcall's responses", () => {
+  type Change = (response: ApiResponse) => Partial<ApiResponse>;
+  const replace =
+    (from: RegExp | string, to: string): Change =>
+    ({ body }) => ({ body: body.replace(from, to) });
+  const list =
+    (change: (items: unknown[]) => unknown): Change =>
+    ({ body }) => ({
+      body: JSON.stringify(change(JSON.parse(body) as unknown[])),
+    });
+  const withoutIndex: Change = ({ headers }) => ({
+    headers: new Map([...headers].filter(([name]) => name !== "x-consul-index")),
+  });
+
+  const CHANGES: readonly (readonly [path: string, Change, expected: string])[] = [
+    [
+      "health/service/web",
+      replace(/"Warning": ?1/, '"Warning":0'),
+      "health/service/:name body[].Service.Weights.Warning",
+    ],
+    ["health/service/api", list((items) => items.slice(1)), "health/service/:name body[]"],
+    ["catalog/nodes", list((items) => items.toReversed()), "catalog/nodes body"],
+    ["catalog/service/web", replace(PASSWORD, "x"), "catalog/service/:name body[].ServiceMeta.*"],
+    ["catalog/services", replace('"v2"', '"v2","more"'), "catalog/services body.*[]"],
+    ["health/node/node-1", replace(PASSWORD, ""), "health/node/:name body[].Output"],
+    ["kv/app/password", replace(btoa(PASSWORD), "eA=="), "kv/:name body[].Value"],
+    ["kv/app/a b", replace("551615", "551614"), "kv/:name body[].Flags"],
+    ["kv/other/key", () => ({ status: 200 }), "kv/:name status"],
+    ["session/list", withoutIndex, "session/list headers.x-consul-index"],
+    ["acl/tokens", replace(APP, DNS), "acl/tokens body[].SecretID"],
+    ["config/proxy-defaults/global", replace(PASSWORD, "x"), "config/:name body.Config.*"],
+    [
+      "query/nearest/execute",
+      replace(/"Failovers": ?0,/, ""),
+      "query/:name/execute body.Failovers",
+    ],
+  ];
+
+  async function compareChanged(...flags: readonly string[]) {
+    // oxlint-disable-next-line unbound-method -- it is called with its client below
+    const { send } = ApiClient.prototype;
+    const spy = vi.spyOn(ApiClient.prototype, "send").mockImplementation(async function (
+      this: ApiClient,
+      request,
+    ) {
+      const response = await send.call(this, request);
+      if (this.origin.includes(dc.agent.address)) return response;
+      const change = CHANGES.find(([path]) => request.path === `/v1/${path}`)?.[1];
+      return { ...response, ...change?.(response) };
+    });
+    onTestFinished(() => spy.mockRestore());
+
+    const dns = dc.saveFile("dns.hcl", 'dns_config { node_ttl = "9s" only_passing = true }');
+    const { host, output } = createTestHost(simPlatform({ seed: 1 }), { platform: nodePlatform() });
+    const code = await runCli(dc.argv(appFlag, ...flags, dns), host);
+    return { code, ...output };
+  }
+
+  test("reports each change, in JSON without names or values", async () => {
+    const { code, stdout } = await compareChanged("-format=json");
+
+    const found = undocumented(stdout);
+    expect(code).toBe(2);
+    expect(new Set(found.filter((line) => line.startsWith("GET")))).toEqual(
+      new Set(CHANGES.map(([, , expected]) => `GET /v1/${expected}`)),
+    );
+    expect(found).toContain("DNS A node body.Answer[].TTL");
+    expect(found).toContain("DNS A service body.Answer[]");
+    expect(stdout).not.toMatch(/web|Billing|Owner|password|node-\d|10\.0\.|app\.token/);
+  });
+
+  test.each(["pretty", "json"])("prints no secret in the details of -format=%s", async (format) => {
+    const { stdout, stderr } = await compareChanged(`-format=${format}`, "-details");
+
+    expect(stdout).toContain("body[0].Service.Weights.Warning: Consul 1, Rollcall 0");
+    expect(stdout + stderr).not.toMatch(SECRETS);
+  });
+});
+
+test.each([
+  ["agent_prefix", 'acl = "write"'],
+  ["acl", readRules("agent")],
+  ["node_prefix", `acl = "write"\n${readRules("agent")}`],
+])("reports that a weak token needs the %s rule", async (missing, rules) => {
+  const token = crypto.randomUUID();
+  await dc.addToken(token, missing, rules);
+
+  const { code, stdout, stderr } = await dc.compare(`-token=${token}`);
+
+  expect([code, stdout]).toEqual([1, ""]);
+  expect(stderr).toContain(`the token needs the rule ${missing} `);
+});
+
+test("works with the least-privilege token of the guide", async () => {
+  const token = crypto.randomUUID();
+  const rules = readRules("agent", "node", "service", "key", "session", "query");
+  await dc.addToken(token, "least", `acl = "write"\n${rules}`);
+
+  const { code, stdout } = await dc.compare(`-token=${token}`);
+
+  expect(code, stdout).toBe(0);
+});
+
+test("reports a wrong address and an unknown token", async () => {
+  for (const [flag, message] of [
+    [`-http-addr=${dc.agent.address}:1`, "connection refused"],
+    [`-http-addr=${dc.agent.address}:8500/other`, "is not a Consul agent's HTTP API"],
+    [`-dns-addr=${dc.agent.address}:1`, "skip DNS with -dns-addr=none"],
+    [
+      `-token-file=${dc.saveFile("old.token", PASSWORD)}`,
+      "old.token is not stored in this datacenter",
+    ],
+  ] as const) {
+    const { code, stderr } = await dc.compare(flag);
+    expect([code, stderr]).toEqual([1, expect.stringContaining(message)]);
+    expect(stderr).not.toMatch(SECRETS);
+  }
+});
+
+test(
+  "skips DNS rather than take the agent's default token from the snapshot",
+  { tags: CONSUL },
+  async () => {
+    const withoutFiles = (...flags: readonly string[]) =>
+      run([ROLLCALL, ...dc.argv(...flags).slice(0, -1)]);
+
+    const skipped = await withoutFiles();
+    const compared = await withoutFiles(`-token-file=${dc.saveFile("dns.token", DNS)}`);
+
+    expect(skipped.stdout).toContain("DNS, because it needs the agent's default token");
+    expect(compared.stdout).toContain("TTL: Consul 5, Rollcall 0");
+  },
+);

@@ -89,6 +89,8 @@ test.each([
   ["keeps an unknown problem open while it becomes critical", "unknown 30, critical 20", "15 summary: new unknown; 45 change: new critical"],
   ["opens a problem although every other reading fails", "critical 5, ? 5 ×3", "20 summary: new critical"],
   ["lets a new sender wait for a problem that it sees late", "? 10, critical 20", "25 summary: new critical"],
+  ["does not let a new sender end a crash loop between two crashes", "critical 10, ok 10 ×6", "85 summary: new critical"],
+  ["lets a new sender report health once the crashes have stopped", "critical 10, ok 10, critical 10, ok 70", "90 summary: none"],
   ["sends the newest state after failed deliveries", "ok 20, !critical 30, !ok 70, ok 5", `${START}; 120 summary: none`],
   ["does not resolve a problem that has returned during failed deliveries", "critical 20, !ok 70, critical 10", `${OPENED}; 90 summary: open critical`],
   ["does not resolve a problem whose topic became unknown during failed deliveries", "critical 20, !ok 70, ? 5", `${OPENED}; 90 summary: open critical`],

@@ -11,11 +11,15 @@ import {
   type Observation,
   type Selection,
   type ShownProblem,
+  type Streak,
   type Streaks,
 } from "./open-problems.ts";
 
 /** The time after which the urgent problems are sent again. */
 const REPEAT_MS = 4 * 3_600_000;
+
+/** How long a new sender waits for the outages of a crash loop to add up. */
+const CRASH_LOOP_WAIT_MS = 10 * 60_000;
 
 /** A topic that the sender cannot read is urgent too, because it can hide a critical problem. */
 const isUrgent = ({ id, level }: ShownProblem): boolean =>
@@ -105,11 +109,18 @@ export function nextMessage(
  * `after`. The wait is limited, because a large cluster always has some short problem.
  */
 function isSureOfHealth({ observation, selection, streaks, startedAtMs }: Comparison): boolean {
-  const hasProblem = [...streaks.all.values()].some(
-    ({ isOpen, absentSinceMs }) => isOpen || absentSinceMs === undefined,
+  const overdueMs = observation.atMs - startedAtMs - selection.afterMs;
+  return (
+    overdueMs >= 0 && [...streaks.all.values()].every((streak) => overdueMs >= extraWaitMs(streak))
   );
-  const waitMs = selection.afterMs + (hasProblem ? END_AFTER_MS : 0);
-  return observation.atMs - startedAtMs >= waitMs;
+}
+
+/** Returns how long a problem can delay a new sender's first summary beyond `after`. */
+function extraWaitMs({ problem, isOpen, earlierMs, absentSinceMs }: Streak): number {
+  // A service that is healthy right now may be between two crashes. Other short problems are
+  // normal during the election that comes with a new sender.
+  if (problem.service !== "") return earlierMs > 0 ? CRASH_LOOP_WAIT_MS : END_AFTER_MS;
+  return isOpen || absentSinceMs === undefined ? END_AFTER_MS : 0;
 }
 
 function openProblemsOf({ observation, selection, streaks, accepted }: Comparison): Accepted {

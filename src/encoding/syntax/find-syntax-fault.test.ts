@@ -20,6 +20,8 @@ test.each([
   "db:\n  a: {\n  b: [1, # one ]\r\n2]\n}\n  c: [\n3\n]\n",
   'a: "one\ntwo"\nb: \'x\ny\'\nc: ["p\nq"]\n',
   's: |\n  [ "\na: &x !list [\n1]\n',
+  'a: "say \\"hi\\"\nagain"\n',
+  "a: 'say ''hi''\nagain'\n",
   'a: "x"# comment\n',
   "a: &a {x: 1}\nb: &b {y: 1}\nc:\n  <<: *a\n  <<: *b\n",
 ])("accepts %j like libyaml and SnakeYAML, although the standard does not", (text) => {
@@ -125,4 +127,9 @@ test("quotes no value, which could be a password", () => {
     ),
   );
   expect(leaks).toEqual([]);
+});
+
+test("accepts any number of values with unindented lines", () => {
+  const text = `routes:\n${'  - hosts: [\n"a"\n]\n    note: |\n      [ "\n'.repeat(300)}`;
+  expect(findSyntaxFault(text, "YAML")).toBeUndefined();
 });

@@ -1,11 +1,8 @@
 /**
- * YAML requires the further lines of a `[…]`, a `{…}` or a quoted string to be indented. libyaml
- * and SnakeYAML, which most apps use, don't check that, but our parser does.
+ * YAML requires the continuation lines of a `[…]`, a `{…}` or a quoted string to be indented.
+ * libyaml and SnakeYAML, which most apps use, don't check that, but our parser does.
  */
 import { CST, Lexer } from "yaml";
-
-/** Each value costs a pass over the text, so the parser gets any further ones as they are. */
-const PASS_COUNT = 100;
 
 interface Token {
   readonly type: CST.TokenType | null;
@@ -19,17 +16,17 @@ interface Token {
  * Returns the text with each such value on one line. Spaces replace its line breaks and comments,
  * so all offsets stay the same. A value that is never closed stays as it is.
  */
-export function joinUnindentedLines(given: string): string {
-  let text = given;
-  for (let pass = 0; pass < PASS_COUNT; pass += 1) {
-    const start = findUnclosedValue(text);
-    if (start === undefined) return text;
+export function joinUnindentedLines(text: string): string {
+  let joined = "";
+  for (;;) {
+    // The next key or dash sets the indentation again, so the lexer can restart after a value.
+    const rest = text.slice(joined.length);
+    const start = findUnclosedValue(rest);
+    const line = start === undefined ? "" : joinFirstValue(rest.slice(start));
+    if (line === "") return joined + rest;
 
-    const line = joinFirstValue(text.slice(start));
-    if (text.startsWith(line, start)) return text;
-    text = text.slice(0, start) + line + text.slice(start + line.length);
+    joined += rest.slice(0, start) + line;
   }
-  return text;
 }
 
 /** Returns the offset of the first value that the lexer ends before its closing character. */
@@ -54,7 +51,10 @@ function joinFirstValue(text: string): string {
 }
 
 function isUnclosed({ type, source }: Token): boolean {
-  if (type?.endsWith("quoted-scalar")) return source.length < 2 || source.at(-1) !== source[0];
+  // An escaped quote at the end of a line does not close the string.
+  if (type === "double-quoted-scalar")
+    return !source.slice(1).replaceAll(/\\./gs, "").endsWith('"');
+  if (type === "single-quoted-scalar") return !source.slice(1).replaceAll("''", "").endsWith("'");
   return type === "flow-error-end";
 }
 

@@ -122,7 +122,10 @@ export function requireValidSyntax(
     const syntax = yamlNames.includes(basename(name)) ? "YAML" : syntaxOf(name);
     if (syntax === undefined || exemptions.some((pattern) => pattern.test(name))) return [];
 
+    // Errors show this path, so users copy it into the flag.
     const path = join(directory, name);
+    if (skipped.some((given) => join(given) === path)) return [];
+
     if (!isUtf8(bytes)) return [`${path}: the file is not valid UTF-8`];
 
     const fault = findSyntaxFault(Buffer.from(bytes).toString(), syntax);

@@ -145,6 +145,11 @@ describe("the syntax check", () => {
     expect(output.match(/(?<=\/repo\/)[^,:]*/g)).toEqual(["my-appsettings.json", "templates.yml"]);
   });
 
+  test("exempts a file by the path that its error shows", async () => {
+    await using lab = await startSyncLab({ files: { "a.json": "{" } });
+    expect((await lab.run("kv sync -yes -skip-check=/repo/a.json /repo app")).exitCode).toBe(0);
+  });
+
   test("covers JSON, YAML and the names of -yaml, unless -no-check is set", async () => {
     const files = { "a.JSON": "a: 1", "b.yaml": "\xff", "c/data": "[", "c/metadata": "[" };
     await using lab = await startSyncLab({ files });

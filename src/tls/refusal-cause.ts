@@ -12,6 +12,8 @@ export interface Refusal {
   readonly role: TlsRole;
   /** The agent's certificate, followed by its issuers. */
   readonly path: readonly X509Certificate[];
+  /** All certificates in the file. OpenSSL also checks the keys of those outside the path. */
+  readonly chain: readonly X509Certificate[];
   readonly authorities: readonly X509Certificate[];
   /** The error of the handshake. */
   readonly error: string;
@@ -31,9 +33,9 @@ const EXTENSIONS_TAG = 0xa3;
 
 /** Returns the cause and its remedy, or the handshake's error if no known cause applies. */
 export function refusalCause(refusal: Refusal): string {
-  const { path, error } = refusal;
+  const { path, chain, error } = refusal;
   for (const find of [keyCause, usageCause, validityCause, issuerCause]) {
-    for (const certificate of path) {
+    for (const certificate of find === keyCause ? [...path, ...chain] : path) {
       const cause = find(certificate, refusal);
       if (cause === undefined) continue;
       return `${certificate === path[0] ? "it" : `its CA "${nameOf(certificate)}"`} ${cause}`;

@@ -13,6 +13,9 @@ const FILES = {
   "/no-subject.pem": pem("no-subject.pem"),
   "/no-subject.key": pem("no-subject.key"),
   "/damaged.pem": pem("server.pem") + pem("ca.pem").replace(/\n.+/, ""),
+  "/disabled.pem": `# ${pem("ca.pem")}`,
+  "/headers.pem": pem("ca.pem").replace("\n", "\nOwner: ops\n\n"),
+  "/renewed.pem": `# ${pem("expired.pem")}${pem("server.pem")}`,
   "/text": "hello",
   "/encrypted.key":
     "-----BEGIN ENCRYPTED PRIVATE KEY-----\nAAAA\n-----END ENCRYPTED PRIVATE KEY-----\n",
@@ -54,6 +57,8 @@ test.each<[settings: Parameters<typeof read>[0], error: string]>([
     `${PAIR}x509: malformed certificate in the chain in /damaged.pem`,
   ],
   [{ caFile: "/no" }, "Error loading from /no: open /no: no such file or directory"],
+  [{ caFile: "/disabled.pem" }, "Couldn't parse PEM in /disabled.pem"],
+  [{ caFile: "/headers.pem" }, "Couldn't parse PEM in /headers.pem"],
   [{ caFile: "/text" }, "Couldn't parse PEM in /text"],
   [{ caFile: "/key.pem" }, "Couldn't parse PEM in /key.pem"],
   [{ caPath: "/no" }, "lstat /no: no such file or directory"],
@@ -115,4 +120,10 @@ test.each([
 test("reads a certificate without a subject, as the servers of Consul 1.16 issue them", async () => {
   const { certificates } = await read({ certFile: "/no-subject.pem", keyFile: "/no-subject.key" });
   expect(certificates).toMatchObject([{ subject: "DNS:server.dc1.consul" }]);
+});
+
+test("skips a certificate whose first line is commented out", async () => {
+  const [expected] = (await read(pair)).certificates;
+  const { certificates } = await read({ ...pair, certFile: "/renewed.pem" });
+  expect(certificates).toEqual([{ ...expected, file: "/renewed.pem" }]);
 });

@@ -7,6 +7,7 @@ import { createPrivateKey, generateKeyPairSync, X509Certificate } from "node:cry
 import type { TlsConfig, TlsSettings } from "../config/index.ts";
 import { invalidConfig, messageOf, type RollcallError } from "../errors/index.ts";
 import {
+  authorityBlocks,
   certificateBlocks,
   normalizePrivateKey,
   type Disk,
@@ -175,7 +176,9 @@ async function readCa(disk: Disk, path: string): Promise<string> {
     throw invalidConfig(`Error loading from ${path}: open ${path}: no such file or directory`);
   }
   // Unlike Consul's error, this one omits the content of the file, which may be a private key.
-  if (certificatesIn(text, path).length === 0) throw invalidConfig(`Couldn't parse PEM in ${path}`);
+  if (parseCertificates(authorityBlocks(text)).length === 0) {
+    throw invalidConfig(`Couldn't parse PEM in ${path}`);
+  }
   return text;
 }
 

@@ -111,10 +111,13 @@ async function tryUse(
 
   const faults: CertificateFault[] = [];
   if (error !== undefined) {
-    const cause = refusalCause({ role, path, authorities, error, wallMs });
+    const cause = refusalCause({ role, path, chain, authorities, error, wallMs });
+    const failsWithGo = path.some((one) => excludesRole(one, role));
     faults.push({
       text: `${certFile} fails as a TLS ${role} certificate: ${cause}`,
-      mayBeHarmless: !isRequired && path.some((one) => excludesRole(one, role)),
+      // OpenSSL cannot even load some certificates, so they also fail if no peer verifies them.
+      mayBeHarmless:
+        !isRequired && failsWithGo && (await handshakeError(platform, trusting, {})) === undefined,
     });
   }
   if (!hasAuthority && kind === "rpc" && loaded.settings.rpc.verifyOutgoing) {
@@ -158,11 +161,11 @@ function hasSigned(issuer: X509Certificate, certificate: X509Certificate): boole
   }
 }
 
-/** Runs a handshake in which both sides have the certificate, and only one role is verified. */
+/** Runs a handshake in which both sides have the certificate, and at most one is verified. */
 async function handshakeError(
   { network }: TrialPlatform,
   context: TlsContext,
-  { role, name = "" }: Use,
+  { role, name = "" }: Partial<Use>,
 ): Promise<string | undefined> {
   const ends = duplexPair();
   for (const end of ends) end.on("error", () => {});
@@ -175,7 +178,12 @@ async function handshakeError(
       network.secureAccepted(ends[0], { signal, tls: { context, requiresCertificate: isClient } }),
       network.secure(ends[1], {
         signal,
-        tls: { context, serverName: name, acceptsAnyName: name === "", skipVerify: isClient },
+        tls: {
+          context,
+          serverName: name,
+          acceptsAnyName: name === "",
+          skipVerify: role !== "server",
+        },
       }),
     ]);
     return undefined;

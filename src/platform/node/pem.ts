@@ -4,23 +4,22 @@
  */
 
 const BLOCK =
-  /-----BEGIN ([A-Z\d ]+)-----((?:[ \t\r]*(?:\n\w[\w-]*:[^\n]*(?=\n)){1,20})?)([A-Za-z\d+/=\s]+)-----END \1-----/g;
+  /(?<=^|[\n\uFEFF])-----BEGIN ([A-Z\d ]+)-----((?:[ \t\r]*(?:\n\w[\w-]*:[^\n]*(?=\n)){1,20})?)([A-Za-z\d+/=\s]+)-----END \1-----/g;
 /** The labels under which OpenSSL reads certificates. Go reads only the plain one. */
 const CERTIFICATE_LABEL = /^(?:TRUSTED |X509 )?CERTIFICATE$/;
 
 interface Block {
   readonly label: string;
   readonly base64: string;
-  readonly startsLine: boolean;
   readonly hasHeaders: boolean;
 }
 
+/** Like Go and OpenSSL, skips a block whose first line is indented or commented out. */
 function blocksIn(pem: string): Block[] {
-  return [...pem.matchAll(BLOCK)].map(({ 1: label = "", 2: headers, 3: content = "", index }) => ({
+  return [...pem.matchAll(BLOCK)].map(({ 1: label = "", 2: headers, 3: content = "" }) => ({
     label,
     base64: content.replaceAll(/\s/g, ""),
     hasHeaders: headers !== "",
-    startsLine: "\n\uFEFF".includes(pem[index - 1] ?? "\n"),
   }));
 }
 
@@ -39,24 +38,16 @@ export const chainBlocks = (pem: string): string[] =>
     .filter(({ label }) => CERTIFICATE_LABEL.test(label))
     .map(format);
 
-/**
- * Returns the certificates to trust in a CA file. It omits those that both Go and OpenSSL skip,
- * such as one whose first line is commented out.
- */
+/** Returns the certificates to trust in a CA file. Like Go, it skips those with headers. */
 export const authorityBlocks = (pem: string): string[] =>
   blocksIn(pem)
-    .filter(
-      ({ label, startsLine, hasHeaders }) =>
-        startsLine && !hasHeaders && CERTIFICATE_LABEL.test(label),
-    )
+    .filter(({ label, hasHeaders }) => !hasHeaders && CERTIFICATE_LABEL.test(label))
     .map(format);
 
 /** Returns the first private key as PKCS #8, or the unchanged text if that key cannot be parsed. */
 export function normalizePrivateKey(pem: string): string {
   const { createPrivateKey } = process.getBuiltinModule("node:crypto");
-  const block = blocksIn(pem).find(
-    ({ label, startsLine }) => startsLine && label.endsWith("PRIVATE KEY"),
-  );
+  const block = blocksIn(pem).find(({ label }) => label.endsWith("PRIVATE KEY"));
   const key = Buffer.from(block?.base64 ?? "", "base64");
 
   for (const type of ["pkcs8", "sec1", "pkcs1"] as const) {

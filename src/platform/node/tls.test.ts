@@ -1,3 +1,4 @@
+import { promises as fs } from "node:fs";
 import { delimiter } from "node:path";
 import type { TLSSocket } from "node:tls";
 import { expect, onTestFinished, test, vi } from "vitest";
@@ -69,4 +70,12 @@ test("a CA whose first line is commented out is not trusted, and nothing replace
   const ca = `# ${pem("intermediate-ca.pem")}`;
   expect(await handshake(nodePlatform().network, { ca })).toContain("unknown authority");
   expect(created).toHaveBeenCalledWith(expect.objectContaining({ ca: [] }));
+});
+
+test.each([
+  ["a commented-out first line", `# ${pem("intermediate-ca.pem")}`],
+  ["headers", pem("intermediate-ca.pem").replace("\n", "\nOwner: ops\n\n")],
+])("a system CA with %s is not trusted", async (_, ca) => {
+  using _read = vi.spyOn(fs, "readFile").mockResolvedValue(ca + pem("other-ca.pem"));
+  expect(await handshake(nodePlatform().network, {})).toContain("unknown authority");
 });

@@ -253,8 +253,9 @@ function withIssuer(cert: string, ca = ""): string {
 
 async function systemAuthorities(): Promise<string[]> {
   // Most certificates are in several files. In one text, an invalid one would hide all later ones.
-  const blocks = new Set((await readSystemAuthorities()).flatMap(certificateBlocks));
-  return [...blocks];
+  const blocks = new Set((await readSystemAuthorities()).flatMap(authorityBlocks));
+  // Like Go, skip OpenSSL's own labels, under which some systems list CAs for other purposes.
+  return [...blocks].flatMap(certificateBlocks);
 }
 
 /** The one limit for the records of all connections, which share the event loop. */
@@ -333,7 +334,9 @@ function serverHandshake(
     signal.addEventListener("abort", onAbort);
     secured.on("error", (error) => {
       // For a certificate with a wrong signature, Node reports only OpenSSL's low-level error.
-      const isForged = /provider signature failure|:rsa routines:/.test(messageOf(error));
+      const isForged = /ASN1_item_verify|provider signature failure|:rsa routines:/.test(
+        messageOf(error),
+      );
       fail(isForged ? `${UNKNOWN_AUTHORITY}, or invalid signature` : errorText(error));
     });
     secured.on("close", () => {

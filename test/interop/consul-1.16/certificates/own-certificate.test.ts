@@ -1,5 +1,5 @@
 /** Which of its settings make an agent's certificate matter, and what the agent logs about it. */
-import { copyFileSync } from "node:fs";
+import { appendFileSync, copyFileSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { findCertificateFaults } from "../../../../src/agent/index.ts";
 import { loadConfig } from "../../../../src/config/index.ts";
@@ -37,6 +37,21 @@ test.for([
   expect(faults.map(({ mayBeHarmless }) => (mayBeHarmless ? "warning" : "error"))).toEqual(
     expected,
   );
+});
+
+test("a chain that OpenSSL cannot load is an error, even if no peer verifies it", async () => {
+  const files = writeFiles("Vault: only for servers");
+  const weakCa = readFileSync(writeFiles("OpenSSL: CA with RSA 1024").ca, "utf8");
+  appendFileSync(files.cert, `\n${weakCa}`);
+  const argv = [
+    `-config-file=${writeConfig("client", files)}`,
+    "-hcl=tls { defaults { verify_incoming = false } }",
+  ];
+  const { config } = await loadConfig({ platform, argv });
+
+  expect(await findCertificateFaults(platform, config)).toEqual([
+    { text: expect.stringContaining("1024-bit RSA key"), mayBeHarmless: false },
+  ]);
 });
 
 test("validate reports a refused certificate without failing a start script", async () => {

@@ -52,8 +52,9 @@ function joinFirstValue(text: string): string {
 
 function isUnclosed({ type, source }: Token): boolean {
   // An escaped quote at the end of a line does not close the string.
-  if (type === "double-quoted-scalar")
+  if (type === "double-quoted-scalar") {
     return !source.slice(1).replaceAll(/\\./gs, "").endsWith('"');
+  }
   if (type === "single-quoted-scalar") return !source.slice(1).replaceAll("''", "").endsWith("'");
   return type === "flow-error-end";
 }

@@ -202,7 +202,11 @@ test("a response with an implausible term is logged, and changes no term", async
     },
   });
   await clock.run(300);
-  expect([warnings, raft.status.term]).toEqual([["refused a raft message"], 1]);
+  expect(warnings).toEqual([
+    "heartbeat timeout reached, starting election",
+    "refused a raft message",
+  ]);
+  expect(raft.status.term).toBe(1);
   await raft[Symbol.asyncDispose]();
 });
 

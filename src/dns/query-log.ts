@@ -1,5 +1,6 @@
 /** The debug log line of an answered query, with Consul's message and fields. */
 import { formatDuration, MILLISECOND } from "../encoding/go/index.ts";
+import { hideUuids } from "../model/index.ts";
 import type { Logger } from "../platform/index.ts";
 import type { Question } from "./message-decode.ts";
 import { textOf } from "./names.ts";
@@ -20,8 +21,9 @@ export function logQuery(
   { client, transport }: { readonly client: string; readonly transport: Transport },
   latencyMs: number,
 ): void {
+  const name = textOf(question.name);
   logger.debug("request served from client", {
-    name: textOf(question.name),
+    name: name.includes(".query.") ? hideUuids(name) : name,
     type: TYPE_NAMES.get(question.type) ?? `TYPE${question.type}`,
     class: question.class === CLASS_IN ? "IN" : `CLASS${question.class}`,
     latency: formatDuration(latencyMs * MILLISECOND),

@@ -48,6 +48,23 @@ test("does not log the secret in the path of a removed endpoint for legacy token
   expect(JSON.stringify(server.lines)).not.toContain("s3cret");
 });
 
+test.each([
+  ["GET", "/v1/query/ID/execute?limit=1", "/v1/query/<hidden>/execute?limit=1"],
+  ["PUT", "/v1/session/renew/ID", "/v1/session/renew/<hidden>"],
+  ["PUT", "/v1/kv/slots/ID?acquire=ID", "/v1/kv/slots/<hidden>?acquire=<hidden>"],
+  ["PUT", "/v1/kv/a?flags=1&release=ID", "/v1/kv/a?flags=1&release=<hidden>"],
+  ["GET", "/v1/kv/orders/ID", "/v1/kv/orders/ID"],
+])("logs %s %s as %s", async (method, path, logged) => {
+  const id = "8f246b77-f3e1-ff88-5b48-8ec93abf3e05";
+  const platform = simPlatform({ seed: 1 });
+  await using server = await startTestServer({ platform, config: { logLevel: "DEBUG" } });
+
+  await server.send({ method, path: path.replaceAll("ID", id) });
+
+  const urls = new Set(server.lines.map(({ fields }) => fields["url"]));
+  expect([...urls]).toEqual([logged.replace("ID", id)]);
+});
+
 // V8 keeps the whole string in memory for each part of it.
 test(
   "keeps a small part of long requests in memory: their permissions, names and tokens",

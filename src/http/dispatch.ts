@@ -15,7 +15,7 @@ import {
   type Cidr,
 } from "../encoding/go/index.ts";
 import { LimitError, LimitLog, heapFull } from "../limits/index.ts";
-import { oncePer } from "../model/index.ts";
+import { hideUuids, oncePer } from "../model/index.ts";
 import {
   clientMessageOf,
   hostPort,
@@ -391,14 +391,15 @@ const describe = ({ exchange, target }: LoggedRequest) => ({
   from: hostPort(exchange.peer),
 });
 
+/** Matches the URLs that can contain the ID of a session or a prepared query. */
+const SECRET_ID_URL = /^\/v1\/(?:session|query)\/|[?&](?:acquire|release)=/;
+
 function logFields(logged: LoggedRequest): LogFields {
   const { rawQuery } = logged.target;
   const { method, path, from } = describe(logged);
-  return {
-    method,
-    url: rawQuery === "" ? path : `${path}?${withoutTokens(rawQuery.slice(0, LOGGED_QUERY_CHARS))}`,
-    from,
-  };
+  const url =
+    rawQuery === "" ? path : `${path}?${withoutTokens(rawQuery.slice(0, LOGGED_QUERY_CHARS))}`;
+  return { method, url: SECRET_ID_URL.test(url) ? hideUuids(url) : url, from };
 }
 
 /**

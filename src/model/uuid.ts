@@ -40,3 +40,10 @@ export function validateUuidPrefix(text: string): string | undefined {
   if (hex.length % 2 !== 0) return "index error: UUID (without hyphens) must be even length";
   return /^[0-9a-f]*$/i.test(hex) ? undefined : "index error: Invalid UUID";
 }
+
+/**
+ * Replaces each UUID in a text for the log, which `agent:read` can follow. Session and prepared
+ * query IDs are secrets: a query's ID is enough to run it with its stored token.
+ */
+export const hideUuids = (text: string): string =>
+  text.replaceAll(/[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}/gi, "<hidden>");

@@ -26,7 +26,7 @@ export const TELEMETRY = {
     consul:
       "The agent also logs the internal steps of startup, shutdown and Raft replication. It has more debug and trace messages, such as `rpc_server_call`",
     rollcall:
-      "Requests, checks, membership and leadership have Consul's messages. Search for `entering leader state` instead of `election won`, `failed to heartbeat to` instead of `failed to contact`, `EventMember` instead of `Handled event for server in area`, and `Join cluster failed` instead of `couldn't join`. `rollcall top` shows RPC calls",
+      "Requests, checks, membership and leadership have Consul's messages. Search for `entering leader state` instead of `election won`, `failed to heartbeat to` instead of `failed to contact`, `EventMember` instead of `Handled event for server in area`, `No known Consul servers` instead of `No servers available`, and `Join cluster failed` instead of `couldn't join`. `rollcall top` shows RPC calls",
     reason: "The other messages describe Consul's internals, or repeat another line",
     noDetector: BY_DASHBOARDS,
   },
@@ -44,8 +44,9 @@ export const TELEMETRY = {
     consul:
       "Configuration warnings come from `agent.auto_config`, CA messages from `connect.ca`, and server health warnings from `agent`. Some lines have `partition`, `backoff time` or a DNS `question`",
     rollcall:
-      "The modules are `agent`, `agent.server.connect` and `agent.server.autopilot`, and those fields are missing. Every DNS query has `name`, `type` and `class` as text, and a `client` without a port. Some lines have extra fields",
-    reason: "A line names the component that wrote it, and all DNS queries share one format",
+      "The modules are `agent`, `agent.server.connect` and `agent.server.autopilot`, and those fields are missing. Every DNS query has `name`, `type` and `class` as text, and a `client` without a port. Some lines have extra fields. URLs and DNS names have `<hidden>` in place of a session or prepared query ID",
+    reason:
+      "A line names the component that wrote it, and all DNS queries share one format. Those IDs are secrets",
     noDetector: BY_DASHBOARDS,
   },
 } satisfies Rows;

@@ -23,6 +23,7 @@ export const OMITTED_METRICS: Readonly<Record<string, RegExp>> = {
   "Clients could create any number of metric names": /^serf_events_consul_/,
   "Only Consul Enterprise has these kinds": /^state_config_entries_dc1_(control_plane|sameness)/,
   "A new CA stores its roots with `set-roots`": /^fsm_ca_set_roots_config /,
+  "Round trips of zero are not counted": /^serf_coordinate_zero/,
   "It is unlimited": /^process_virtual_memory_max_bytes /,
 };
 /**
@@ -30,7 +31,7 @@ export const OMITTED_METRICS: Readonly<Record<string, RegExp>> = {
  * purpose.
  */
 export const OCCASIONAL_METRICS =
-  /^(memberlist_(degraded|msg_suspect|msg_dead)|client_rpc_(error|failed c$)|rpc_request_error|serf_(queue|member_update|coordinate_zero)|raft_rpc_requestVote|fsm_coordinate)/;
+  /^(memberlist_(degraded|msg_suspect|msg_dead)|client_rpc_(error|failed c$)|rpc_request_error|serf_(queue|member_update)|raft_rpc_requestVote|fsm_coordinate)/;
 
 /** The log events that Rollcall does not report, by the reason. */
 export const OMITTED_EVENTS: Readonly<Record<string, RegExp>> = {

@@ -65,11 +65,17 @@ test("the authorities of the system include the files in SSL_CERT_DIR", async ()
   expect(await handshake(network, {})).toBe("");
 });
 
+test("an empty list of CAs, as from an empty -ca-path, trusts no public CA", async () => {
+  using created = vi.spyOn(process.getBuiltinModule("node:tls"), "createSecureContext");
+  await handshake(nodePlatform().network, { ca: "" });
+  expect(created.mock.calls.map(([options]) => options?.ca?.length)).toEqual([0, 0]);
+});
+
 test("a CA whose first line is commented out is not trusted, and nothing replaces it", async () => {
   using created = vi.spyOn(process.getBuiltinModule("node:tls"), "createSecureContext");
   const ca = `# ${pem("intermediate-ca.pem")}`;
   expect(await handshake(nodePlatform().network, { ca })).toContain("unknown authority");
-  expect(created).toHaveBeenCalledWith(expect.objectContaining({ ca: [] }));
+  expect(created.mock.calls.map(([options]) => options?.ca?.length)).toEqual([0, 0]);
 });
 
 test.each([

@@ -204,7 +204,7 @@ async function createContext(options: TlsContext, level: SecurityLevel): Promise
     return tls.createSecureContext({
       // Node's default would add those of NODE_EXTRA_CA_CERTS, which bin/launch.cjs cannot hide
       // from it.
-      ca: ca || authorities.length > 0 ? authorities : [...tls.rootCertificates],
+      ca: ca !== undefined || authorities.length > 0 ? authorities : [...tls.rootCertificates],
       // As in Go, each authority is trusted, also an intermediate one without its root.
       allowPartialTrustChain: true,
       ...(cert === undefined ? {} : { cert: withIssuer(cert, ca) }),

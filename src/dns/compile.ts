@@ -19,7 +19,7 @@ import type { Answer, Reply } from "./reply.ts";
 export interface Block extends EncodedRecord {
   /**
    * The record's name, if `bytes` starts with a placeholder for a pointer to it. The name is
-   * written out when a pointer cannot reach its target.
+   * written out when a pointer can reach neither the target nor its parent domain.
    */
   readonly owner: Uint8Array | undefined;
 }
@@ -27,8 +27,6 @@ export interface Blocks {
   readonly list: readonly Block[];
   /** The size of the records if each placeholder for a name becomes a compression pointer. */
   readonly sizeBytes: number;
-  /** The size of the records if each placeholder becomes the full name. */
-  readonly sizeWithNamesBytes: number;
   /** The size of these records without name compression. */
   readonly plainSizeBytes: number;
 }
@@ -40,6 +38,8 @@ export interface AnswerBlock extends EncodedRecord {
    * A number that is equal for answers with the same SRV target, or -1 for other types of records.
    */
   readonly targetId: number;
+  /** A number that is equal for SRV targets with the same parent domain, or -1 without one. */
+  readonly parentId: number;
   /** All additional records that belong to this answer record. */
   readonly full: Blocks;
   /**
@@ -71,6 +71,11 @@ export interface CompiledReply extends Pick<
    * additional records are in the response already.
    */
   readonly isTargetIncluded: Uint32Array;
+  /**
+   * Scratch space that the selection of answers fills for the encoder. At each `parentId`, it has
+   * an offset of that domain in the response that a compression pointer can reach, or 0.
+   */
+  readonly parentOffsets: Uint16Array;
 }
 
 /**
@@ -80,8 +85,11 @@ export interface CompiledReply extends Pick<
  */
 export function compileReply(reply: Reply, compressTo: Name | undefined): CompiledReply {
   const targetIds = new Map<string, number>();
-  const answers = reply.answers.map((group) => compileAnswer(group, compressTo, targetIds));
-  const total = { sizeBytes: 0, sizeWithNamesBytes: 0, plainSizeBytes: 0 };
+  const parentIds = new Map<string, number>();
+  const answers = reply.answers.map((group) =>
+    compileAnswer(group, compressTo, targetIds, parentIds),
+  );
+  const total = { sizeBytes: 0, plainSizeBytes: 0 };
   const packed = new Uint8Array(answers.reduce((sum, { bytes }) => sum + bytes.length, 0));
   const starts = new Uint32Array(answers.length + 1);
   for (const [i, answer] of answers.entries()) {
@@ -89,7 +97,6 @@ export function compileReply(reply: Reply, compressTo: Name | undefined): Compil
     packed.set(answer.bytes, start);
     starts[i + 1] = start + answer.bytes.length;
     total.sizeBytes += answer.bytes.length + answer.full.sizeBytes;
-    total.sizeWithNamesBytes += answer.bytes.length + answer.full.sizeWithNamesBytes;
     total.plainSizeBytes += answer.plainSizeBytes + answer.full.plainSizeBytes;
   }
   return {
@@ -107,6 +114,7 @@ export function compileReply(reply: Reply, compressTo: Name | undefined): Compil
     hasAdditionalRecords: total.sizeBytes > packed.length,
     order: reply.order === "random" ? Uint32Array.from(answers.keys()) : undefined,
     isTargetIncluded: new Uint32Array(targetIds.size),
+    parentOffsets: new Uint16Array(parentIds.size),
   };
 }
 
@@ -114,22 +122,34 @@ function compileAnswer(
   { record, additional }: Answer,
   compressTo: Name | undefined,
   targetIds: Map<string, number>,
+  parentIds: Map<string, number>,
 ): AnswerBlock {
   const written = encodeRecord(record, compressTo);
   if (record.type !== "SRV") {
     const full = compileRecords(additional, compressTo);
-    return { ...written, targetAt: 0, targetId: -1, full, brief: full };
+    return { ...written, targetAt: 0, targetId: -1, parentId: -1, full, brief: full };
   }
   const { target } = record.data;
-  const key = textOf(target);
-  const targetId = targetIds.get(key) ?? targetIds.size;
-  targetIds.set(key, targetId);
+  const targetId = assignId(targetIds, target);
+  const parent = target.subarray(1 + (target[0] ?? 0));
+  const parentId = parent.length > 1 ? assignId(parentIds, parent) : -1;
   const targetAt = written.bytes.length - target.length;
   const full = compileRecords(additional, compressTo, target);
   const briefPositions = new Set(findTargetRecords(target, additional));
   const brief = toBlocks(full.list.filter((_, i) => briefPositions.has(i)));
-  return { ...written, targetAt, targetId, full, brief };
+  return { ...written, targetAt, targetId, parentId, full, brief };
 }
+
+function assignId(ids: Map<string, number>, name: Name): number {
+  const key = textOf(name);
+  const id = ids.get(key) ?? ids.size;
+  ids.set(key, id);
+  return id;
+}
+
+/** Returns the size of the first label of an answer's SRV target, including its length byte. */
+export const firstLabelBytes = ({ bytes, targetAt }: AnswerBlock): number =>
+  1 + (bytes[targetAt] ?? 0);
 
 /**
  * Returns the positions of the first record named `target` and, if it is a CNAME, of the records
@@ -166,12 +186,10 @@ function compileRecords(
 
 function toBlocks(list: readonly Block[]): Blocks {
   let sizeBytes = 0;
-  let sizeWithNamesBytes = 0;
   let plainSizeBytes = 0;
-  for (const { bytes, owner, plainSizeBytes: plain } of list) {
+  for (const { bytes, plainSizeBytes: plain } of list) {
     sizeBytes += bytes.length;
-    sizeWithNamesBytes += bytes.length + (owner === undefined ? 0 : owner.length - 2);
     plainSizeBytes += plain;
   }
-  return { list, sizeBytes, sizeWithNamesBytes, plainSizeBytes };
+  return { list, sizeBytes, plainSizeBytes };
 }

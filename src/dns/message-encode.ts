@@ -5,7 +5,13 @@
  * Encoding a reply only copies compiled records, first to a shared scratch buffer, then to a buffer
  * of the right size.
  */
-import type { AnswerBlock, Block, Blocks, CompiledReply } from "./compile.ts";
+import {
+  firstLabelBytes,
+  type AnswerBlock,
+  type Block,
+  type Blocks,
+  type CompiledReply,
+} from "./compile.ts";
 import {
   FLAGS,
   OPTION_CLIENT_SUBNET,
@@ -112,7 +118,10 @@ export class MessageEncoder {
       }
       const blocks = brief ? briefThatFits(answer, encoding, at, selection.count) : answer.full;
       for (const block of blocks.list) {
-        at = copyAdditional(block, targetAt, out, at);
+        at =
+          targetAt < POINTER_REACH_BYTES
+            ? copyWithPointer(block, targetAt, out, at)
+            : copyBeyondReach(block, reply, answer, out, at);
         additionalCount++;
       }
     }
@@ -145,7 +154,7 @@ function briefThatFits(answer: AnswerBlock, encoding: Encoding, at: number, coun
   const over = count === 1 && at + answer.brief.plainSizeBytes > encoding.sizeMaxBytes;
   return over ? NO_BLOCKS : answer.brief;
 }
-const NO_BLOCKS: Blocks = { list: [], sizeBytes: 0, sizeWithNamesBytes: 0, plainSizeBytes: 0 };
+const NO_BLOCKS: Blocks = { list: [], sizeBytes: 0, plainSizeBytes: 0 };
 
 /** Encodes a query to a recursor, with ID 0. */
 export function encodeQuestion(name: Name, type: number): Uint8Array {
@@ -185,14 +194,27 @@ function selectedAnswer(reply: CompiledReply, i: number): AnswerBlock {
   return answer;
 }
 
-function copyAdditional(block: Block, targetAt: number, out: Uint8Array, at: number): number {
+function copyWithPointer(block: Block, nameAt: number, out: Uint8Array, at: number): number {
+  const end = copy(block.bytes, out, at);
+  if (block.owner !== undefined) putU16(out, at, POINTER_MARK | nameAt);
+  return end;
+}
+
+/** Copies an additional record in the form that `sizeBeyondReach` in truncate.ts measures. */
+function copyBeyondReach(
+  block: Block,
+  reply: CompiledReply,
+  answer: AnswerBlock,
+  out: Uint8Array,
+  at: number,
+): number {
   if (block.owner === undefined) return copy(block.bytes, out, at);
-  if (targetAt < POINTER_REACH_BYTES) {
-    const end = copy(block.bytes, out, at);
-    putU16(out, at, POINTER_MARK | targetAt);
-    return end;
-  }
-  return copy(block.bytes.subarray(2), out, copy(block.owner, out, at));
+
+  const parentAt = reply.parentOffsets[answer.parentId] ?? 0;
+  if (parentAt === 0) return copy(block.bytes.subarray(2), out, copy(block.owner, out, at));
+
+  const label = answer.bytes.subarray(answer.targetAt, answer.targetAt + firstLabelBytes(answer));
+  return copyWithPointer(block, parentAt, out, copy(label, out, at));
 }
 
 /** The length up to which a loop copies bytes faster than `Uint8Array.set`. */

@@ -148,6 +148,36 @@ test("sends at most 1024 SRV records over TCP, with additional records beyond th
   }
 });
 
+test.each([1, 7, 900])(
+  "fills large SRV answers whose targets are in %i domains",
+  async (domains) => {
+    const registrations = many(900).map((one, i) => ({
+      ...one,
+      Node: `${one.Node}.zone-${i % domains}.compute.internal`,
+    }));
+    const instanceMaxBytes = 130;
+
+    for (const edns of [8192, 12_000, 16_384, 20_500, 30_000, 65_000]) {
+      const packet = query("web.service.consul", "SRV", { edns });
+      const reply = await sendQuery(registrations, {}, packet, "udp");
+      expect(reply.length).toBeLessThanOrEqual(edns);
+      expect(reply.length).toBeGreaterThan(edns - instanceMaxBytes);
+
+      const { answer, additional } = showMessage(reply);
+      const owners = additional.slice(0, -1).map((record) => record.split(" ")[0]);
+      expect(owners).toEqual(answer.map((record) => record.split(" ").at(-1)));
+    }
+  },
+);
+
+test("omits node metadata before it omits an instance", async () => {
+  const registrations = many(5).map((one) => ({ ...one, NodeMeta: { note: "n".repeat(60) } }));
+  for (let edns = 520; edns < 760; edns += 20) {
+    const packet = query("web.service.consul", "SRV", { edns });
+    expect(showMessage(await sendQuery(registrations, {}, packet, "udp")).answer).toHaveLength(5);
+  }
+});
+
 test("sends at most 4096 A records over TCP", async () => {
   const reply = await sendQuery(many(5000), {}, query("web.service.consul", "A"), "tcp");
   // As many answers as fit into 65,523 bytes, as in Consul.

@@ -1,7 +1,7 @@
 /**
  * Selects the answers for a query: in random order, as many as the transport and the client allow.
  *
- * The rules are Consul's, and apply to all lookups:
+ * The rules follow Consul's, and apply to all lookups:
  *
  * - UDP without EDNS: 512 bytes, and at most `udp_answer_limit` instances, but never more than 8 of
  *   them. If this limit applies, the size is calculated without compression.
@@ -10,7 +10,7 @@
  * - At least one answer is sent, even if it exceeds the limit.
  * - A reply counts as truncated (TC) only if an answer was omitted.
  */
-import type { AnswerBlock, Blocks, CompiledReply } from "./compile.ts";
+import { firstLabelBytes, type AnswerBlock, type Blocks, type CompiledReply } from "./compile.ts";
 import { shuffleStep, type RandomInt } from "./shuffle.ts";
 
 export type Transport = "udp" | "tcp";
@@ -24,11 +24,6 @@ const UDP_MARGIN_BYTES = 7;
 const TCP_MAX_BYTES = 65_523;
 const TCP_ANSWERS_MAX = 4096;
 const TCP_SRV_ANSWERS_MAX = 1024;
-/**
- * The excess over the size limit up to which Consul omits an answer, even if omitting additional
- * records would be enough.
- */
-const SMALL_EXCESS_BYTES = 100;
 /** The largest offset that a compression pointer can reach with its 14 bits (RFC 1035 §4.1.4). */
 export const POINTER_REACH_BYTES = 0x4000;
 
@@ -105,12 +100,14 @@ export function selectAnswers(
   const answerMax = reply.usesUdpAnswerLimit ? limits.answerMax : Number.POSITIVE_INFINITY;
   const isCountLimited = wanted > answerMax;
   const isUncompressed = !limits.compressed || (isCountLimited && limits.isUdp);
-  const measure = isUncompressed ? uncompressedSize : compressedMeasure(reply);
+  const measure = isUncompressed ? uncompressedSize : sizeWithPointers;
   const countMax = isCountLimited ? answerMax : wanted;
 
   // Fast path: everything fits.
   const totalBytes = fixedBytes + measure.reply(reply);
-  if (!isCountLimited && wanted === reply.answers.length && totalBytes <= limits.sizeMaxBytes) {
+  const isInReach =
+    !reply.hasAdditionalRecords || fixedBytes + reply.packed.length <= POINTER_REACH_BYTES;
+  if (isInReach && countMax === reply.answers.length && totalBytes <= limits.sizeMaxBytes) {
     const { order } = reply;
     if (order !== undefined) for (let i = 0; i < wanted; i++) shuffleStep(order, i, randomInt);
     return { count: wanted, additional: "full", isTruncated: false };
@@ -120,13 +117,23 @@ export function selectAnswers(
   let fullBytes = baseBytes;
   let briefBytes = baseBytes;
   let count = 0;
+  let answerAt = fixedBytes;
   reply.isTargetIncluded.fill(0);
+  reply.parentOffsets.fill(0);
   for (; count < countMax; count++) {
     const answer = selectAnswer(reply, count, randomInt);
     const answerBytes = measure.answer(answer);
+    const targetAt = answerAt + answer.targetAt;
+    const parentAt = targetAt + firstLabelBytes(answer);
+    if (answer.parentId >= 0 && parentAt < POINTER_REACH_BYTES) {
+      reply.parentOffsets[answer.parentId] = parentAt;
+    }
+    answerAt += answer.bytes.length;
+
+    const sizeOf = targetAt < POINTER_REACH_BYTES ? measure.blocks : sizeBeyondReach(reply, answer);
     const isIncluded = answer.targetId >= 0 && reply.isTargetIncluded[answer.targetId] === 1;
-    fullBytes += answerBytes + measure.blocks(answer.full);
-    const nextBytes = briefBytes + answerBytes + (isIncluded ? 0 : measure.blocks(answer.brief));
+    fullBytes += answerBytes + sizeOf(answer.full);
+    const nextBytes = briefBytes + answerBytes + (isIncluded ? 0 : sizeOf(answer.brief));
     if (count > 0 && nextBytes > limits.sizeMaxBytes) break;
     if (answer.targetId >= 0) reply.isTargetIncluded[answer.targetId] = 1;
     briefBytes = nextBytes;
@@ -134,8 +141,6 @@ export function selectAnswers(
   if (!isCountLimited && count === wanted && fullBytes <= limits.sizeMaxBytes) {
     return { count, additional: "full", isTruncated: false };
   }
-  const isSmallExcess = !isCountLimited && fullBytes - limits.clientMaxBytes <= SMALL_EXCESS_BYTES;
-  if (isSmallExcess && count === wanted && count > 1 && reply.usesUdpAnswerLimit) count--;
   return { count, additional: "brief", isTruncated: count < wanted };
 }
 
@@ -165,16 +170,17 @@ const sizeWithPointers: Measure = {
   answer: (answer) => answer.bytes.length,
   blocks: (blocks) => blocks.sizeBytes,
 };
-const sizeWithNames: Measure = {
-  reply: ({ total, authority }) => total.sizeWithNamesBytes + authority.sizeBytes,
-  answer: (answer) => answer.bytes.length,
-  blocks: (blocks) => blocks.sizeWithNamesBytes,
-};
 
 /**
- * Returns how the size of a compressed reply is measured. Additional records point to the SRV
- * target. If that may be out of reach of a pointer, their names count in full.
+ * Returns a function that measures the additional records of an SRV target that no pointer can
+ * reach. Their name is the target's first label and a pointer to the parent domain in an earlier
+ * answer. Without such an answer, the name is written out.
  */
-function compressedMeasure(reply: CompiledReply): Measure {
-  return reply.packed.length > POINTER_REACH_BYTES / 2 ? sizeWithNames : sizeWithPointers;
+function sizeBeyondReach(reply: CompiledReply, answer: AnswerBlock): (blocks: Blocks) => number {
+  const hasParent = Boolean(reply.parentOffsets[answer.parentId]);
+  return ({ list, sizeBytes }) =>
+    list.reduce((sum, { owner }) => {
+      if (owner === undefined) return sum;
+      return sum + (hasParent ? firstLabelBytes(answer) : owner.length - 2);
+    }, sizeBytes);
 }

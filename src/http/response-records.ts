@@ -71,14 +71,13 @@ export function nodeWithWanAddress(node: Node): Node {
   return { ...node, Address: taggedNodeAddress(node, WAN) };
 }
 
+export function serviceWithWanAddress(service: NodeService): NodeService {
+  return { ...service, Address: taggedServiceAddress(service, WAN), Port: wanPort(service) };
+}
+
 export function instanceWithWanAddress(instance: CheckServiceNode): CheckServiceNode {
   const { Node, Service } = instance;
-  const Address = taggedServiceAddress(Service, WAN);
-  return {
-    ...instance,
-    Node: nodeWithWanAddress(Node),
-    Service: { ...Service, Address, Port: wanPort(Service) },
-  };
+  return { ...instance, Node: nodeWithWanAddress(Node), Service: serviceWithWanAddress(Service) };
 }
 
 export function serviceNodeWithWanAddress(instance: ServiceNode): ServiceNode {

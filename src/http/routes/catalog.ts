@@ -45,6 +45,7 @@ import {
   nodeWithWanAddress,
   serviceNodeWithNonNullLists,
   serviceNodeWithWanAddress,
+  serviceWithWanAddress,
   translateAddresses,
   withNonNullTags,
 } from "../response-records.ts";
@@ -170,7 +171,10 @@ async function getNode(request: HttpRequest): Promise<HttpResponse> {
     args.Datacenter,
     value,
     ({ NodeServices: found }) => ({
-      NodeServices: found === null ? null : { ...found, Node: nodeWithWanAddress(found.Node) },
+      NodeServices: found && {
+        Node: nodeWithWanAddress(found.Node),
+        Services: found.Services && mapValues(found.Services, serviceWithWanAddress),
+      },
     }),
   );
   return respond(nodeServicesBody(translated), discoveryHeaders(meta, args));
@@ -188,7 +192,10 @@ async function listNodeServices(request: HttpRequest): Promise<HttpResponse> {
     args.Datacenter,
     value,
     ({ NodeServices: found }) => ({
-      NodeServices: { ...found, Node: found.Node === null ? null : nodeWithWanAddress(found.Node) },
+      NodeServices: {
+        Node: found.Node && nodeWithWanAddress(found.Node),
+        Services: found.Services?.map(serviceWithWanAddress) ?? null,
+      },
     }),
   );
   return respond(nodeServiceListBody(translated), discoveryHeaders(meta, args));

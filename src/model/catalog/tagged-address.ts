@@ -2,6 +2,7 @@
  * Selects the address of a node or service to return: its own, or one tagged for a network
  * (`translate_wan_addrs`).
  */
+import { parseIp } from "../../encoding/go/index.ts";
 import type { Node, NodeService } from "./catalog.ts";
 
 export interface AddressPreference {
@@ -13,15 +14,49 @@ export interface AddressPreference {
 
 type FindAddress = (tag: string) => string | undefined;
 
-function taggedAddress(own: string, find: FindAddress, preference: AddressPreference): string {
+/** Returns the address that Consul selects. It ignores the `lan` tag. */
+function addressByFamily(own: string, find: FindAddress, preference: AddressPreference): string {
   const { network, ipv4, ipv6 } = preference;
+  const isWan = network === "wan";
   return (
-    (ipv6 && find(`${network}_ipv6`)) ||
-    (ipv4 && find(`${network}_ipv4`)) ||
-    // Consul ignores the tag `lan`.
-    (network === "wan" && find("wan")) ||
+    (ipv6 && ((isWan && find("wan_ipv6")) || find("lan_ipv6"))) ||
+    (ipv4 && ((isWan && find("wan_ipv4")) || find("lan_ipv4"))) ||
+    (isWan && find("wan")) ||
     own
   );
+}
+
+/**
+ * Agents copy the local address into `wan_ipv4` or `wan_ipv6`, where it would hide a WAN address
+ * that the user has set. So a WAN address that differs from the local one comes first.
+ */
+function taggedAddress(own: string, find: FindAddress, preference: AddressPreference): string {
+  if (preference.network === "lan") return addressByFamily(own, find, preference);
+
+  const { ipv4, ipv6 } = preference;
+  const wan = find("wan");
+  const isWanAccepted = (ipv4 && ipv6) || parseIp(wan ?? "")?.length !== (ipv4 ? 16 : 4);
+  const candidates = [ipv6 && find("wan_ipv6"), ipv4 && find("wan_ipv4"), isWanAccepted && wan];
+  return (
+    candidates.find((address) => address && address !== own) ||
+    addressByFamily(own, find, preference)
+  );
+}
+
+/** Whether Consul gives other datacenters a local address instead of the WAN address. */
+export function hasHiddenWanAddress({ Address, TaggedAddresses }: Node | NodeService): boolean {
+  const tagged = new Map(
+    Object.entries<string | { readonly Address: string }>(TaggedAddresses ?? {}),
+  );
+  const find: FindAddress = (tag) => {
+    const value = tagged.get(tag);
+    return typeof value === "string" ? value : value?.Address;
+  };
+
+  return [true, false].some((ipv6) => {
+    const preference = { network: "wan", ipv4: true, ipv6 } as const;
+    return taggedAddress(Address, find, preference) !== addressByFamily(Address, find, preference);
+  });
 }
 
 export function taggedNodeAddress(

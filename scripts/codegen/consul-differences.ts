@@ -161,12 +161,17 @@ const PATTERNS: Readonly<Record<keyof typeof API, Patterns>> = {
       /as unknown .* status: (404|500) .* → 403 "ACL not found"/,
     ],
     commands: [
-      /^acl token update .* -append-service-identity=web:dc2 => out\| (Node Identities| +<node)/,
-      /^acl token update .* -merge-policies -append-policy-name=p1 => out\| (\w+ Identities| +<node| +\w+ \(Datacenter)/,
       /^acl \S+ delete .*-token=(none|4444).* => err\|/,
       /^acl token read -id=\S+ -self => (exit|out|err\| Error)/,
       /^acl policy delete .* => err\|.* 500 /,
       /^(intention create -replace -allow b l7|troubleshoot ports) =>/,
+    ],
+  },
+  "token-update": {
+    commands: [
+      /^acl token update -id=\S+0001 .* => out\| (Service Identities| +web \(Datacenters)/,
+      /^acl token update .* -append-service-identity=web:dc2 => out\| (Node Identities| +<node)/,
+      /^acl token update .* (-merge-policies -append-policy-name=p1|-description=Only) => out\| (\w+ Identities| +<node| +\w+ \(Datacenter)/,
     ],
   },
   "refused-flags": {

@@ -48,7 +48,7 @@ const FLAGS: Readonly<Record<string, string>> = {
   "acl token delete": `${aclRequest} accessor-id id yes`,
   "acl token list": `${aclRecord} last-use`,
   "acl token read": `${aclRecord} accessor-id expanded id self`,
-  "acl token update": `${aclRecord} ${aclLinks} ${aclTemplates} accessor-id append-node-identity append-policy-id append-policy-name append-role-id append-role-name append-service-identity description id merge-node-identities merge-policies merge-roles merge-service-identities role-id role-name`,
+  "acl token update": `${aclRecord} ${aclLinks} ${aclTemplates} accessor-id append-node-identity append-policy-id append-policy-name append-role-id append-role-name append-service-identity description id merge-node-identities merge-policies merge-roles merge-service-identities remove-node-identities remove-service-identities role-id role-name`,
   "catalog datacenters": `${client} ${server}`,
   "catalog nodes": `${client} ${server} detailed filter near node-meta service partition`,
   "catalog services": `${client} ${server} namespace partition node node-meta tags`,

@@ -11,6 +11,7 @@ export * from "./member-faults.ts";
 export * from "./read-facts.ts";
 export * from "./rollouts.ts";
 export { rolloutProblemsOf } from "./rollouts-topic.ts";
+export * from "./rule-faults.ts";
 export { serversOf, type Server } from "./servers-topic.ts";
 export * from "./servers.ts";
 export * from "./services-overview.ts";

@@ -2,6 +2,7 @@
  * Behavior of the ACL commands that the transcripts do not cover: intentional differences from
  * Consul 1.8.7, and later additions.
  */
+import { isDeepStrictEqual } from "node:util";
 import { describe, expect, test } from "vitest";
 import { COMMANDS } from "../registry.ts";
 import { runScripted, type ScriptedResult } from "../testkit.ts";
@@ -115,6 +116,134 @@ test("acl token update replaces the permissions for which there is a flag, and k
     Policies: [{ ID: "", Name: "two" }],
     Roles: token.Roles,
   });
+});
+
+describe("an update changes only what its flags specify", () => {
+  const { AccessorID: _id, SecretID: _secret, Roles: _roles, CreateTime: _time, ...links } = token;
+  /** For each command: its selector, a full record, and flags with the field that each changes. */
+  const UPDATES: Readonly<Record<string, readonly [string, object, Record<string, string>]>> = {
+    "acl auth-method update": [
+      "-name=m",
+      {
+        Name: "m",
+        Type: "kubernetes",
+        DisplayName: "M",
+        MaxTokenTTL: "1h0m0s",
+        TokenLocality: "global",
+        Config: { Host: "a" },
+      },
+      {
+        "-display-name=N": "DisplayName",
+        "-max-token-ttl=2h": "MaxTokenTTL",
+        "-token-locality=local": "TokenLocality",
+        "-kubernetes-host=b": "Config",
+        "-config={}": "Config",
+      },
+    ],
+    "acl binding-rule update": [
+      `-id=${ID}`,
+      {
+        ID,
+        AuthMethod: "m",
+        Selector: "a==b",
+        BindType: "templated-policy",
+        BindName: "builtin/node",
+        BindVars: { Name: "a" },
+      },
+      {
+        "-selector=": "Selector",
+        "-bind-type=role": "BindType",
+        "-bind-name=b": "BindName",
+        "-bind-vars=name:b": "BindVars",
+      },
+    ],
+    "acl policy update": [
+      `-id=${ID}`,
+      { ID, Name: "p", Rules: 'acl = "read"', Datacenters: ["dc1"] },
+      { "-name=q": "Name", "-rules=": "Rules", "-valid-datacenter=dc2": "Datacenters" },
+    ],
+    "acl role update": [
+      `-id=${ID}`,
+      { ID, Name: "r", ...links },
+      {
+        "-name=s": "Name",
+        "-policy-name=two": "Policies",
+        "-service-identity=db": "ServiceIdentities",
+        "-node-identity=n2:dc1": "NodeIdentities",
+        "-replace-templated-policy=builtin/dns": "TemplatedPolicies",
+      },
+    ],
+    "acl token update": [
+      `-accessor-id=${ID}`,
+      { ...token, Local: true, AuthMethod: "m", ExpirationTime: "2030-01-02T03:04:05Z" },
+      {
+        "-policy-name=two": "Policies",
+        "-role-name=two": "Roles",
+        "-service-identity=db": "ServiceIdentities",
+        "-node-identity=n2:dc1": "NodeIdentities",
+        "-replace-templated-policy=builtin/dns": "TemplatedPolicies",
+        "-remove-service-identities": "ServiceIdentities",
+        "-remove-node-identities": "NodeIdentities",
+      },
+    ],
+  };
+
+  test.each(Object.keys(COMMANDS).filter((name) => /^acl .* update$/.test(name)))(
+    "%s",
+    async (name) => {
+      const [selector, fields, flags] = UPDATES[name] ?? expect.fail("add this command to UPDATES");
+      const record = { ...fields, Description: "old" };
+
+      for (const [flag, field] of Object.entries({ "-description=new": "Description", ...flags })) {
+        const result = await run(`${name} ${selector} ${flag}`, record, record);
+        const sent = bodyOf(result, 1) as Record<string, unknown>;
+        const changed = Object.entries(record).filter(
+          ([key, old]) => !isDeepStrictEqual(sent[key], old),
+        );
+        expect({ flag, changed: changed.map(([key]) => key) }).toEqual({ flag, changed: [field] });
+      }
+    },
+  );
+
+  test("refuses to both keep and remove identities", async () => {
+    const flags = "-merge-node-identities -remove-node-identities";
+    expect(await run(`acl token update -accessor-id=${ID} ${flags}`, token)).toMatchObject({
+      exitCode: 1,
+      stderr: "Cannot use both -merge-node-identities and -remove-node-identities\n",
+    });
+  });
+});
+
+test.each([
+  [
+    'key_prefix "" { policy = "write" }\nkey_prefx "secret/" { policy = "deny" }',
+    "line 2 of the rules: key_prefx is not a resource, so this rule has no effect. Did you mean key_prefix?",
+  ],
+  [
+    '{"service":{"db":{"policy":"write","intention":"deny"}}}',
+    "line 1 of the rules: intention is not a field of service, and has no effect. Did you mean intentions?",
+  ],
+  [
+    'key "secret/*" { policy = "deny" }',
+    'line 1 of the rules: * is not a wildcard in rules. Did you mean key_prefix "secret/"?',
+  ],
+  [
+    "note = <<END\nx\nEND\n",
+    "line 1 of the rules: Rules with this syntax cannot be checked for typos.",
+  ],
+])("the policy commands succeed with a warning about %j", async (Rules, warning) => {
+  const policy = ok({ ID, Name: "p", Rules });
+  for (const args of [
+    ["create", "-name=p", `-rules=${Rules}`],
+    ["update", `-id=${ID}`, `-rules=${Rules}`],
+    ["read", `-id=${ID}`, "-format=json"],
+  ]) {
+    const result = await runScripted({
+      args: ["acl", "policy", ...args],
+      responses: [policy, policy],
+    });
+    expect(result).toMatchObject({ exitCode: 0, stderr: `Warning: ${warning}\n` });
+  }
 });
 
 // Consul 1.8.7 lists the service identities twice instead.

@@ -1,4 +1,5 @@
 /** `rollcall acl policy`: creates, reads, updates, lists and deletes policies. */
+import { findIneffectiveRules } from "../../status/index.ts";
 import { Failure, prefixErrors, readText, type Command, type CommandContext } from "../command.ts";
 import { flag, type CommandFlag } from "../flags.ts";
 import { findPolicy, policyKind } from "./policy-kind.ts";
@@ -35,6 +36,13 @@ const datacentersIn = ({ flags }: CommandContext): readonly string[] | null =>
 const readRules = (context: CommandContext): Promise<string> =>
   readText(context.flags.text("rules"), context, "Error loading rules:");
 
+/** The servers accept rules that they ignore, because existing policies contain such rules. */
+function warnAboutRules({ stderr }: CommandContext, rules: string): void {
+  for (const { line, text } of findIneffectiveRules(rules)) {
+    stderr(`Warning: line ${line} of the rules: ${text}\n`);
+  }
+}
+
 export const aclPolicyCreate: Command = {
   name: "acl policy create",
   usage: `
@@ -64,6 +72,7 @@ Usage: rollcall acl policy create -name NAME [options]
     };
     const created = await writeRecord(api, policyKind, policy, "Failed to create new policy");
     printRecord(context, policyKind, created);
+    warnAboutRules(context, Rules);
     return 0;
   },
 };
@@ -112,6 +121,7 @@ Usage: rollcall acl policy update [options]
     };
     const prefix = `Error updating policy "${id}"`;
     printRecord(context, policyKind, await writeRecord(api, policyKind, policy, prefix, id));
+    warnAboutRules(context, policy.Rules);
     return 0;
   },
 };
@@ -137,6 +147,7 @@ Usage: rollcall acl policy read [options]
         : await readRecord(api, policyKind, id, "ID", `Error reading policy "id:${id}"`);
     if (policy === undefined) throw new Failure(`Error policy not found: ${name}`);
     printRecord(context, policyKind, policy);
+    warnAboutRules(context, policy.Rules);
     return 0;
   },
 };

@@ -88,16 +88,14 @@ export const aclTokenUpdate: Command = {
   usage: `
 Usage: rollcall acl token update -accessor-id ID [options]
 
-  Changes a token. Given policies and roles replace the existing ones; the
-  -append flags add to them:
+  Changes only what the flags specify. Policies, roles and identities replace
+  the existing ones of their kind, and the -append flags add to them:
 
       $ rollcall acl token update -accessor-id=<id> -append-policy-name=read-keys
 
-  As in Consul, the token loses its service and node identities, unless they are
-  given again, or there is an -append flag, or a -merge flag for them:
+  Remove a token's node identities:
 
-      $ rollcall acl token update -accessor-id=<id> -description=crawler \\
-          -merge-service-identities -merge-node-identities`,
+      $ rollcall acl token update -accessor-id=<id> -remove-node-identities`,
   flags: [
     ...requestFlags,
     ...outputFlags,
@@ -111,6 +109,8 @@ Usage: rollcall acl token update -accessor-id ID [options]
     flag("bool", "merge-policies", "Keep the existing policies and templated policies."),
     flag("bool", "merge-roles", "Keep the existing roles."),
     flag("bool", "merge-service-identities", "Keep the existing service identities."),
+    flag("bool", "remove-node-identities", "Remove the existing node identities."),
+    flag("bool", "remove-service-identities", "Remove the existing service identities."),
   ],
   async run(context) {
     const { flags } = context;
@@ -149,9 +149,15 @@ const LINK_FLAGS = [
  * Checks the flags that change a token's links, and prints Consul's warnings about the deprecated
  * ones.
  *
- * @throws {Failure} if flags both replace links and add to them
+ * @throws {Failure} if flags both replace links and add to them, or both keep and remove them
  */
 function checkLinkFlags({ flags, stderr }: CommandContext): void {
+  for (const kind of ["node-identities", "service-identities"]) {
+    if (flags.bool(`merge-${kind}`) && flags.bool(`remove-${kind}`)) {
+      throw new Failure(`Cannot use both -merge-${kind} and -remove-${kind}`);
+    }
+  }
+
   for (const { names, plural, merge } of LINK_FLAGS) {
     const appending = names.map((name) => `append-${name}`);
     if (merge !== undefined && flags.bool(merge)) {
@@ -173,21 +179,18 @@ function keptLinks(
   const has = (links: readonly unknown[] | null): boolean => (links ?? []).length > 0;
   const keep = <K extends keyof PermissionLinks>(kind: K, merge: string, isKept: boolean) =>
     flags.bool(merge) || isKept ? current[kind] : null;
-  // A flag that appends links keeps the existing identities. Consul 1.16.4 removes them even with
-  // such a flag.
-  const isAppending = appendFlags.some(({ name }) => flags.has(name));
   return {
     Policies: keep("Policies", "merge-policies", !has(given.Policies)),
     Roles: keep("Roles", "merge-roles", !has(given.Roles)),
     ServiceIdentities: keep(
       "ServiceIdentities",
       "merge-service-identities",
-      isAppending && !has(given.ServiceIdentities),
+      !flags.bool("remove-service-identities") && !has(given.ServiceIdentities),
     ),
     NodeIdentities: keep(
       "NodeIdentities",
       "merge-node-identities",
-      isAppending && !has(given.NodeIdentities),
+      !flags.bool("remove-node-identities") && !has(given.NodeIdentities),
     ),
     TemplatedPolicies: keep("TemplatedPolicies", "merge-policies", !has(given.TemplatedPolicies)),
   };

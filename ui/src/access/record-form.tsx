@@ -22,7 +22,12 @@ import {
 import { exampleConfig } from "./auth-config.ts";
 import { DependentList } from "./dependent-list.tsx";
 import { LinkList } from "./link-list.tsx";
-import { faultOfRefusal, findRuleFaults, findRuleRisks, type RuleFault } from "./rule-faults.ts";
+import {
+  faultOfRefusal,
+  findRuleFaults,
+  findRuleRisks,
+  type RuleFault,
+} from "../../../src/status/index.ts";
 
 /** The lifetimes of a new token, as the API writes them. */
 const LIFETIMES: Readonly<Record<string, string>> = {

@@ -74,9 +74,14 @@ export const API = {
     noDetector: BY_REQUESTS,
   },
   faults: {
-    text: "Rollcall does not reproduce the bugs of Consul 1.16.4. For example, Consul can give a certificate to a caller without `service:write`, and shows the secret of the default token to a caller without a token. Its `acl token update -append-…` removes identities from the token, and its `merge-central-config` can return nodes without addresses",
+    text: "Rollcall does not reproduce the bugs of Consul 1.16.4. For example, Consul can give a certificate to a caller without `service:write`, and shows the secret of the default token to a caller without a token. Its `merge-central-config` can return nodes without addresses",
     reason: "Consul does not intend this behavior",
     noDetector: BY_REQUESTS,
+  },
+  "token-update": {
+    text: "`acl token update` keeps a token's service and node identities, unless a flag replaces or removes them. Consul's command removes the identities that you don't repeat",
+    reason: "A new description must not cost an agent or a service its permissions",
+    noDetector: "The check does not know your scripts",
   },
   "refused-flags": {
     text: "`login` refuses the flags that start with `-aws-`. The flag `-pprof-addr` of `connect proxy` has no effect",

@@ -2,7 +2,7 @@
  * Finds the parts of a policy's rules that are invalid, have no effect, or are risky. The servers
  * report a line only for syntax errors, and silently ignore words that they don't know.
  */
-import { similarNames } from "../../../src/status/index.ts";
+import { similarNames } from "./similar-names.ts";
 import { parseSettings, type Setting, type Token } from "./rule-settings.ts";
 
 export interface RuleFault {
@@ -161,7 +161,8 @@ export function findRuleFaults(rules: string): readonly RuleFault[] {
   return [...byWord.values()].toSorted((a, b) => (a.range?.[0] ?? 0) - (b.range?.[0] ?? 0));
 }
 
-function riskOf({ kind, name, level }: Grant): RuleFault | undefined {
+/** Warns about a name that looks like a pattern, but matches only itself. */
+function faultOfName({ kind, name }: Grant): RuleFault | undefined {
   const resource = kind.replace("_prefix", "");
   const prefixRule = `${resource}_prefix "${name.text.replace(/\*.*/s, "")}"`;
   if (name.text.includes("*")) {
@@ -170,13 +171,33 @@ function riskOf({ kind, name, level }: Grant): RuleFault | undefined {
   if (kind === resource && /(^|\/)$/.test(name.text)) {
     return warning(name, `This rule matches only the exact name. Did you mean ${prefixRule}?`);
   }
-  if (name.text === "" && wordOf(level) === "write") {
-    return warning(
-      level,
-      `An empty prefix grants write access to every ${resource} that no other rule matches.`,
-    );
-  }
   return undefined;
+}
+
+function riskOf({ kind, name, level }: Grant): RuleFault | undefined {
+  if (name.text !== "" || wordOf(level) !== "write") return undefined;
+  const resource = kind.replace("_prefix", "");
+  return warning(
+    level,
+    `An empty prefix grants write access to every ${resource} that no other rule matches.`,
+  );
+}
+
+/**
+ * Returns the parts of a stored policy that have no effect, including rules that try to deny a
+ * pattern such as `secret/*`.
+ */
+export function findIneffectiveRules(rules: string): readonly RuleFault[] {
+  const { settings, stoppedAt } = parseSettings(rules);
+  if (stoppedAt !== undefined) {
+    return [warning(stoppedAt, "Rules with this syntax cannot be checked for typos.")];
+  }
+
+  const denials = grantsOf(settings).filter(({ level }) => wordOf(level) === "deny");
+  return [
+    ...findRuleFaults(rules).filter(({ isRefused }) => !isRefused),
+    ...denials.flatMap((grant) => faultOfName(grant) ?? []),
+  ];
 }
 
 /** Returns warnings about valid rules that probably grant more or less than their author wants. */
@@ -187,7 +208,7 @@ export function findRuleRisks(rules: string): readonly RuleFault[] {
   }
 
   const grants = grantsOf(settings);
-  const risks = grants.flatMap((grant) => riskOf(grant) ?? []);
+  const risks = grants.flatMap((grant) => faultOfName(grant) ?? riskOf(grant) ?? []);
 
   const lookup = grants.find(
     ({ kind, level }) => kind.startsWith("service") && wordOf(level) === "read",

@@ -40,6 +40,14 @@ const httpsChecks = ({ snapshot }: Facts): Set<string> =>
 const isPlainName = (node: string): boolean => /^[\w.-]+$/.test(node);
 
 export const ACCESS_CONTROL: Rows = {
+  "ignored-rules": {
+    subject: "A part of an ACL policy has no effect, such as a misspelled `key_prefx`",
+    consul: "The part is silently ignored",
+    rollcall:
+      "The part is ignored too, but the web UI and `acl policy create`, `update` and `read` warn about it",
+    reason: "A misspelled rule that should deny access leaves that access open",
+    noDetector: "Tokens keep the same permissions",
+  },
   "acl-case": {
     subject: "Names of nodes, services, sessions and queries in ACL rules",
     consul: "The rules distinguish upper and lower case, although the catalog does not",

@@ -1,6 +1,6 @@
 /** The differences in the HTTP API, in DNS, for names in two spellings, and in agents. */
 import { parseIp } from "../../../encoding/go/index.ts";
-import { FAIL_OPEN } from "../../../model/index.ts";
+import { FAIL_OPEN, hasHiddenWanAddress } from "../../../model/index.ts";
 import { queriesWithExpressions, type ServiceRecord } from "../../../server/state/index.ts";
 import { entries, NO_CONFIG, ofConfig, type Facts } from "../facts.ts";
 import { BY_LATER_WRITES, BY_LOAD, BY_OUTAGES, BY_REQUESTS, EVERYWHERE, type Rows } from "./row.ts";
@@ -89,6 +89,22 @@ export const HTTP_API: Rows = {
     rollcall: "The parameter applies to all queries",
     reason: "A client that asks for a tag must not get instances without it",
     noDetector: BY_REQUESTS,
+  },
+  "wan-addresses": {
+    subject:
+      "With `translate_wan_addrs`, an HTTP or DNS lookup finds a service or node that has a WAN address in another datacenter",
+    consul:
+      "The lookup can return the local address, because tags such as `lan_ipv6`, or the `wan_ipv4` that the agent adds, win over `wan`. If a node's WAN address is a host name, its CNAME record points to the local address",
+    rollcall: "The lookup returns the WAN address that you set",
+    reason: "Other datacenters usually can't reach the local address",
+    difference: [
+      "With translate_wan_addrs, other datacenters will get the WAN addresses of these services or their nodes, where Consul returns local ones. Make sure that they are reachable.",
+      services((instances, { snapshot }) =>
+        instances.some(({ Node, Service }) =>
+          [Service, snapshot.state.node(Node)].some((one) => one && hasHiddenWanAddress(one)),
+        ),
+      ),
+    ],
   },
   "follower-reads": {
     subject: "Reads without `?stale`, including those with `?consistent`",
@@ -197,6 +213,15 @@ export const DNS: Rows = {
     rollcall:
       "The agent keeps the result current for between 15 minutes and three days, depending on how long it was in use. So during an outage, a rarely used result can be older than with Consul",
     reason: "Each result that an agent keeps current costs the servers a blocking query",
+    noDetector: BY_REQUESTS,
+  },
+  "dns-sizes": {
+    subject: "A DNS answer that is close to the client's size limit, or exceeds it",
+    consul:
+      "A shortened answer loses its EDNS record. It can omit an instance that would fit, and over TCP it can be marked as truncated although it has every instance",
+    rollcall:
+      "The answer keeps its EDNS record, which can take the place of one instance. It has every instance that fits, and is marked as truncated only if one is missing. For instances with their own address, the TXT records with node metadata take more space, so they are omitted sooner",
+    reason: "RFC 6891 requires the EDNS record, and clients need instances more than metadata",
     noDetector: BY_REQUESTS,
   },
   "empty-names": {

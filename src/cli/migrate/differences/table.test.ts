@@ -82,6 +82,15 @@ const CASES: readonly (readonly [Given, ...findings: string[]])[] = [
     record(0, { Node: "db", NodeMeta: { "external-node": "true" } }),
     "difference external-nodes: db",
   ],
+  [
+    ["10.0.0.1", "192.0.2.1"].map((Address, at) =>
+      service(`web${at}`, {
+        Address: "10.0.0.1",
+        TaggedAddresses: { wan: { Address: "192.0.2.1" }, wan_ipv4: { Address } },
+      }),
+    ),
+    "difference wan-addresses: web0",
+  ],
   [config('client_addr = "0.0.0.0"'), "difference dns-source-address: 0.0.0.0"],
   [
     [

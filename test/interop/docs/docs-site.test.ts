@@ -84,7 +84,12 @@ function buildSite(repository: string, base: string) {
 function createRepository(page: string): string {
   const repository = createDirectory();
   const filter = (path: string) => !/\/site\/(node_modules|\.cache)$/.test(path);
-  const scripts = ["scripts/install-packages.mjs", "scripts/run-program.mjs"];
+  const scripts = [
+    "scripts/install-packages.mjs",
+    "scripts/run-program.mjs",
+    "scripts/build/contents.ts",
+    "ui/src/manual/stem.ts",
+  ];
   for (const path of ["site", "package.json", "ui/rollcall.svg", ...scripts]) {
     cpSync(join(root, path), join(repository, path), {
       recursive: true,

@@ -17,7 +17,7 @@ import type { Socket } from "node:net";
 import type { Readable, Writable } from "node:stream";
 import type { CommandLine } from "../platform.ts";
 import { SerialQueue } from "../serial-queue.ts";
-import { wrapBatchFile } from "./windows-processes.ts";
+import { resolveCommand } from "./windows-processes.ts";
 
 export interface PipedOptions extends Pick<SpawnOptions, "detached" | "env" | "windowsHide"> {
   readonly input: "pipe" | "ignore" | "inherit";
@@ -46,7 +46,7 @@ export async function spawnPiped(
   command: CommandLine,
   { input, output, signal, ...options }: PipedOptions,
 ): Promise<PipedChild> {
-  const { argv, isVerbatim } = process.platform === "win32" ? wrapBatchFile(command) : command;
+  const { argv, isVerbatim } = process.platform === "win32" ? resolveCommand(command) : command;
   const [program, ...args] = argv;
 
   const toChild = input === "pipe" ? await openPipe("input") : undefined;

@@ -26,11 +26,13 @@ export async function isLocked(path: string): Promise<boolean | undefined> {
 
 /** Takes a shared lock, which ends when the caller closes the descriptor. */
 function askFlock(descriptor: number): Promise<boolean | undefined> {
+  // Windows has no `flock`, and would run a file with that name from the working directory.
+  if (process.platform === "win32") return Promise.resolve(undefined);
+
   return new Promise((resolve) => {
     const child = process.getBuiltinModule("node:child_process").spawn("flock", ["-sn", "0"], {
       stdio: [descriptor, "ignore", "pipe"],
       timeout: TIMEOUT_MS,
-      windowsHide: true,
     });
     // BusyBox has one exit code for conflicts and errors, and prints only errors.
     let hasError = false;

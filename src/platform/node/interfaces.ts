@@ -13,6 +13,7 @@
 import { closeSync, openSync, readSync } from "node:fs";
 import { networkInterfaces } from "node:os";
 import type { Link, LinkFlag, NetworkInterface } from "../platform.ts";
+import { systemTool } from "./windows-processes.ts";
 
 type Address = Readonly<{ name: string; address: string; prefixBits: number; index?: number }>;
 
@@ -207,7 +208,8 @@ export function findDefaultInterface(): string | undefined {
   if (process.platform !== "win32") {
     return /^\s*interface: (\S+)/m.exec(runProgram("route", "-n", "get", "default"))?.[1];
   }
-  const own = /^\s*0\.0\.0\.0\s+0\.0\.0\.0\s+\S+\s+(\S+)/m.exec(runProgram("netstat", "-rn"))?.[1];
+  const routes = runProgram(systemTool("netstat.exe"), "-rn");
+  const own = /^\s*0\.0\.0\.0\s+0\.0\.0\.0\s+\S+\s+(\S+)/m.exec(routes)?.[1];
   return listInterfaces().find(({ address }) => address === own)?.name;
 }
 

@@ -23,13 +23,18 @@ test("clients and servers prefer X25519, whatever the OpenSSL configuration of t
 });
 
 /**
- * Connects to a server with `no-subject.pem`.
+ * Connects to a server whose certificate is `name`.pem.
  *
  * @returns the error of the client or the server; "" if there is none
  */
-async function handshake(network: Network, client: TlsContext, serverCa?: string): Promise<string> {
+async function handshake(
+  network: Network,
+  client: TlsContext,
+  serverCa?: string,
+  name = "no-subject",
+): Promise<string> {
   const { signal } = new AbortController();
-  const pair = { cert: pem("no-subject.pem"), key: pem("no-subject.key") };
+  const pair = { cert: pem(`${name}.pem`), key: pem(`${name}.key`) };
   let accepted: Promise<string> | undefined;
   await using listener = await network.listen({ host: "127.0.0.1", port: 0 }, (stream) => {
     const context = { ...pair, ca: serverCa ?? "" };
@@ -69,6 +74,35 @@ test("an empty list of CAs, as from an empty -ca-path, trusts no public CA", asy
   using created = vi.spyOn(process.getBuiltinModule("node:tls"), "createSecureContext");
   await handshake(nodePlatform().network, { ca: "" });
   expect(created.mock.calls.map(([options]) => options?.ca?.length)).toEqual([0, 0]);
+});
+
+/** Simulates a system whose certificate store has one authority, until the test ends. */
+function useStore(os: NodeJS.Platform, file: string): void {
+  const load = process.getBuiltinModule.bind(process);
+  const tls = { ...load("node:tls"), getCACertificates: () => [pem(file)] };
+  vi.spyOn(process, "getBuiltinModule").mockImplementation((id) =>
+    id === "node:tls" ? tls : load(id),
+  );
+  vi.spyOn(process, "platform", "get").mockReturnValue(os);
+  vi.stubEnv("SSL_CERT_FILE", "").stubEnv("SSL_CERT_DIR", "");
+  onTestFinished(() => void vi.restoreAllMocks().unstubAllEnvs());
+}
+
+test.each(["win32", "darwin"] as const)("SSL_CERT_FILE replaces the store on %s", async (os) => {
+  const { network } = nodePlatform();
+  useStore(os, "ca.pem");
+  expect(await handshake(network, {}, undefined, "server")).toBe("");
+
+  vi.stubEnv("SSL_CERT_FILE", testFile("intermediate-ca.pem"));
+  expect(await handshake(network, {})).toBe("");
+  expect(await handshake(network, {}, undefined, "server")).toContain("unknown authority");
+});
+
+test("an intermediate authority in the Windows store needs a trusted root", async () => {
+  const { network } = nodePlatform();
+  useStore("win32", "intermediate-ca.pem");
+  expect(await handshake(network, {})).toContain("unknown authority");
+  expect(await handshake(network, { ca: pem("intermediate-ca.pem") })).toBe("");
 });
 
 test("a CA whose first line is commented out is not trusted, and nothing replaces it", async () => {

@@ -205,8 +205,9 @@ async function createContext(options: TlsContext, level: SecurityLevel): Promise
       // Node's default would add those of NODE_EXTRA_CA_CERTS, which bin/launch.cjs cannot hide
       // from it.
       ca: ca !== undefined || authorities.length > 0 ? authorities : [...tls.rootCertificates],
-      // As in Go, each authority is trusted, also an intermediate one without its root.
-      allowPartialTrustChain: true,
+      // As in Go, each authority is trusted, also an intermediate one without its root. The
+      // Windows store is the exception: it also lists intermediates that Windows has only cached.
+      allowPartialTrustChain: ca !== undefined || process.platform !== "win32" || hasTrustFiles(),
       ...(cert === undefined ? {} : { cert: withIssuer(cert, ca) }),
       ...(key === undefined ? {} : { key: normalizePrivateKey(key) }),
       ...(minVersion === undefined ? {} : { minVersion }),
@@ -392,19 +393,24 @@ const DIRECTORIES = ["/etc/ssl/certs", "/etc/pki/tls/certs"];
  */
 const BATCH_FILES = 32;
 
+const hasTrustFiles = (): boolean =>
+  Boolean(process.env["SSL_CERT_FILE"] || process.env["SSL_CERT_DIR"]);
+
 /**
  * Reads the authorities of the system where Go looks for them. `SSL_CERT_FILE` and `SSL_CERT_DIR`
- * replace the default files. On Windows and macOS, they add to the system's store.
+ * replace the default files. On Windows and macOS, either one replaces the system's store.
  */
 async function readSystemAuthorities(): Promise<readonly string[]> {
   const { SSL_CERT_FILE: file = "", SSL_CERT_DIR: directories = "" } = process.env;
   const stored = storedAuthorities(process.platform, process.getBuiltinModule("node:tls"));
+  if (stored !== undefined && !hasTrustFiles()) return stored;
+
   // On Windows, every user could create the Unix directories, and so add an authority.
   const [bundles, folders] = stored === undefined ? [BUNDLES, DIRECTORIES] : [[], []];
 
   let bundle = "";
   for (const path of file === "" ? bundles : [file]) bundle ||= await readText(path);
-  const texts = [bundle, ...(stored ?? [])];
+  const texts = [bundle];
   for (const directory of directories === "" ? folders : directories.split(delimiter)) {
     const names = await fs.readdir(directory).catch(() => []);
     while (names.length > 0) {

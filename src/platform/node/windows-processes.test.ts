@@ -1,9 +1,17 @@
 import { expect, test } from "vitest";
-import { wrapBatchFile } from "./windows-processes.ts";
+import { resolveCommand } from "./windows-processes.ts";
 
-const FILES = ["C:\\My Tools\\npm.cmd", "C:\\My Tools\\node.cmd", "C:\\bin\\node.exe", "D:\\a.BAT"];
+const FILES = [
+  "C:\\My Tools\\npm.cmd",
+  "C:\\My Tools\\node.cmd",
+  "C:\\bin\\node.exe",
+  "D:\\a.BAT",
+  "C:\\bin\\python3.11.exe",
+  "local.exe",
+  ".\\local.exe",
+];
 const wrap = (...argv: [string, ...string[]]) =>
-  wrapBatchFile({ argv }, 'C:\\bin;"C:\\My Tools"', (path) => FILES.includes(path));
+  resolveCommand({ argv }, '.;C:\\bin;"C:\\My Tools"', (path) => FILES.includes(path));
 
 test.each([
   ["npm", "start", '""C:\\My Tools\\npm.cmd" start"'],
@@ -15,8 +23,22 @@ test.each([
   });
 });
 
-test.each(["node", "node.exe", "unknown"])("leaves %s to Node", (program) => {
-  expect(wrap(program, "a b")).toEqual({ argv: [program, "a b"] });
+test.each([
+  ["node", "C:\\bin\\node.exe"],
+  ["node.exe", "C:\\bin\\node.exe"],
+  ["python3.11", "C:\\bin\\python3.11.exe"],
+  [".\\local", ".\\local.exe"],
+])("starts %s as %s", (program, file) => {
+  expect(wrap(program, "a b")).toEqual({ argv: [file, "a b"] });
+});
+
+test.each(["unknown", "local", "local.exe"])("refuses %s, which is not in PATH", (program) => {
+  expect(() => wrap(program)).toThrow(expect.objectContaining({ code: "ENOENT" }));
+});
+
+test.each(["%CmdCmdLine:~-1%&calc", "a\nb", "a\rb"])("refuses %j for a batch file", (argument) => {
+  expect(() => wrap("npm", argument)).toThrow("a batch file's arguments cannot contain");
+  expect(wrap("node", argument).argv[1]).toBe(argument);
 });
 
 test("refuses a missing batch file", () => {

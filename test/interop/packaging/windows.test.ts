@@ -45,6 +45,9 @@ describe("the executable for Windows", () => {
   const environment = (): readonly string[] => [
     ...machines.commandPrefix("windows"),
     "env",
+    // If the host sets these variables, they would replace the certificate store.
+    "--unset=SSL_CERT_FILE",
+    "--unset=SSL_CERT_DIR",
     `WINEPREFIX=${join(directory, "wine")}`,
     `WINEPATH=${toWinePath(nodeDirectory)}`,
     "WINEDEBUG=-all",

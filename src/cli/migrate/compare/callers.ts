@@ -1,4 +1,4 @@
-/** The tokens with which requests are sent. No secret ever comes from the snapshot. */
+/** The tokens that requests use. No secret ever comes from the snapshot. */
 import { createAuthorizer, policiesOfToken, type NamedPolicy } from "../../../acl/index.ts";
 import type { RuntimeConfig } from "../../../config/index.ts";
 import { refused } from "../../../errors/index.ts";
@@ -53,7 +53,7 @@ export function policiesOf(
 }
 
 /**
- * Refuses tokens with which both sides would deny or hide everything, and so would seem to agree.
+ * Refuses tokens with which both sides would deny or hide data, and so would seem to agree.
  *
  * @throws {RollcallError}
  */
@@ -68,8 +68,9 @@ export function requireUsable(callers: Callers, state: ReadView, config: Runtime
 
   const own = createAuthorizer(policiesOf(callers[0], state, config), config.acl.defaultPolicy);
   for (const resource of ["node", "service", "key", "session", "query"] as const) {
-    if (own.allows(resource, "", "read")) continue;
-    throw missingPermission(`${resource}_prefix "" { policy = "read" }`, "compare all data");
+    if (own.allowsAll(resource, "read")) continue;
+    const rule = `${resource}_prefix "" { policy = "read" }`;
+    throw missingPermission(`${rule} and no ${resource} deny rules`, "compare all data");
   }
 }
 

@@ -32,7 +32,7 @@ Usage: rollcall migrate compare [options] [FILE_OR_DIRECTORY...]
   files. With ACLs, use a management token.
 
   Exits with 0 if all differences are documented, with 2 if not, and with 1
-  after an error.
+  after an error or if too little could be compared.
 
       $ rollcall migrate compare -listen=5m /etc/consul.d`,
   flags: [
@@ -41,7 +41,7 @@ Usage: rollcall migrate compare [options] [FILE_OR_DIRECTORY...]
       ...flag(
         "list",
         "token-file",
-        "File with an app's ACL token, with which each HTTP request is repeated. Can be given several times. Without -token, CONSUL_HTTP_TOKEN or CONSUL_HTTP_TOKEN_FILE, the first file has your own token.",
+        "File containing an app's ACL token. Each HTTP request is also sent with this token. Can be repeated. Without -token, CONSUL_HTTP_TOKEN or CONSUL_HTTP_TOKEN_FILE, the first file is used as your own token.",
         { value: "file" },
       ),
       joins: TOKEN_FILES,
@@ -102,7 +102,13 @@ Usage: rollcall migrate compare [options] [FILE_OR_DIRECTORY...]
 
     const report = tally.toReport(live.version);
     context.stdout((format === "json" ? formatJson : formatText)(report, flags.bool("details")));
-    return report.Different === 0 ? 0 : 2;
+    if (report.Different > 0) return 2;
+
+    const { compared, missed } = tally.ownReads;
+    if (compared > missed) return 0;
+    throw new Failure(
+      `Too little was compared: ${formatCount(missed)} of ${formatCount(compared + missed)} reads failed or returned data newer than the snapshot. Fix any errors listed in the report, or try again with a higher -rate`,
+    );
   },
 };
 

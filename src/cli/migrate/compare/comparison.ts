@@ -37,6 +37,13 @@ interface Trial {
   readonly caller: Caller;
 }
 
+interface Result extends Trial {
+  /** The status of Consul's answer. */
+  readonly status: Answer["status"];
+  /** The differences, or undefined if the data has changed since the snapshot. */
+  readonly findings: readonly Finding[] | undefined;
+}
+
 /**
  * Compares all requests, with one or two snapshots.
  *
@@ -50,13 +57,12 @@ export async function compareAll(comparison: Comparison): Promise<void> {
   // Free the first snapshot, so that the command never needs memory for two.
   context.platform.host.collectGarbage();
   context.stderr("Repeating the requests that differ, with a new snapshot.\n");
-  const unconfirmed = new Set<string>();
-  for await (const [trial, findings] of runTrials(comparison, await load(comparison), suspects)) {
-    tally.add(findings);
-    if (findings === undefined) unconfirmed.add(trial.question.route);
-  }
-  for (const route of unconfirmed) {
-    tally.addGap(`a difference in ${route}, whose data changed before it could be confirmed`);
+  for await (const result of runTrials(comparison, await load(comparison), suspects)) {
+    countResult(comparison, result);
+    if (result.findings !== undefined) continue;
+    tally.addGap(
+      `a difference in ${result.question.route}, whose data changed before it could be confirmed`,
+    );
   }
 }
 
@@ -66,11 +72,25 @@ async function runFirstRound(comparison: Comparison): Promise<Trial[]> {
   const trials = await planTrials(comparison, snapshot);
 
   const suspects: Trial[] = [];
-  for await (const [trial, findings] of runTrials(comparison, snapshot, trials)) {
-    if (findings?.some(({ ID }) => ID === undefined)) suspects.push(trial);
-    else comparison.tally.add(findings);
+  for await (const result of runTrials(comparison, snapshot, trials)) {
+    if (result.findings?.some(({ ID }) => ID === undefined)) suspects.push(result);
+    else countResult(comparison, result);
   }
   return suspects;
+}
+
+function countResult({ tally, callers: [own] }: Comparison, result: Result): void {
+  const { question, caller, status, findings } = result;
+  tally.add(findings);
+
+  // Other tokens may see nothing, so only the user's own shows how much data was compared. The
+  // status 401 means that ACLs are disabled, so there are no ACL records to miss.
+  if (caller !== own || status === 401) return;
+  const hasFailed = status !== 200 && status !== 404;
+  if (hasFailed) {
+    tally.addGap(`the data of ${question.route}, where Consul returned status ${status}`);
+  }
+  tally.ownReads[hasFailed || findings === undefined ? "missed" : "compared"] += 1;
 }
 
 async function load({ context, live }: Comparison): Promise<Snapshot> {
@@ -115,12 +135,12 @@ async function planTrials(
   );
 }
 
-/** Yields each trial with its findings, or with undefined if its data has changed. */
+/** Starts a copy from the snapshot, and yields each trial's result. */
 async function* runTrials(
   comparison: Comparison,
   snapshot: Snapshot,
   trials: readonly Trial[],
-): AsyncGenerator<readonly [Trial, readonly Finding[] | undefined]> {
+): AsyncGenerator<Result> {
   const { context, live } = comparison;
   const { clock } = context.platform;
   const { config } = live;
@@ -134,6 +154,9 @@ async function* runTrials(
     return {
       dependsOnCase: createCaseTest(policies, config.acl.defaultPolicy),
       mayRead: (service: string) => authorizer.allows("service", service, "read"),
+      mayReadAll: (["node", "service", "key"] as const).every((resource) =>
+        authorizer.allowsAll(resource, "read"),
+      ),
     };
   });
 
@@ -161,11 +184,11 @@ async function* runTrials(
     }));
     const isSuspect = findings.some(({ ID }) => ID === undefined);
     const hasChanged = isSuspect && (await isNewer(comparison, question, consul, snapshot));
-    yield [trial, hasChanged ? undefined : findings];
+    yield { question, caller, status: consul.status, findings: hasChanged ? undefined : findings };
   }
 }
 
-/** Removes from Consul's answer what is only due to the way in which this command asks. */
+/** Removes the parts of Consul's answer that come only from how this command sends requests. */
 function withoutArtifacts(answer: Answer, caller: Caller): Answer {
   // The anonymous token stands for requests without a token, which never get this header.
   const { "x-consul-results-filtered-by-acls": _filtered, ...unfiltered } = answer.headers;

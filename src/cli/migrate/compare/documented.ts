@@ -15,17 +15,24 @@ export interface Evidence extends Mismatch {
   readonly dependsOnCase: (name: string) => boolean;
   /** Whether the token may read a service. */
   readonly mayRead: (service: string) => boolean;
+  /** Whether the token may read all nodes, services and keys. */
+  readonly mayReadAll: boolean;
 }
 
 const FILTERED = "headers.x-consul-results-filtered-by-acls";
 const NAME_FIELDS = /^(Node|Service|Name|(Service|Source|Destination)Name)$/;
+/** The statuses of a request that ACLs allow, deny, or filter down to nothing. */
+const ACL_STATUSES = new Set<unknown>([200, 403, 404, "NOERROR", "NXDOMAIN"]);
+/** Clients match on these error texts. */
+const MATCHED_ERRORS = ["Permission denied", "ACL not found"];
 
 const hasParameter = ({ question }: Evidence, name: string): boolean =>
   question.kind === "http" && question.query.some(([key]) => key === name);
 
-/** Whether only one side has an element of a list, or an entry of a map of services. */
+/** Whether only one side has a record in a list, or an entry of a map of services. */
 const isOneSided = ({ field, consul, rollcall }: Evidence): boolean =>
   /(\[\]|^body(\.Services)?(\.\*)?)$/.test(field) &&
+  typeof (consul ?? rollcall) === "object" &&
   [consul, rollcall].some((value) => value === undefined || value === null);
 
 /** Returns the names of the nodes and services in a value. */
@@ -40,9 +47,7 @@ function isAclCase(it: Evidence): boolean {
   const { question, state, field, path, consul, rollcall } = it;
   if (field !== "status" && field !== FILTERED && !isOneSided(it)) return false;
   if (/\/kv\/|\/acl\//.test(question.route)) return false;
-  if (field === "status" && [consul, rollcall].some((status) => Number(status) >= 500)) {
-    return false;
-  }
+  if (field === "status" && !(ACL_STATUSES.has(consul) && ACL_STATUSES.has(rollcall))) return false;
 
   const values = isOneSided(it) ? [consul, rollcall] : it.answers.map(({ body }) => body);
   // DNS records do not show the registered spelling of a name.
@@ -66,6 +71,26 @@ function isNodeServices(it: Evidence): boolean {
   );
 }
 
+function isConnectTag({ question, field, consul, rollcall }: Evidence): boolean {
+  if (question.kind !== "http" || !/health\/(connect|ingress)/.test(question.route)) return false;
+  if (field !== "body[]" || rollcall !== undefined) return false;
+
+  const { Service } = consul as { readonly Service?: { readonly Tags?: readonly string[] } };
+  return question.query.some(([key, tag]) => key === "tag" && !Service?.Tags?.includes(tag));
+}
+
+function isUndocumentedDetail({ answers, field, path, consul, rollcall }: Evidence): boolean {
+  if (field.endsWith(".Failover.*")) {
+    return path.at(-1) === "Targets" && JSON.stringify(consul) === "[]" && rollcall === null;
+  }
+  if (rollcall !== undefined) return false;
+  if (field.endsWith(".ExpirationTime")) return String(consul).startsWith("0001-");
+  return (
+    field === "body[].ServiceKind" &&
+    JSON.stringify(answers[0].body).includes('"GatewayKind":"ingress-gateway"')
+  );
+}
+
 /** The rules, by the ID of their row in the table of differences. */
 export const DOCUMENTED: Readonly<Record<string, (it: Evidence) => boolean>> = {
   "acl-case": isAclCase,
@@ -73,46 +98,49 @@ export const DOCUMENTED: Readonly<Record<string, (it: Evidence) => boolean>> = {
   filters: (it) =>
     it.field === FILTERED &&
     it.consul === undefined &&
+    !it.mayReadAll &&
     (it.question.route.includes("health/state") ||
       ["filter", "node-meta", "tag", "passing", "keys", "recurse"].some((name) =>
         hasParameter(it, name),
       )),
-  "gateway-indexes": ({ question, field }) =>
-    question.route.includes("gateway-services") && /\.(Create|Modify)Index$/.test(field),
+  "gateway-indexes": ({ question, field, consul, rollcall }) =>
+    question.route.includes("gateway-services") &&
+    /\.(Create|Modify)Index$/.test(field) &&
+    typeof consul === typeof rollcall,
   "srv-version": ({ question, consul, rollcall }) =>
     question.route.startsWith("DNS SRV ") &&
     rollcall === undefined &&
     isRecord(consul) &&
     String(consul["Text"]).startsWith("consul-version="),
-  "connect-tag": (it) =>
-    /health\/(connect|ingress)/.test(it.question.route) &&
-    hasParameter(it, "tag") &&
-    it.field === "body[]" &&
-    it.rollcall === undefined,
+  "connect-tag": isConnectTag,
   "fail-open": ({ state, question, consul, rollcall }) =>
     consul === "NXDOMAIN" &&
     rollcall === "NOERROR" &&
     state.configEntries.find("service-defaults", question.subject)?.Meta?.["fail-open"] === "true",
-  "host-names": ({ question, answers, field, rollcall }) =>
+  "host-names": ({ question, answers, field, consul, rollcall }) =>
     /^DNS (A|AAAA) /.test(question.route) &&
     field === "body.Answer[]" &&
     rollcall === undefined &&
+    isRecord(consul) &&
+    consul["Type"] === (question.route.startsWith("DNS A ") ? "AAAA" : "A") &&
     answers.every(({ body }) => isRecord(body) && JSON.stringify(body).includes('"CNAME"')),
-  "query-headers": ({ field, consul }) =>
-    field === "headers.x-consul-query-backend" ||
+  "query-headers": ({ field, consul, rollcall }) =>
+    (field === "headers.x-consul-query-backend" && rollcall === "blocking-query") ||
     (consul === undefined && /^headers\.x-consul-(index|knownleader|lastcontact)$/.test(field)),
-  undocumented: ({ question, field, consul, rollcall }) =>
-    (question.route.includes("gateway-services") &&
-      field === "body[].ServiceKind" &&
-      rollcall === undefined) ||
-    (field.endsWith(".ExpirationTime") && String(consul).startsWith("0001-")) ||
-    (field.endsWith(".Failover.*") && JSON.stringify([consul, rollcall]) === "[[],null]"),
+  undocumented: isUndocumentedDetail,
   faults: (it) =>
-    (it.field === "headers.x-consul-knownleader" && it.consul === "false") ||
+    (it.field === "headers.x-consul-knownleader" &&
+      it.consul === "false" &&
+      it.rollcall === "true") ||
     (hasParameter(it, "merge-central-config") &&
       /^body\[\]\.(Address|Datacenter|ID|NodeMeta|TaggedAddresses)$/.test(it.field) &&
       !it.consul),
-  "error-texts": ({ field, answers }) => field === "body" && Number(answers[0].status) >= 400,
+  "error-texts": ({ field, answers, consul, rollcall }) =>
+    field === "body" &&
+    Number(answers[0].status) >= 400 &&
+    typeof consul === "string" &&
+    typeof rollcall === "string" &&
+    MATCHED_ERRORS.every((text) => consul.includes(text) === rollcall.includes(text)),
 };
 
 /** Returns the ID of the documented difference that explains a mismatch, if one does. */

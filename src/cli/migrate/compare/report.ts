@@ -91,11 +91,14 @@ function formatRequest(question: Question): string {
   return `GET ${escapePath(question.path)}${query && "?"}${query}`;
 }
 
+/** Collects the results of a run. */
 export class Tally {
+  /** The HTTP requests with the user's own token, by whether their data could be compared. */
+  readonly ownReads = { compared: 0, missed: 0 };
   readonly #counts = { Requests: 0, Equal: 0, Changed: 0, Documented: 0, Different: 0 };
   readonly #documented: Record<string, number> = {};
   readonly #groups = new Map<string, Finding & { Count: number }>();
-  readonly #gaps: string[] = [];
+  readonly #gaps = new Set<string>();
 
   /** Counts a request. Its findings are undefined if its data has changed since the snapshot. */
   add(findings: readonly Finding[] | undefined): void {
@@ -120,7 +123,7 @@ export class Tally {
 
   /** Records something that this run has not compared. */
   addGap(text: string): void {
-    this.#gaps.push(text);
+    this.#gaps.add(text);
   }
 
   toReport(ConsulVersion: string): ComparisonReport {
@@ -153,7 +156,7 @@ export function formatText(report: ComparisonReport, hasDetails: boolean): strin
 
   const counts: readonly (readonly [number, string])[] = [
     [report.Equal, "equal"],
-    [report.Changed, "not comparable: the data changed meanwhile"],
+    [report.Changed, "not comparable: the data changed during the run"],
     [report.Documented, `${differ(report.Documented)} as documented: ${ids.join(", ")}`],
     [report.Different, differ(report.Different)],
   ];

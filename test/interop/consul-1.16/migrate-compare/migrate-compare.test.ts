@@ -219,10 +219,32 @@ describe("with deliberate changes to Rollcall's responses", () => {
   });
 });
 
+test("fails if most of the data changes during the run", async () => {
+  // oxlint-disable-next-line unbound-method -- it is called with its client below
+  const { send } = ApiClient.prototype;
+  const spy = vi.spyOn(ApiClient.prototype, "send").mockImplementation(async function (
+    this: ApiClient,
+    request,
+  ) {
+    const response = await send.call(this, request);
+    const isData = this.origin.includes(dc.agent.address) && !request.path.endsWith("/self");
+    return isData ? { ...response, body: "1", index: 1_000_000n } : response;
+  });
+  onTestFinished(() => spy.mockRestore());
+  const { host, output } = createTestHost(simPlatform({ seed: 1 }), { platform: nodePlatform() });
+
+  expect(await runCli(dc.argv(), host)).toBe(1);
+  expect(output.stderr).toContain("Too little was compared");
+});
+
 test.each([
   ["agent_prefix", 'acl = "write"'],
   ["acl", readRules("agent")],
   ["node_prefix", `acl = "write"\n${readRules("agent")}`],
+  [
+    "service_prefix",
+    `acl = "write"\nservice_prefix "w" { policy = "deny" }\n${readRules("agent", "node", "service", "key", "session", "query")}`,
+  ],
 ])("reports that a weak token needs the %s rule", async (missing, rules) => {
   const token = crypto.randomUUID();
   await dc.addToken(token, missing, rules);

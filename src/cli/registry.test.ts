@@ -108,7 +108,7 @@ const FLAGS: Readonly<Record<string, string>> = {
   "operator raft transfer-leader": `${client} ${server} id`,
   "operator usage instances": `${client} ${server} all-datacenters billable connect`,
   "migrate check": `${client} accept format snapshot`,
-  "migrate compare": `${client} details dns-addr format listen rate`,
+  "migrate compare": `${client} details dns-addr format rate`,
   "notify test": `${client} datacenter`,
   "operator verify": `${client} datacenter`,
   "peering delete": `${client} name partition`,

@@ -10,7 +10,7 @@ const SELF = ok({
   Config: { Datacenter: "dc1", NodeName: "s1", Version: "1.21.3" },
   DebugConfig: {},
 });
-const scope = { state: new Store().view(), datacenter: "dc1", domains: ["consul"] };
+const scope = { state: new Store().view(), domains: ["consul"] };
 
 test("each documented difference is a row of the table", () => {
   expect(ROWS.map(([id]) => id)).toEqual(expect.arrayContaining(Object.keys(DOCUMENTED)));
@@ -23,7 +23,7 @@ test.each([
   ["/v1/query/unknown/execute", undefined],
   ["/v1/query/remote/execute/.", undefined],
   ["/v1/snapshot", undefined],
-  ["v1.web.service.dc1.consul", "DNS A service"],
+  ["v1.web.service.consul", "DNS A service"],
   ["web.service.dc2.consul", undefined],
   ["web.service.example.com", undefined],
 ])("sends %s as %s", (text, route) => {

@@ -3,20 +3,12 @@ import { isAtLeast } from "../../../model/index.ts";
 import { ApiClient } from "../../api/api-client.ts";
 import { readApiConfig } from "../../api/api-config.ts";
 import { clientFlags } from "../../client-flags.ts";
-import {
-  checkFlagOrder,
-  Failure,
-  prefixErrors,
-  type Command,
-  type CommandContext,
-} from "../../command.ts";
+import { checkFlagOrder, Failure, prefixErrors, type Command } from "../../command.ts";
 import { flag } from "../../flags.ts";
 import { versionIn } from "../read-cluster.ts";
 import { readCallers, TOKEN_FILES } from "./callers.ts";
 import { compareAll } from "./comparison.ts";
-import { listen } from "./listen.ts";
-import { connectLiveAgent, type LiveAgent } from "./live-agent.ts";
-import type { Request } from "./questions.ts";
+import { connectLiveAgent } from "./live-agent.ts";
 import { formatCount, formatJson, formatText, Tally } from "./report.ts";
 
 const DEFAULT_RATE = 20;
@@ -34,7 +26,7 @@ Usage: rollcall migrate compare [options] [FILE_OR_DIRECTORY...]
   Exits with 0 if all differences are documented, with 2 if not, and with 1
   after an error or if too little could be compared.
 
-      $ rollcall migrate compare -listen=5m /etc/consul.d`,
+      $ rollcall migrate compare /etc/consul.d`,
   flags: [
     ...clientFlags.filter(({ name }) => name !== "token-file"),
     {
@@ -59,11 +51,6 @@ Usage: rollcall migrate compare [options] [FILE_OR_DIRECTORY...]
     ),
     flag("text", "format", "Output format: pretty, or json for bug reports. Default: pretty."),
     flag(
-      "duration",
-      "listen",
-      "First collect your apps' requests from the agent's debug log for this long.",
-    ),
-    flag(
       "int",
       "rate",
       `Maximum number of requests to Consul per second. Default: ${DEFAULT_RATE}.`,
@@ -76,7 +63,6 @@ Usage: rollcall migrate compare [options] [FILE_OR_DIRECTORY...]
     if (format !== "pretty" && format !== "json") throw new Failure(`Unknown format: ${format}`);
     const rate = flags.has("rate") ? flags.int("rate") : DEFAULT_RATE;
     if (rate < 1) throw new Failure("The -rate flag must be at least 1");
-    if (flags.durationMs("listen") < 0) throw new Failure("The -listen flag must not be negative");
 
     const config = await prefixErrors("Error connecting to Consul agent", readApiConfig(context));
     const reading = readCallers(context, config.headers["X-Consul-Token"]);
@@ -97,8 +83,7 @@ Usage: rollcall migrate compare [options] [FILE_OR_DIRECTORY...]
     }
 
     const tally = new Tally();
-    const logged = await collectLogged(context, live, tally);
-    await prefixErrors("Error comparing", compareAll({ context, live, callers, logged, tally }));
+    await prefixErrors("Error comparing", compareAll({ context, live, callers, tally }));
 
     const report = tally.toReport(live.version);
     context.stdout((format === "json" ? formatJson : formatText)(report, flags.bool("details")));
@@ -111,26 +96,3 @@ Usage: rollcall migrate compare [options] [FILE_OR_DIRECTORY...]
     );
   },
 };
-
-async function collectLogged(
-  { flags, platform, stderr }: CommandContext,
-  live: LiveAgent,
-  tally: Tally,
-): Promise<readonly Request[]> {
-  const durationMs = flags.durationMs("listen");
-  if (durationMs === 0) {
-    tally.addGap("your apps' own requests: collect them with -listen");
-    return [];
-  }
-
-  stderr(`Listening to the agent's requests for ${durationMs / 1000}s.\n`);
-  await live.pace();
-  const listening = listen(live.api, platform.clock, durationMs);
-  const { requests, isFull } = await prefixErrors("Error reading the agent's log", listening);
-
-  const count = formatCount(requests.length);
-  stderr(`Distinct reads in the log: ${count}.\n`);
-  if (isFull) tally.addGap(`your apps' requests after the first ${count}`);
-  if (requests.length === 0) tally.addGap("your apps' own requests, because the agent logged none");
-  return requests;
-}

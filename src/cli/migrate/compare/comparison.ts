@@ -16,7 +16,7 @@ import { findDocumented } from "./documented.ts";
 import type { LiveAgent } from "./live-agent.ts";
 import { findMismatches } from "./mismatches.ts";
 import { loadSnapshot, startPrivateCopy, type Snapshot } from "./private-copy.ts";
-import { deriveRequests, toQuestion, type Question, type Request } from "./questions.ts";
+import { deriveRequests, toQuestion, type Question } from "./questions.ts";
 import { describeMismatch, formatCount, type Finding, type Tally } from "./report.ts";
 
 const PROGRESS_INTERVAL_MS = 10_000;
@@ -25,8 +25,6 @@ export interface Comparison {
   readonly context: CommandContext;
   readonly live: LiveAgent;
   readonly callers: Callers;
-  /** The requests from the agent's log. */
-  readonly logged: readonly Request[];
   /** Receives the results. */
   readonly tally: Tally;
 }
@@ -100,7 +98,7 @@ async function load({ context, live }: Comparison): Promise<Snapshot> {
 }
 
 async function planTrials(
-  { live, callers: given, logged, tally }: Comparison,
+  { live, callers: given, tally }: Comparison,
   { store }: Snapshot,
 ): Promise<Trial[]> {
   const { config } = live;
@@ -116,10 +114,10 @@ async function planTrials(
     tally.addGap("DNS, because it needs the agent's default token: pass it with -token-file");
   }
 
-  const scope = { state, datacenter: config.datacenter, domains };
+  const scope = { state, domains };
   const questions = new Map<string, Question>();
   let skippedCount = 0;
-  for (const request of [...logged, ...deriveRequests(scope)]) {
+  for (const request of deriveRequests(scope)) {
     const question = toQuestion(request, scope);
     if (question === undefined) skippedCount += 1;
     else questions.set(JSON.stringify(question), question);

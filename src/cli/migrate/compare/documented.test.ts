@@ -6,7 +6,7 @@ type Facts = Partial<Evidence> & { route?: string; status?: number; body?: unkno
 
 function idOf({ route = "GET /v1/health/service/:name", status = 200, body, ...facts }: Facts) {
   const answer = { status, headers: {}, body, index: 1 };
-  const query = Object.entries({ passing: "", tag: "v1" });
+  const query = Object.entries({ passing: "" });
   return findDocumented({
     question: { kind: "http", path: "", query, route, subject: "Web", indexPaths: [] },
     answers: [answer, answer],
@@ -50,12 +50,6 @@ test.each<[id: string, other: string, documented: Facts, change: Facts]>([
     "a missing index",
     { ...gateway, field: "body[].CreateIndex", consul: 1, rollcall: 2 },
     { rollcall: undefined },
-  ],
-  [
-    "connect-tag",
-    "a missing instance that has the tag",
-    { route: "GET /v1/health/connect/:name", field: "body[]", consul: { Service: { Tags: [] } } },
-    { consul: { Service: { Tags: ["v1"] } } },
   ],
   [
     "host-names",

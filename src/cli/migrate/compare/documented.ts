@@ -71,14 +71,6 @@ function isNodeServices(it: Evidence): boolean {
   );
 }
 
-function isConnectTag({ question, field, consul, rollcall }: Evidence): boolean {
-  if (question.kind !== "http" || !/health\/(connect|ingress)/.test(question.route)) return false;
-  if (field !== "body[]" || rollcall !== undefined) return false;
-
-  const { Service } = consul as { readonly Service?: { readonly Tags?: readonly string[] } };
-  return question.query.some(([key, tag]) => key === "tag" && !Service?.Tags?.includes(tag));
-}
-
 function isUndocumentedDetail({ answers, field, path, consul, rollcall }: Evidence): boolean {
   if (field.endsWith(".Failover.*")) {
     return path.at(-1) === "Targets" && JSON.stringify(consul) === "[]" && rollcall === null;
@@ -99,10 +91,7 @@ export const DOCUMENTED: Readonly<Record<string, (it: Evidence) => boolean>> = {
     it.field === FILTERED &&
     it.consul === undefined &&
     !it.mayReadAll &&
-    (it.question.route.includes("health/state") ||
-      ["filter", "node-meta", "tag", "passing", "keys", "recurse"].some((name) =>
-        hasParameter(it, name),
-      )),
+    ["passing", "keys", "recurse"].some((name) => hasParameter(it, name)),
   "gateway-indexes": ({ question, field, consul, rollcall }) =>
     question.route.includes("gateway-services") &&
     /\.(Create|Modify)Index$/.test(field) &&
@@ -112,29 +101,23 @@ export const DOCUMENTED: Readonly<Record<string, (it: Evidence) => boolean>> = {
     rollcall === undefined &&
     isRecord(consul) &&
     String(consul["Text"]).startsWith("consul-version="),
-  "connect-tag": isConnectTag,
   "fail-open": ({ state, question, consul, rollcall }) =>
     consul === "NXDOMAIN" &&
     rollcall === "NOERROR" &&
     state.configEntries.find("service-defaults", question.subject)?.Meta?.["fail-open"] === "true",
   "host-names": ({ question, answers, field, consul, rollcall }) =>
-    /^DNS (A|AAAA) /.test(question.route) &&
+    question.route.startsWith("DNS A ") &&
     field === "body.Answer[]" &&
     rollcall === undefined &&
     isRecord(consul) &&
-    consul["Type"] === (question.route.startsWith("DNS A ") ? "AAAA" : "A") &&
+    consul["Type"] === "AAAA" &&
     answers.every(({ body }) => isRecord(body) && JSON.stringify(body).includes('"CNAME"')),
   "query-headers": ({ field, consul, rollcall }) =>
     (field === "headers.x-consul-query-backend" && rollcall === "blocking-query") ||
     (consul === undefined && /^headers\.x-consul-(index|knownleader|lastcontact)$/.test(field)),
   undocumented: isUndocumentedDetail,
-  faults: (it) =>
-    (it.field === "headers.x-consul-knownleader" &&
-      it.consul === "false" &&
-      it.rollcall === "true") ||
-    (hasParameter(it, "merge-central-config") &&
-      /^body\[\]\.(Address|Datacenter|ID|NodeMeta|TaggedAddresses)$/.test(it.field) &&
-      !it.consul),
+  faults: ({ field, consul, rollcall }) =>
+    field === "headers.x-consul-knownleader" && consul === "false" && rollcall === "true",
   "error-texts": ({ field, answers, consul, rollcall }) =>
     field === "body" &&
     Number(answers[0].status) >= 400 &&

@@ -34,8 +34,6 @@ export const isRecord = (value: unknown): value is Readonly<Record<string, unkno
 /** Returns all mismatches. If the status differs, that is the only one. */
 export function findMismatches(question: Question, consul: Answer, rollcall: Answer): Mismatch[] {
   const { route } = question;
-  // Network coordinates change all the time, and without raising the answer's index.
-  const isByDistance = question.kind === "http" && question.query.some(([key]) => key === "near");
   const found: Mismatch[] = [];
 
   const compare = (path: Path, a: unknown, b: unknown): void => {
@@ -44,7 +42,7 @@ export function findMismatches(question: Question, consul: Answer, rollcall: Ans
     if (isRecord(a) && isRecord(b)) {
       for (const key of Object.keys({ ...a, ...b })) compare([...path, key], a[key], b[key]);
     } else if (Array.isArray(a) && Array.isArray(b)) {
-      const isUnordered = UNORDERED.test(`${route} ${field}`) || (isByDistance && field === "body");
+      const isUnordered = UNORDERED.test(`${route} ${field}`);
       const pairs = pairElements(a, b, isUnordered);
       if (pairs.length === 0 && !isUnordered) found.push({ path, field, consul: a, rollcall: b });
       for (const [at, first, second] of pairs) compare([...path, at], first, second);

@@ -20,7 +20,6 @@ export type Question = Request & {
 
 export interface Scope {
   readonly state: ReadView;
-  readonly datacenter: string;
   /** The DNS domains in lower case, without a final dot. Empty if DNS is not compared. */
   readonly domains: readonly string[];
 }
@@ -35,16 +34,11 @@ const LISTS = words(`
 const ROUTES = [
   ...LISTS,
   ...words(`
-    catalog/service/:name catalog/connect/:name catalog/node/:name catalog/node-services/:name
-    catalog/gateway-services/:name health/service/:name health/connect/:name health/ingress/:name
-    health/checks/:name health/node/:name health/state/:name coordinate/node/:name kv/:name
-    session/info/:name session/node/:name query/:name/execute query/:name/explain query/:name
-    config/:name discovery-chain/:name connect/intentions/match connect/intentions/check
-    connect/intentions/exact acl/policy/:name acl/role/:name`),
+    catalog/service/:name catalog/node/:name catalog/gateway-services/:name health/service/:name
+    health/connect/:name health/node/:name kv/:name query/:name/execute query/:name config/:name
+    discovery-chain/:name connect/intentions/match`),
 ].map((route) => [route, new RegExp(`^/v1/${route.replace(":name", "(.*)")}$`)] as const);
 
-/** Parameters that make a request wait, use old data, pick at random, or carry a token. */
-const REMOVED_PARAMETERS = new Set(words("index wait hash cached stale max_stale limit token"));
 const SAMPLED_KEYS = 200;
 /** The largest folder that is read with all its keys. */
 const FOLDER_MAX_KEYS = 100;
@@ -56,15 +50,12 @@ export function toQuestion(request: Request, scope: Scope): Question | undefined
 
 function toHttpQuestion(
   { path, query }: Request & { kind: "http" },
-  { state, datacenter }: Scope,
+  { state }: Scope,
 ): Question | undefined {
   // Consul redirects such a path, so a key like `../agent/leave` would reach any other route.
   if (/\/\/|\/\.\.?(\/|$)/.test(path)) return undefined;
-  const isRemote = query.some(
-    ([key, value]) => (key === "dc" || key === "datacenter") && ![datacenter, ""].includes(value),
-  );
   const [route, pattern] = ROUTES.find(([, one]) => one.test(path)) ?? [];
-  if (isRemote || route === undefined) return undefined;
+  if (route === undefined) return undefined;
 
   let subject = pattern?.exec(path)?.[1] ?? "";
   const indexPaths: string[] = [];
@@ -74,26 +65,22 @@ function toHttpQuestion(
     subject = service;
     indexPaths.push(...queryPaths(state, service));
   }
-  if (route === "query/:name/explain") indexPaths.push("/v1/query");
   if (route.startsWith("connect/intentions/")) indexPaths.push("/v1/connect/intentions");
 
-  const kept = query.filter(([key]) => !REMOVED_PARAMETERS.has(key));
-  return { kind: "http", path, query: kept, route: `GET /v1/${route}`, subject, indexPaths };
+  return { kind: "http", path, query, route: `GET /v1/${route}`, subject, indexPaths };
 }
 
 function toDnsQuestion(
   request: Request & { kind: "dns" },
-  { state, datacenter, domains }: Scope,
+  { state, domains }: Scope,
 ): Question | undefined {
   const name = foldCase(request.name);
   if (name.length > 253 || !/^([\w-]{1,63}\.)+[\w-]{1,63}$/.test(name)) return undefined;
 
   // Consul forwards all other names to its recursors, or to other datacenters.
-  const suffix = domains
-    .flatMap((domain) => [`.${datacenter}.${domain}`, `.${domain}`])
-    .find((one) => name.endsWith(one));
+  const suffix = domains.map((domain) => `.${domain}`).find((one) => name.endsWith(one));
   const local = suffix === undefined ? "" : name.slice(0, -suffix.length);
-  const [, labels, form] = /^(.+)\.(service|connect|ingress|virtual|node|query)$/.exec(local) ?? [];
+  const [, labels, form] = /^(.+)\.(service|virtual|node|query)$/.exec(local) ?? [];
   if (labels === undefined) return undefined;
 
   const route = `DNS ${request.type} ${form}`;

@@ -29,6 +29,7 @@ export interface ComparisonReport extends Readonly<Record<Outcome | "Requests", 
 type Outcome = "Equal" | "Changed" | "Documented" | "Different";
 
 const NEVER_COMPARED = [
+  "your apps' own requests, such as those with filters or tags",
   "the agent's own endpoints, DNS over UDP, and reverse lookups",
   "writes, waiting in blocking queries, Envoy's configuration, and the protocols between agents",
 ];

@@ -7,7 +7,7 @@ import { runCli } from "../../../../src/cli/run-cli.ts";
 import { createTestHost } from "../../../../src/cli/testkit.ts";
 import { nodePlatform } from "../../../../src/platform/node/index.ts";
 import { simPlatform } from "../../../../src/platform/sim/index.ts";
-import { CONSUL_1_16, eventually, Program, ROLLCALL, run, tagsOf } from "../../harness/index.ts";
+import { CONSUL_1_16, eventually, ROLLCALL, run, tagsOf } from "../../harness/index.ts";
 import {
   addRecords,
   APP,
@@ -99,46 +99,6 @@ test(
     expect(log).not.toMatch(/method=(?!GET)|ca\/leaf|query\/remote|remote\.query/);
   },
 );
-
-test("repeats the safe requests from the agent's log", { tags: [...CONSUL, "dig"] }, async () => {
-  const logStart = dc.agent.output.length;
-  await using command = new Program([ROLLCALL, ...dc.argv(appFlag, "-listen=4s")]);
-  const paths = `
-    kv/logged?index=1&wait=1ms&stale health/service/web?cached&tag=v1 kv/app/password?raw kv/?keys
-    health/service/web?filter=Service.Port==80 health/service/WEB?near=_agent health/state/any
-    health/connect/web?tag=v1 health/ingress/web health/checks/api catalog/connect/web?merge-central-config
-    catalog/node-services/node-1 catalog/nodes?node-meta=rack:a catalog/nodes?filter=( session/node/node-1
-    connect/intentions/check?source=web&destination=api connect/intentions/exact?source=web&destination=api
-    query/nearest/execute?limit=1 query/nearest/explain config/service-defaults/none acl/policy/name/app
-    acl/role/name/web coordinate/node/node-1 catalog/service/none catalog/node/none
-    catalog/nodes?dc=dc2 agent/connect/ca/leaf/web query/remote/execute`;
-  const names =
-    "v1.web.service.dc1.consul _web._tcp.service.consul SRV web.connect.consul web.ingress.consul node-1.node.consul TXT db.service.consul AAAA billing.service.consul AAAA none.service.consul web.service.dc2.consul";
-
-  let roundCount = 0;
-  while (command.isRunning && !command.output.includes("Distinct reads")) {
-    for (const path of paths.trim().split(/\s+/)) await dc.agent.request(`/v1/${path}`);
-    await run(["dig", `@${dc.agent.address}`, "-p8600", ...names.split(" ")]);
-    roundCount += 1;
-  }
-  await eventually(
-    "the report",
-    async () => command.isRunning,
-    (isRunning) => !isRunning,
-  );
-
-  expect(command.child.exitCode, command.output).toBe(0);
-  const lines = dc.agent.output
-    .slice(logStart)
-    .split("\n")
-    .filter((line) => /Request finished|request served/.test(line));
-  const count = (text: string): number => lines.filter((line) => line.includes(text)).length;
-  expect(count("url=/v1/kv/logged ")).toBe(3);
-  expect(count("name=v1.web.service")).toBe(roundCount + 1);
-  for (const unsafe of ["dc=dc2", "ca/leaf", "remote/execute", "service.dc2"]) {
-    expect(count(unsafe), unsafe).toBe(roundCount);
-  }
-});
 
 describe("with deliberate changes to Rollcall's responses", () => {
   type Change = (response: ApiResponse) => Partial<ApiResponse>;

@@ -101,7 +101,7 @@ test("the agent serves the manual, and each of its links leads to a page and a h
     const link = page.getByRole("link", { name, exact: true });
     return (await Promise.all([page.context().waitForEvent("page"), link.click()]))[0];
   };
-  const guide = await openLink("Read more in the manual");
+  const guide = await openLink("Read more in the docs");
   await guide.getByRole("heading", { name: "Register services", level: 1 }).waitFor();
   const contents = await openLink("Docs");
   await contents.getByRole("heading", { level: 1 }).waitFor();

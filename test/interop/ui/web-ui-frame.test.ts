@@ -149,6 +149,39 @@ test("a phone reaches the other sections through More, and preferences survive a
   expect(await page.evaluate("getComputedStyle(document.body).colorScheme")).toBe("dark");
 });
 
+test("a phone scrolls to the current tab", async () => {
+  await using opened = await visit("config");
+  const { page } = opened;
+  await page.setViewportSize(SIZES.phone);
+  await page.reload();
+
+  await page.getByText("Configure the service mesh").waitFor();
+  const tab = await page.locator(".tabs [aria-current]").boundingBox();
+  expect(tab && tab.x + tab.width).toBeLessThanOrEqual(SIZES.phone.width);
+});
+
+test("a confirmation starts on Cancel, and shows a failure inside its dialog", async () => {
+  await put("session/create", { Name: "job" });
+  await using opened = await visit("nodes/s1");
+  const { page } = opened;
+  await page.route(/session\/destroy/, (route) => route.fulfill({ status: 403, body: "refused" }));
+
+  await page.getByRole("button", { name: "Destroy…" }).click();
+  expect(await page.locator("dialog :focus").innerText()).toBe("Cancel");
+  await press(page, "Shift+Tab");
+  await press(page, "Enter");
+  expect(await page.getByRole("dialog").getByRole("alert").innerText()).toContain("refused");
+});
+
+test("Peerings says when it shows an outdated state", async () => {
+  await using opened = await visit("peers");
+  const { page } = opened;
+  await page.getByText("No peerings yet").waitFor();
+
+  await page.route(/v1\/peerings/, (route) => route.fulfill({ status: 500, body: "out of order" }));
+  expect(await page.getByText("last known state").innerText()).toContain("out of order");
+});
+
 test("the search's actions open a dialog or a form, and write nothing", async () => {
   await using opened = await visit("nodes");
   const { page, faults } = opened;
@@ -190,6 +223,7 @@ test.each([
   for (const [path, text] of Object.entries({
     nodes: "No problems on the nodes you can see",
     "nodes/s1": "Some entries are hidden",
+    "nodes/hidden": "No access to hidden",
     cluster: "The status of dc1 is partly unknown",
     peers: "peering:read",
   })) {

@@ -287,6 +287,38 @@ test("doesn't report a move if the token may not delete the originals", async ()
   );
 });
 
+test("says what a move has written when it fails after its first transaction", async () => {
+  await cluster.writeKeys([...Array.from({ length: 64 }, (_, at) => `source/${at}`), "source/z"]);
+  const rules = 'key_prefix "" { policy = "write" } key "target/z" { policy = "deny" }';
+  await using opened = await cluster.visit("kv/source/", await cluster.createToken("most", rules));
+  const { page } = opened;
+
+  await click(page, "Folder actions");
+  await click(page, "Copy or move…");
+  await page.getByLabel("New folder").fill("target/");
+  await click(page, "Move");
+  expect(await page.getByRole("dialog").getByRole("alert").innerText()).toMatch(
+    /^Copied 64 keys to target\/ and deleted 0 originals, then stopped: .*Permission denied/,
+  );
+});
+
+test("doesn't offer Delete in a row's menu to a read-only token", async () => {
+  await cluster.writeKeys(["fixed/key", "fixed/folder/key"]);
+  const token = await cluster.createToken("viewer", 'key_prefix "" { policy = "read" }');
+  await using opened = await cluster.visit("kv/fixed/", token);
+  const { page } = opened;
+
+  for (const [name, last] of [
+    ["key", "Download"],
+    ["folder", "Copy or move…"],
+  ]) {
+    await page.getByRole("button", { name: `Actions for ${name}` }).click();
+    await page.locator(`:popover-open button:last-child:text("${last}")`).waitFor();
+    expect(await page.getByRole("button", { name: /^Delete/ }).count()).toBe(0);
+    await page.keyboard.press("Escape");
+  }
+});
+
 test("warns that an export without a login can be incomplete", async () => {
   await cluster.writeKeys(["public/a", "public/b"]);
   await cluster.send("PUT acl/policy", {

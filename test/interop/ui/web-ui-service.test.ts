@@ -168,6 +168,12 @@ test("gives a degraded service the same color in the list and on its page", asyn
   expect(await iconOf(/^payments, down.*Failed over to dc2/)).toContain("critical");
   await look("list");
 
+  const count = page.getByRole("link", { name: /^Services/ }).locator(".problem-count");
+  expect(await count.getAttribute("data-level")).toBe("critical");
+  await setStatus("passing", "payments-1");
+  await page.getByRole("row", { name: /^payments, degraded/ }).waitFor();
+  expect(await count.getAttribute("data-level")).toBe("warning");
+
   await page.getByRole("link", { name: /^products,/ }).click();
   expect(await page.locator(".page-header .pill.warning").innerText()).toBe("Degraded");
   await link("products-2 on s1, critical").click();
@@ -231,6 +237,32 @@ test("refuses to force a failover to a target without a healthy instance", async
   await shows("0 of 1 healthy in dc2");
   expect(await button("Fail over now…").isDisabled()).toBe(true);
 });
+
+test("refuses to force a mesh query's failover to a target without a sidecar", async () => {
+  await register(dc2, "products-dc2");
+  const Service = { Service: "products", Connect: true, Failover: { Datacenters: ["dc2"] } };
+  const id = await dc1.query.create({ Name: "products", Service });
+  await visit("services/products?action=failover");
+  await shows("no instances in dc2");
+  expect(await button("Fail over now…").isDisabled()).toBe(true);
+  await dc1.query.delete(id);
+});
+
+test.each(["diagnose", "diagnose/connection?to=payments"])(
+  "drops the result of %s after a read error",
+  async (path) => {
+    await visit(`services/products/${path}`);
+    await button("Copy as text").waitFor();
+
+    await page.route(/v1\/(health\/service|connect\/troubleshoot)/, (route) =>
+      route.fulfill({ status: 500, body: "out of order" }),
+    );
+    // This ends the blocking query that is already open.
+    await register(dc1, "products-1", { path });
+    await shows("out of order");
+    expect(await button("Copy as text").count()).toBe(0);
+  },
+);
 
 test("creates, runs, edits and deletes a query, and keeps another user's edit", async () => {
   await visit("queries");

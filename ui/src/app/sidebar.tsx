@@ -3,11 +3,12 @@ import { BookOpen, Menu, Search, Settings } from "lucide-static";
 import { useEffect, useState } from "preact/hooks";
 import logo from "../../rollcall.svg";
 import { agentSettings } from "../api/agent-settings.ts";
-import { brokenNodes, datacenters, loadDatacenters, overview } from "../api/catalog.ts";
+import { brokenNodes, catalog, datacenters, loadDatacenters, overview } from "../api/catalog.ts";
 import { datacenter } from "../api/connection.ts";
 import { clusterStatus, isKnownProblem } from "../cluster/cluster-status.ts";
 import { manualHref } from "../components/first-step.tsx";
 import { Icon } from "../components/icon.tsx";
+import { stateOf } from "../map/service-state.ts";
 import { AccountMenu } from "./account-menu.tsx";
 import { hrefOf, open, page } from "./location.ts";
 import { inDatacenter } from "./routes.ts";
@@ -75,7 +76,7 @@ function Navigation() {
         >
           <Icon of={icon} />
           {label}
-          <ProblemCount count={problemCountOf(label)} />
+          <ProblemCount sections={[label]} />
         </a>
       ))}
       <a class="docs-link" href={manualHref("docs/README.md")} target="_blank">
@@ -96,29 +97,44 @@ function Navigation() {
       >
         <Icon of={Menu} />
         More
-        {!isOpen && <ProblemCount count={problemCountOf("Nodes") + problemCountOf("Cluster")} />}
+        {!isOpen && <ProblemCount sections={["Nodes", "Cluster"]} />}
       </button>
     </nav>
   );
 }
 
-function ProblemCount({ count }: { readonly count: number }) {
+/** Counts the problems of some sections, in the color of the worst one. */
+function ProblemCount({ sections }: { readonly sections: readonly string[] }) {
+  const problems = sections.map(problemsOf);
+  const count = problems.reduce((sum, one) => sum + one.count, 0);
   if (count === 0) return null;
+
+  const level = problems.some(({ isCritical }) => isCritical) ? "critical" : "warning";
   return (
-    <span class="problem-count" role="img" aria-label={`${count} with problems`}>
+    <span class="problem-count" data-level={level} role="img" aria-label={`${count} with problems`}>
       {count}
     </span>
   );
 }
 
-function problemCountOf(section: string): number {
-  if (section === "Services") return overview.value?.affectedCount ?? 0;
-  if (section === "Nodes") return brokenNodes.value.length;
-  if (section !== "Cluster") return 0;
+function problemsOf(section: string): Readonly<{ count: number; isCritical: boolean }> {
+  if (section === "Services" && overview.value !== undefined) {
+    const { affectedCount, attention, onFailingNodes } = overview.value;
+    const isCritical = [...attention, ...onFailingNodes].some((one) => stateOf(one) === "down");
+    return { count: affectedCount, isCritical };
+  }
+  if (section === "Nodes") {
+    const nodes = catalog.value.value?.Nodes ?? [];
+    return { count: brokenNodes.value.length, isCritical: nodes.some(hasCriticalStatus) };
+  }
+  if (section !== "Cluster") return { count: 0, isCritical: false };
 
   // Services and members have their own counts.
-  const topics = clusterStatus.value?.topics ?? [];
-  return topics
+  const topics = (clusterStatus.value?.topics ?? [])
     .filter(({ Name }) => Name !== "Services" && Name !== "Members")
-    .filter(isKnownProblem).length;
+    .filter(isKnownProblem);
+  return { count: topics.length, isCritical: topics.some(hasCriticalStatus) };
 }
+
+const hasCriticalStatus = ({ Status }: { readonly Status: string }): boolean =>
+  Status === "critical" || Status === "unreachable";

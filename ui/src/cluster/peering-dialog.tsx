@@ -145,6 +145,10 @@ function GeneratedToken({ token }: { readonly token: string }) {
           {token}
         </code>
       )}
+      <p class="detail">
+        In the other cluster, select “{STEPS.establish}”, or run{" "}
+        <code>rollcall peering establish -name={datacenter.value} -peering-token=…</code>
+      </p>
       <p class="actions">
         <button type="button" class="primary" onClick={() => void copy(token, "Token")}>
           Copy the token
@@ -152,10 +156,6 @@ function GeneratedToken({ token }: { readonly token: string }) {
         <button type="button" onClick={() => setShown(!isShown)}>
           {isShown ? "Hide" : "Show"}
         </button>
-      </p>
-      <p class="detail">
-        In the other cluster, select “{STEPS.establish}”, or run{" "}
-        <code>rollcall peering establish -name={datacenter.value} -peering-token=…</code>
       </p>
     </>
   );

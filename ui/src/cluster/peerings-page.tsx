@@ -16,7 +16,7 @@ import { LocalFirstStep } from "../components/first-step.tsx";
 import { sayChanged } from "../components/messages.tsx";
 import { PeeringButton } from "./peering-dialog.tsx";
 import { Rows } from "../components/rows.tsx";
-import { CardFailure, Empty, Notice, PartialNote } from "../components/states.tsx";
+import { CardFailure, Empty, Notice, PartialNote, StaleNote } from "../components/states.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { useAllowed } from "../api/permission.ts";
 import type { Page } from "../app/routes.ts";
@@ -82,7 +82,12 @@ export function PeeringsPage({
   const peering = value?.find(({ Name }) => Name === peer);
   // Consul's UI has its form at `create`.
   if (peering === undefined && (peer === "" || peer === "create")) {
-    return <List {...common} peerings={value ?? []} />;
+    return (
+      <>
+        <StaleNote error={error} />
+        <List {...common} peerings={value ?? []} />
+      </>
+    );
   }
 
   if (peering === undefined) {
@@ -93,7 +98,12 @@ export function PeeringsPage({
       />
     );
   }
-  return <Details {...common} peering={peering} />;
+  return (
+    <>
+      <StaleNote error={error} />
+      <Details {...common} peering={peering} />
+    </>
+  );
 }
 
 function titleOf(peerings: readonly Peering[]): string {
@@ -130,7 +140,7 @@ function List({
         <div class="filters">
           <TextFilter label="Filter by name" />
         </div>
-      )}{" "}
+      )}
       {peerings.length === 0 ? (
         <FirstPeering />
       ) : shown.length === 0 ? (
@@ -258,7 +268,7 @@ function Details({
           />
           <Fields title="Metadata" fields={Object.entries(Meta ?? {})} />
         </div>
-      </div>{" "}
+      </div>
     </>
   );
 }
@@ -309,7 +319,7 @@ function Services({
         <Empty
           title={
             isImported
-              ? `${peer} exports no instances to ${dc}`
+              ? `${dc} has imported no services from ${peer}`
               : `${dc} exports no services to ${peer}`
           }
         />

@@ -6,7 +6,6 @@ import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { writeObstacle } from "../api/connection.ts";
 import { Dialog } from "./dialog.tsx";
-import { say } from "./messages.tsx";
 
 export interface ConfirmButtonProps {
   /** A verb, such as "Delete". */
@@ -28,6 +27,7 @@ export function ConfirmButton(props: ConfirmButtonProps) {
   const { action, object, asksName, isPlain, isLoading, onToggle, run, children } = props;
   const [isOpen, setOpen] = useState(false);
   const [typed, setTyped] = useState("");
+  const [error, setError] = useState("");
 
   const toggle = (opens: boolean): void => {
     setOpen(opens);
@@ -36,13 +36,14 @@ export function ConfirmButton(props: ConfirmButtonProps) {
   const close = (): void => {
     toggle(false);
     setTyped("");
+    setError("");
   };
   const confirm = async (): Promise<void> => {
     try {
       await run();
       close();
-    } catch (error) {
-      say(`${action} ${object}: ${(error as Error).message}`, { isError: true });
+    } catch (failure) {
+      setError(`${action} ${object}: ${(failure as Error).message}`);
     }
   };
 
@@ -64,6 +65,11 @@ export function ConfirmButton(props: ConfirmButtonProps) {
           </h2>
           {children}
           {asksName === true && <NameField name={object} typed={typed} setTyped={setTyped} />}
+          {error !== "" && (
+            <p class="field-error" role="alert">
+              {error}
+            </p>
+          )}
           <p class="actions">
             <button
               type="button"
@@ -73,7 +79,7 @@ export function ConfirmButton(props: ConfirmButtonProps) {
             >
               {action}
             </button>
-            <button type="button" onClick={close}>
+            <button type="button" autofocus={asksName !== true} onClick={close}>
               Cancel
             </button>
           </p>

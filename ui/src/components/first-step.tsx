@@ -47,7 +47,7 @@ export function FirstStep({ title, text, command, needs, guide }: FirstStepProps
       )}
       <p>
         <a href={manualHref(guide)} target="_blank">
-          Read more in the manual
+          Read more in the docs
         </a>
       </p>
     </div>

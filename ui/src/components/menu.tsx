@@ -15,11 +15,12 @@ export interface MenuProps {
   readonly isPlain?: boolean;
   /** Replaces the three dots on the button. */
   readonly face?: ComponentChildren;
+  readonly onOpen?: () => void;
   /** Buttons and links. */
   readonly children: ComponentChildren;
 }
 
-export function Menu({ label, isPlain = false, face, children }: MenuProps) {
+export function Menu({ label, isPlain = false, face, onOpen, children }: MenuProps) {
   const id = useId();
   const button = useRef<HTMLButtonElement>(null);
   const dotsClass = isPlain ? "square plain small" : "square";
@@ -39,7 +40,8 @@ export function Menu({ label, isPlain = false, face, children }: MenuProps) {
         id={id}
         class="menu-items"
         popover="auto"
-        onBeforeToggle={({ currentTarget }) => {
+        onBeforeToggle={({ currentTarget, newState }) => {
+          if (newState === "open") onOpen?.();
           if (button.current !== null) currentTarget.style.inset = insetBeside(button.current);
         }}
         // Closes before the item acts, so that its dialog returns the focus to the menu's button.

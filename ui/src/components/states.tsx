@@ -142,6 +142,16 @@ export function PartialNote({ isPartial }: { readonly isPartial: boolean }) {
   ) : null;
 }
 
+/** Warns that a page shows older data, unless a banner of the frame already does. */
+export function StaleNote({ error }: { readonly error: Error | undefined }) {
+  if (error === undefined || connection.value !== "connected") return null;
+  return (
+    <p class="finding" role="alert">
+      This page shows the last known state: {error.message}
+    </p>
+  );
+}
+
 export interface NoticeProps {
   readonly icon?: string;
   readonly title: string;

@@ -6,11 +6,24 @@ export interface Tab {
   readonly count?: number | string | undefined;
 }
 
+/** Scrolls a tab into view on a phone. `scrollIntoView` would also move the page. */
+function reveal(tab: HTMLElement | null): void {
+  const row = tab?.parentElement;
+  if (!tab || !row) return;
+  const overhangPx = tab.getBoundingClientRect().right - row.getBoundingClientRect().right;
+  if (overhangPx > 0) row.scrollLeft += overhangPx + tab.offsetWidth;
+}
+
 export function Tabs({ label, tabs }: Readonly<{ label: string; tabs: readonly Tab[] }>) {
   return (
     <nav class="tabs" aria-label={label}>
       {tabs.map((tab) => (
-        <a key={tab.label} href={tab.href} aria-current={tab.isCurrent ? "page" : undefined}>
+        <a
+          key={tab.label}
+          ref={tab.isCurrent ? reveal : null}
+          href={tab.href}
+          aria-current={tab.isCurrent ? "page" : undefined}
+        >
           {tab.label}
           {tab.count !== undefined && <small> {tab.count}</small>}
         </a>

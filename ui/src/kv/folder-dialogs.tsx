@@ -2,7 +2,7 @@
 import { useState } from "preact/hooks";
 import { asArguments, commandLine } from "../components/command-line.ts";
 import { client } from "../api/connection.ts";
-import { copyFolder, createKeys, deleteKeys } from "./kv-changes.ts";
+import { copyFolder, createKeys, deleteKeys, type KeyRecord } from "./kv-changes.ts";
 import { sizeOf } from "./read-entries.ts";
 import { useLive } from "../api/live-query.ts";
 import { hrefOf, open } from "../app/location.ts";
@@ -100,14 +100,22 @@ interface CopyFolderProps {
 export function CopyFolder({ dc, folder, close }: CopyFolderProps) {
   const [typed, setTyped] = useState(folder);
   const [isBusy, setBusy] = useState(false);
+  const [error, setError] = useState("");
   const target = typed === "" || typed.endsWith("/") ? typed : `${typed}/`;
 
   const run = async (isMove: boolean): Promise<void> => {
     const api = client.peek();
+    const copies: KeyRecord[] = [];
+    const removed: KeyRecord[] = [];
+    const undo = async (): Promise<void> => {
+      await createKeys(api, removed);
+      await deleteKeys(api, copies);
+    };
+
     setBusy(true);
     try {
-      const { copies, copied, skippedCount } = await copyFolder(api, folder, target);
-      const removed = isMove ? await deleteKeys(api, copied) : [];
+      const { copied, skippedCount } = await copyFolder(api, folder, target, copies);
+      if (isMove) await deleteKeys(api, copied, removed);
       const leftCount = isMove ? copied.length - removed.length : 0;
       const verb = isMove && leftCount === 0 ? "Moved" : "Copied";
       const sentences = [
@@ -115,14 +123,15 @@ export function CopyFolder({ dc, folder, close }: CopyFolderProps) {
         skippedCount > 0 && `Skipped ${countOf(skippedCount, "existing or read-only key")}`,
         leftCount > 0 && `Could not delete ${countOf(leftCount, "changed or read-only original")}`,
       ];
-      sayChanged(sentences.filter(Boolean).join(". "), async () => {
-        await createKeys(api, removed);
-        await deleteKeys(api, copies);
-      });
+      sayChanged(sentences.filter(Boolean).join(". "), undo);
       close();
       open(hrefOf({ name: "kv", dc, path: target }));
     } catch (failure) {
-      say((failure as Error).message, { isError: true });
+      const deleted = isMove ? ` and deleted ${countOf(removed.length, "original")}` : "";
+      const progress = `Copied ${countOf(copies.length, "key")} to ${target}${deleted}`;
+      // A failed delete may still have been applied, so a move's copies can be the only ones left.
+      if (copies.length > 0) sayChanged(progress, isMove ? undefined : undo);
+      setError(`${progress}, then stopped: ${(failure as Error).message}`);
       setBusy(false);
     }
   };
@@ -142,6 +151,11 @@ export function CopyFolder({ dc, folder, close }: CopyFolderProps) {
         />
       </label>
       <p>Keys that exist there are not replaced. Locks are not copied.</p>
+      {error !== "" && (
+        <p class="field-error" role="alert">
+          {error}
+        </p>
+      )}
       <p class="actions">
         <button type="button" class="primary" disabled={isDisabled} onClick={() => void run(false)}>
           Copy

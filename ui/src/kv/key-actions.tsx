@@ -2,13 +2,15 @@
 import { signal } from "@preact/signals";
 import type { KvEntry } from "@rollcall/client";
 import type { ComponentChildren } from "preact";
-import { useEffect } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { client, datacenter, writeObstacle } from "../api/connection.ts";
+import { useAllowed } from "../api/permission.ts";
 import { hrefOf } from "../app/location.ts";
 import { download } from "../browser.ts";
 import { asArguments, commandLine } from "../components/command-line.ts";
 import { Dialog } from "../components/dialog.tsx";
 import { shownTarget } from "../components/first-step.tsx";
+import { Menu } from "../components/menu.tsx";
 import { copy, say, sayChanged } from "../components/messages.tsx";
 import { CopyFolder, DeleteFolder } from "./folder-dialogs.tsx";
 import { createKeys, deleteKey } from "./kv-changes.ts";
@@ -42,23 +44,50 @@ export function DialogButton({
   );
 }
 
+interface RowMenuProps {
+  /** The full name of a key or a folder. */
+  readonly name: string;
+  readonly label: string;
+  readonly href: string;
+  readonly entry: KvEntry | undefined;
+}
+
+export function RowMenu({ name, label, href, entry }: RowMenuProps) {
+  // The actions check their permission, which would otherwise take one request for every row.
+  const [wasOpened, setOpened] = useState(false);
+  return (
+    <Menu label={`Actions for ${label}`} isPlain onOpen={() => setOpened(true)}>
+      <a href={href}>Open</a>
+      <button type="button" onClick={() => void copy(name, "Name")}>
+        Copy name
+      </button>
+      {wasOpened && name.endsWith("/") && <FolderActions folder={name} />}
+      {wasOpened && entry && <KeyActions entry={entry} canDelete />}
+    </Menu>
+  );
+}
+
 export function FolderActions({ folder }: { readonly folder: string }) {
   const dc = datacenter.value;
+  const isWritable = useAllowed("key", folder, "write");
   return (
     <>
       <a href={hrefOf({ name: "kv", dc, path: folder }, { tab: "usage" })}>Usage</a>
       <DialogButton dialog={(close) => <CopyFolder {...{ dc, folder, close }} />}>
         Copy or move…
       </DialogButton>
-      <DialogButton dialog={(close) => <DeleteFolder {...{ folder, close }} />}>
-        Delete folder…
-      </DialogButton>
+      {isWritable && (
+        <DialogButton dialog={(close) => <DeleteFolder {...{ folder, close }} />}>
+          Delete folder…
+        </DialogButton>
+      )}
     </>
   );
 }
 
 export function KeyActions({ entry, canDelete }: Readonly<{ entry: KvEntry; canDelete: boolean }>) {
   const { Key, Value, ModifyIndex } = entry;
+  const isWritable = useAllowed("key", Key, "write");
   const text = textOf(Value);
   const command = commandLine(
     "kv put",
@@ -80,7 +109,7 @@ export function KeyActions({ entry, canDelete }: Readonly<{ entry: KvEntry; canD
       <button type="button" onClick={save}>
         Download
       </button>
-      {canDelete && (
+      {canDelete && isWritable && (
         <DialogButton dialog={(close) => <DeleteKey {...{ entry, close }} />}>
           Delete key…
         </DialogButton>

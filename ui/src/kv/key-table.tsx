@@ -6,9 +6,7 @@ import { hrefOf, queryValue, setQueryValue } from "../app/location.ts";
 import { authorName, authorOf } from "../changes/changes.ts";
 import { columnWidths } from "../components/column-widths.ts";
 import { Icon } from "../components/icon.tsx";
-import { Menu } from "../components/menu.tsx";
-import { copy } from "../components/messages.tsx";
-import { FolderActions, KeyActions } from "./key-actions.tsx";
+import { RowMenu } from "./key-actions.tsx";
 import { KeyDetail } from "./key-detail.tsx";
 import { agoText } from "./key-history.tsx";
 import { isFolder } from "./read-entries.ts";
@@ -129,14 +127,7 @@ function KeyRow({ dc, folder, name, entry, writes, rollouts }: KeyRowProps) {
           {write && (authorName(write) || write.Author?.Source)}
         </small>
         <div role="cell" class="key-menu">
-          <Menu label={`Actions for ${label}`} isPlain>
-            <a href={href}>Open</a>
-            <button type="button" onClick={() => void copy(name, "Name")}>
-              Copy name
-            </button>
-            {isFolder(name) && <FolderActions folder={name} />}
-            {entry && <KeyActions entry={entry} canDelete />}
-          </Menu>
+          <RowMenu {...{ name, label, href, entry }} />
         </div>
       </div>
       {isOpen && (

@@ -82,39 +82,47 @@ export const putKeys = (
 /**
  * Deletes the keys that have not changed since they were read.
  *
- * @returns these
+ * @param deleted collects the deleted keys, as in `putKeys`
+ * @returns the deleted keys
  */
 export const deleteKeys = (
   api: Client,
   entries: readonly KeyRecord[],
-): Promise<readonly KeyRecord[]> => writeKeys(api, entries, "delete");
+  deleted: KeyRecord[] = [],
+): Promise<readonly KeyRecord[]> => writeKeys(api, entries, "delete", deleted);
 
 /**
  * Copies all keys of a folder to another one, but no locks and no state of rollouts. Keys that
  * exist there are kept. Both names end with a slash.
+ *
+ * @param copies collects the new keys, as in `putKeys`
  */
-export async function copyFolder(api: Client, from: string, to: string): Promise<FolderCopy> {
+export async function copyFolder(
+  api: Client,
+  from: string,
+  to: string,
+  copies: KeyRecord[],
+): Promise<FolderCopy> {
   const originals = (await api.kv.list(from)).filter(({ Key }) => parseRunKey(Key) === undefined);
   const target = (key: string): string => to + key.slice(from.length);
-  const copies = await createKeys(
+  await putKeys(
     api,
-    originals.map(({ Key, Value, exactFlags, ModifyIndex }) => ({
+    originals.map(({ Key, Value, exactFlags }) => ({
       Key: target(Key),
       Value,
       exactFlags,
-      ModifyIndex,
+      ModifyIndex: 0,
     })),
+    copies,
   );
   const created = new Set(copies.map(({ Key }) => Key));
   return {
-    copies,
     copied: originals.filter(({ Key }) => created.has(target(Key))),
     skippedCount: originals.length - copies.length,
   };
 }
 export interface FolderCopy {
-  readonly copies: readonly KeyRecord[];
-  /** The original entries of which `copies` were made. */
+  /** The original entries that were copied. */
   readonly copied: readonly KeyRecord[];
   /** The number of keys that already exist at the target, or that the token may not write. */
   readonly skippedCount: number;
@@ -126,7 +134,7 @@ async function writeKeys(
   api: Client,
   entries: readonly KeyRecord[],
   write: Write,
-  written: KeyRecord[] = [],
+  written: KeyRecord[],
 ): Promise<readonly KeyRecord[]> {
   for (const batch of batchesOf(entries)) written.push(...(await writeBatch(api, batch, write)));
   return written;

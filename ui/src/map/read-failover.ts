@@ -120,14 +120,18 @@ async function readAnswer(
 async function readTargets(api: Client, plans: readonly FailoverPlan[], options: CallOptions) {
   const found = new Map<string, readonly Instance[]>();
   const silent = new Set<string>();
-  for (const { service, targets } of plans) {
+  for (const { service, query, targets } of plans) {
+    // A query for the mesh returns only sidecars and instances that speak its protocol themselves.
+    const endpoint = query.Service.Connect
+      ? "GET /v1/health/connect/:service"
+      : "GET /v1/health/service/:service";
     for (const { name, isPeer } of targets.filter((one) => !silent.has(one.name))) {
       // The agent would log an error for each request to a datacenter that it does not know.
       if (!isPeer && !datacenters.peek().includes(name)) continue;
       const place = isPeer ? { peer: name } : { dc: name };
       const request = { ...options, ...place, path: service, timeoutMs: REMOTE_MAX_MS };
       try {
-        const { value, isPartial } = await api.call("GET /v1/health/service/:service", request);
+        const { value, isPartial } = await api.call(endpoint, request);
         const records = (value ?? []) as readonly CheckServiceNode[];
         if (!isPartial) found.set(`${name}/${service}`, records.map(instanceOf));
       } catch (error) {

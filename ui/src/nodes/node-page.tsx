@@ -40,7 +40,15 @@ import {
 import { Findings } from "../components/findings.tsx";
 import { sayChanged } from "../components/messages.tsx";
 import { Headings } from "../components/rows.tsx";
-import { Empty, Failure, Loading, Notice, PartialNote } from "../components/states.tsx";
+import {
+  Denied,
+  Empty,
+  Failure,
+  Loading,
+  Notice,
+  PartialNote,
+  StaleNote,
+} from "../components/states.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { distancesFrom, roundTripText, type Distance } from "./round-trip.ts";
 import type { Page } from "../app/routes.ts";
@@ -59,7 +67,10 @@ export function NodePage({ page }: { readonly page: Extract<Page, { name: "node"
       .call("GET /v1/internal/ui/node/:node", { ...options, path: node });
     return answer;
   });
+  const mayRead = useAllowed("node", node, "read");
+  const needs = `\`node:read\` on \`${node}\``;
 
+  if (!mayRead) return <Denied title={`No access to ${node}`} needs={needs} />;
   if (error !== undefined && "status" in error && error.status === 404) {
     return (
       <Notice
@@ -70,15 +81,14 @@ export function NodePage({ page }: { readonly page: Extract<Page, { name: "node"
   }
   if (value === undefined || faults.value === undefined) {
     if (error === undefined) return <Loading title={node} />;
-    return (
-      <Failure
-        title={`${node} cannot be shown`}
-        error={error}
-        needs={`\`node:read\` on \`${node}\``}
-      />
-    );
+    return <Failure title={`${node} cannot be shown`} error={error} needs={needs} />;
   }
-  return <NodeSections dc={dc} info={value} isPartial={mayBePartial(isPartial)} />;
+  return (
+    <>
+      <StaleNote error={error} />
+      <NodeSections dc={dc} info={value} isPartial={mayBePartial(isPartial)} />
+    </>
+  );
 }
 
 function NodeSections({
@@ -290,6 +300,7 @@ function MaintenanceButton({ info }: { readonly info: NodeInfo }) {
   const isOpen = queryValue("action") === "maintenance";
   const close = (): void => setQueryValue("action", "");
   const { Node: node, Checks } = info;
+  const mayWrite = useAllowed("node", node, "write");
   return (
     <>
       <button type="button" onClick={() => setQueryValue("action", "maintenance")}>
@@ -297,9 +308,15 @@ function MaintenanceButton({ info }: { readonly info: NodeInfo }) {
         Maintenance…
       </button>
       {isOpen && (
-        <Dialog title={`Maintenance of ${node}`} onClose={close}>
-          <DialogHeading text={node} close={close} />
-          <Maintenance target={{ node, serviceId: "" }} checks={Checks ?? []} close={close} />
+        <Dialog title={`Maintenance for ${node}`} onClose={close}>
+          <DialogHeading text={`Maintenance for ${node}`} close={close} />
+          {!mayWrite && <p class="finding">Your token needs node:write on {node}.</p>}
+          <Maintenance
+            target={{ node, serviceId: "" }}
+            checks={Checks ?? []}
+            close={close}
+            cancel={close}
+          />
         </Dialog>
       )}
     </>

@@ -2,13 +2,14 @@
 import { useMemo } from "preact/hooks";
 import { catalog, faults, faultsNote } from "../api/catalog.ts";
 import { columnWidths } from "../components/column-widths.ts";
+import { countOf } from "../components/count-of.ts";
 import { datacenter } from "../api/connection.ts";
 import { hrefOf, queryValue } from "../app/location.ts";
 import { nodeHealths, nodesTitle, type NodeHealth } from "./nodes.ts";
 import { Choice, needsFilter, TextFilter } from "../components/filters.tsx";
 import { useHeldOrder } from "../components/held-order.ts";
 import { Rows, type Column } from "../components/rows.tsx";
-import { Failure, Loading, NothingVisible, PartialNote } from "../components/states.tsx";
+import { Failure, Loading, NothingVisible, PartialNote, StaleNote } from "../components/states.tsx";
 import { Since } from "../components/since.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { STATUS_WORDS } from "../../../src/status/index.ts";
@@ -48,14 +49,18 @@ export function NodesPage() {
 
   const worst = nodes[0]?.status;
   const isUnsure = mayBePartial(isPartial) && worst === "passing";
+  const counts = mayBePartial(isPartial)
+    ? countOf(nodes.length, "visible node")
+    : countsText(nodes);
 
   return (
     <>
       <PageHeader
         title={isUnsure ? "No problems on the nodes you can see" : nodesTitle(nodes)}
         status={isUnsure ? "none" : worst}
-        detail={`${countsText(nodes)} in ${dc}. ${faultsNote.value}`}
+        detail={`${counts} in ${dc}. ${faultsNote.value}`}
       />
+      <StaleNote error={error} />
       <PartialNote isPartial={isPartial} />
       {needsFilter(nodes.length) && (
         <div class="filters">
@@ -98,7 +103,7 @@ export function NodesPage() {
 function countsText(nodes: readonly NodeHealth[]): string {
   const servers = nodes.filter(({ isServer }) => isServer).length;
   const others = nodes.length - servers;
-  return `${servers} ${servers === 1 ? "server" : "servers"} and ${others} other ${others === 1 ? "node" : "nodes"}`;
+  return countOf(servers, "server") + (others > 0 ? ` and ${countOf(others, "other node")}` : "");
 }
 
 const columnsOf = (nodes: readonly NodeHealth[]): readonly Column[] => [

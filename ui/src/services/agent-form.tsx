@@ -21,11 +21,13 @@ export interface AgentFormProps {
   /** Does the same on the machine of the agent. */
   readonly command: string;
   readonly run: () => Promise<void>;
+  /** Set if the form fills its dialog. It then has no heading, and ends in the dialog's footer. */
+  readonly cancel?: (() => void) | undefined;
   readonly children: ComponentChildren;
 }
 
 export function AgentForm(props: AgentFormProps) {
-  const { node, title, button, style, command, run, children } = props;
+  const { node, title, button, style, command, run, cancel, children } = props;
   const [state, setState] = useState<"ready" | "waiting" | Error>("ready");
   const isWaiting = state === "waiting";
   const submit = async (): Promise<void> => {
@@ -44,17 +46,24 @@ export function AgentForm(props: AgentFormProps) {
         if (!isWaiting) void submit();
       }}
     >
-      <h3>{title}</h3>
+      {cancel === undefined && <h3>{title}</h3>}
       {children}
-      <button
-        type="submit"
-        class={style}
-        disabled={isWaiting || writeObstacle.value !== ""}
-        title={writeObstacle.value}
-      >
-        {isWaiting ? `Waiting for the agent on ${node}` : button}
-      </button>
       {state instanceof Error && <AgentFailure node={node} error={state} command={command} />}
+      <div class={cancel === undefined ? "" : "actions"}>
+        <button
+          type="submit"
+          class={style}
+          disabled={isWaiting || writeObstacle.value !== ""}
+          title={writeObstacle.value}
+        >
+          {isWaiting ? `Waiting for the agent on ${node}` : button}
+        </button>
+        {cancel !== undefined && (
+          <button type="button" onClick={cancel}>
+            Cancel
+          </button>
+        )}
+      </div>
     </form>
   );
 }
@@ -78,7 +87,7 @@ export function AgentFailure({
   );
 }
 
-export interface MaintenanceProps {
+export interface MaintenanceProps extends Pick<AgentFormProps, "cancel"> {
   readonly target: AgentTarget;
   /** All checks of the node. */
   readonly checks: readonly {
@@ -90,7 +99,7 @@ export interface MaintenanceProps {
 }
 
 /** Starts or ends the maintenance mode of an instance or a node. */
-export function Maintenance({ target, checks, close }: MaintenanceProps) {
+export function Maintenance({ target, checks, close, cancel }: MaintenanceProps) {
   const { node, serviceId } = target;
   const [reason, setReason] = useState("");
   const name = serviceId === "" ? node : serviceId;
@@ -111,8 +120,9 @@ export function Maintenance({ target, checks, close }: MaintenanceProps) {
         style="primary"
         command={`rollcall maint -disable${option}`}
         run={end}
+        cancel={cancel}
       >
-        <p>{active.Notes}</p>
+        <p>Reason: {active.Notes}</p>
       </AgentForm>
     );
   }
@@ -130,6 +140,7 @@ export function Maintenance({ target, checks, close }: MaintenanceProps) {
       style="primary"
       command={`rollcall maint -enable${option} -reason=${shellWord(reason)}`}
       run={start}
+      cancel={cancel}
     >
       <p>
         Clients no longer get {serviceId === "" ? `the instances on ${node}` : "this instance"}{" "}

@@ -3,6 +3,7 @@ import { Ellipsis } from "lucide-static";
 import { useState } from "preact/hooks";
 import { deregister } from "./agent-changes.ts";
 import { client } from "../api/connection.ts";
+import { useAllowed } from "../api/permission.ts";
 import { hasAgent, hasLiveAgent, type Instance } from "../../../src/status/index.ts";
 import { AgentForm, Maintenance } from "./agent-form.tsx";
 import { Dialog, DialogHeading } from "../components/dialog.tsx";
@@ -34,12 +35,17 @@ interface ActionsProps {
 
 function ActionsDialog({ instance, close }: ActionsProps) {
   const { id, node, address, record } = instance;
+  const service = record.Service.Service;
+  const mayWrite = useAllowed("service", service, "write");
   return (
     <Dialog title={`Actions for ${id}`} onClose={close}>
       <DialogHeading text={id} close={close} />
       <p class="detail">
         {address} on node {node}
       </p>
+      {!mayWrite && hasLiveAgent(instance) && (
+        <p class="finding">Your token needs service:write on {service}.</p>
+      )}
       {hasLiveAgent(instance) && (
         <Maintenance target={{ node, serviceId: id }} checks={record.Checks ?? []} close={close} />
       )}

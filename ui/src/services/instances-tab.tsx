@@ -39,6 +39,7 @@ export function InstancesTab({
     (one) => matchesStatus(one.status) && matchesFilter(...instanceTexts(one)),
   );
   const gone = useGone(instances);
+  const openedKey = opened && instanceKey(opened.node, opened.id);
 
   return (
     <>
@@ -64,9 +65,10 @@ export function InstancesTab({
             <Empty title={rows.length === 0 ? "No instances" : "No matching instances"} />
           ) : (
             <InstanceTable
+              key={openedKey}
               view={view}
               rows={shown}
-              openedKey={opened && instanceKey(opened.node, opened.id)}
+              openedKey={openedKey}
               renderDetails={(instance) => <Details instance={instance} dc={dc} />}
             />
           )}

@@ -26,14 +26,21 @@ import { describeCause, type ServiceView } from "./service-view.ts";
 export function ServiceHeader({
   view,
   error,
+  isPartial,
   failOpen,
-}: Readonly<{ view: ServiceView; error: Error | undefined; failOpen: FailOpenSwitch }>) {
+}: Readonly<{
+  view: ServiceView;
+  error: Error | undefined;
+  isPartial: boolean;
+  failOpen: FailOpenSwitch;
+}>) {
   const { service, dc, instances } = view;
   const [isAsking, setAsking] = useState(false);
   const cause = describeCause(instances, catalog.value.value?.FailingChecks ?? []);
+  const health = describeInstances(instances, faults.value);
   const detail = error
     ? `This page shows the last known state: ${error.message}`
-    : `${describeInstances(instances, faults.value)} ${cause}`.trim();
+    : `${isPartial ? health.replace("instance", "visible instance") : health} ${cause}`.trim();
   const pills = error ? <Pill tone="none">Health unknown</Pill> : <Pills {...view} />;
   const dashboard = dashboardUrlOf(agentSettings.dashboardUrl, service, dc);
   const link = urlOf(hrefOf({ name: "service", dc, service }));

@@ -125,7 +125,7 @@ function Service({ page, view, error, isPartial, isInMesh }: ServiceProps) {
 
   return (
     <>
-      <ServiceHeader view={view} error={error} failOpen={failOpen} />
+      <ServiceHeader {...{ view, error, isPartial, failOpen }} />
       <Tabs label="Service" tabs={tabs} />
       <PartialNote isPartial={isPartial} />
       {(current === undefined || current === "instances") && (

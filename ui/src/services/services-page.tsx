@@ -11,7 +11,14 @@ import { Choice, needsFilter, TextFilter } from "../components/filters.tsx";
 import { LocalFirstStep } from "../components/first-step.tsx";
 import { useHeldOrder } from "../components/held-order.ts";
 import { Rows, type Column } from "../components/rows.tsx";
-import { Empty, Failure, Loading, NothingVisible, PartialNote } from "../components/states.tsx";
+import {
+  Empty,
+  Failure,
+  Loading,
+  NothingVisible,
+  PartialNote,
+  StaleNote,
+} from "../components/states.tsx";
 import { Since } from "../components/since.tsx";
 import { InstanceStrip, StatusIcon, stripWidthPx } from "../components/status-icon.tsx";
 import { matchesUnused, UnknownNote, UnusedFilter, unusedPeriod } from "../usage/unused-filter.tsx";
@@ -141,15 +148,19 @@ function ServiceList({ found }: { readonly found: Overview }) {
   ).byService;
 
   const title = overviewTitle(found);
+  const builtInNote = found.all.has("consul")
+    ? " The total includes the built-in consul service, which Overview leaves out."
+    : "";
   const failOpen = useFailOpen(dc, hasNoPassingInstance);
   const widths = useMemo(() => widthsOf(found, failOpen), [found, failOpen]);
 
   return (
     <>
-      <PageHeader title={title} detail={overviewDetail(found, dc)}>
+      <PageHeader title={title} detail={overviewDetail(found, dc) + builtInNote}>
         <CopyButton label="Copy as text" what="List" text={() => textOf(found, title, dc)} />
       </PageHeader>
       <ServicesTabs />
+      <StaleNote error={catalog.value.error} />
       <PartialNote isPartial={catalog.value.isPartial} />
       {faultsNote.value !== "" && <p class="detail">{faultsNote.value}</p>}
       <FailingOpen states={failOpen} dc={dc} />

@@ -71,7 +71,8 @@ export function LookupPage({ page }: { readonly page: Extract<Page, { name: "loo
   });
   const failover = useFailover(page.service);
 
-  if (value === undefined) {
+  // After an error, the last result may no longer be true.
+  if (value === undefined || error !== undefined) {
     const { service } = page;
     if (error === undefined) return <Loading title={service} />;
     return (

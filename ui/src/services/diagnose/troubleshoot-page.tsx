@@ -60,7 +60,8 @@ function Answer(question: Question) {
       client.peek().call("GET /v1/connect/troubleshoot", { ...options, source, destination, peer }),
     ),
   );
-  if (value === undefined) {
+  // After an error, the last result may no longer be true.
+  if (value === undefined || error !== undefined) {
     const title = `Can ${source} reach ${destination}?`;
     if (error === undefined) return <Loading title={title} />;
     return (

@@ -39,6 +39,6 @@ export function timeAxisOf({ fromMs, toMs }: Pick<TimeAxis, "fromMs" | "toMs">):
 
   const ticks = Array.from({ length: TICKS_MAX + 1 }, (_, at) => lastMs - at * stepMs)
     .map((atMs) => ({ x: x(atMs), label: format(atMs) }))
-    .filter((tick) => tick.x > 4 && tick.x < 90);
+    .filter((tick) => tick.x > 4 && tick.x < 85);
   return { fromMs, toMs, x, ticks };
 }

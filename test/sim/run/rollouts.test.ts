@@ -243,6 +243,31 @@ describe("a turn", () => {
     expect([histories(cluster), await cluster.problems()]).toEqual([["v1 v2"], []]);
   });
 
+  test("is given back if the settings change before it is confirmed", async () => {
+    await using cluster = await startOrders(1);
+    const latency = { kind: "uniform", minMs: 200, maxMs: 201 } as const;
+    cluster.world.network.links.between("10.0.0.1", "10.0.0.2", { latency });
+    await cluster.set("mode", "crash");
+    while ((await cluster.request("GET", TURN)) === "") await cluster.clock.run(20);
+
+    await change(cluster, "v2");
+    expect(histories(cluster)).toEqual(["v1 v2"]);
+  });
+
+  test("restarts nothing while the catalog still has the instance as passing", async () => {
+    await using cluster = await startOrders(1);
+    await cluster.set("mode", "v2");
+
+    // These writes stand for an agent whose own writes don't arrive.
+    const Check = { CheckID: "orders-8001:run", ServiceID: "orders-8001", Status: "passing" };
+    for (let count = 0; count < 250; count += 1) {
+      await cluster.request("PUT", "catalog/register", { Node: "c1", SkipNodeUpdate: true, Check });
+      await cluster.clock.run(50);
+    }
+    expect(histories(cluster)).toEqual(["v1"]);
+    expect(cluster.wrappers[0]?.log).toContain("has not taken the instance out of discovery");
+  });
+
   test("is deleted if it is malformed", async () => {
     await using cluster = await startOrders(1);
     await cluster.request("PUT", TURN, '{"Node":1}');

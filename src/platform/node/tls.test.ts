@@ -105,6 +105,15 @@ test("an intermediate authority in the Windows store needs a trusted root", asyn
   expect(await handshake(network, { ca: pem("intermediate-ca.pem") })).toBe("");
 });
 
+test("no public CA replaces the files of SSL_CERT_FILE and SSL_CERT_DIR", async () => {
+  onTestFinished(() => void vi.unstubAllEnvs());
+  vi.stubEnv("SSL_CERT_FILE", "/no/such/file");
+  vi.stubEnv("SSL_CERT_DIR", "/no/such/directory");
+  using created = vi.spyOn(process.getBuiltinModule("node:tls"), "createSecureContext");
+  await handshake(nodePlatform().network, {});
+  expect(created.mock.calls.map(([options]) => options?.ca?.length)).toEqual([0, 0]);
+});
+
 test("a CA whose first line is commented out is not trusted, and nothing replaces it", async () => {
   using created = vi.spyOn(process.getBuiltinModule("node:tls"), "createSecureContext");
   const ca = `# ${pem("intermediate-ca.pem")}`;

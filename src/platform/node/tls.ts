@@ -199,12 +199,13 @@ async function createContext(options: TlsContext, level: SecurityLevel): Promise
   const ecdhCurve = options.groups ?? (getFips() === 1 ? undefined : GROUPS);
   // OpenSSL gets the authorities one by one, because it stops reading a text at a damaged one.
   const authorities = ca === undefined ? await systemAuthorities() : authorityBlocks(ca);
+  const isChosen = ca !== undefined || hasTrustFiles();
   const tls = process.getBuiltinModule("node:tls");
   try {
     return tls.createSecureContext({
       // Node's default would add those of NODE_EXTRA_CA_CERTS, which bin/launch.cjs cannot hide
       // from it.
-      ca: ca !== undefined || authorities.length > 0 ? authorities : [...tls.rootCertificates],
+      ca: isChosen || authorities.length > 0 ? authorities : [...tls.rootCertificates],
       // As in Go, each authority is trusted, also an intermediate one without its root. The
       // Windows store is the exception: it also lists intermediates that Windows has only cached.
       allowPartialTrustChain: ca !== undefined || process.platform !== "win32" || hasTrustFiles(),

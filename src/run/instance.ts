@@ -31,6 +31,12 @@ export async function requireFreePort(options: RunOptions, waitMs = 0): Promise<
   }
 }
 
+/** Treats an app that cannot start, such as with too large an environment, as a failed trial. */
+export function reasonOf(error: unknown): string {
+  if (error instanceof RunError) return error.message;
+  throw error;
+}
+
 export class Instance {
   readonly #registration: Registration;
   readonly #options: RunOptions;
@@ -68,10 +74,12 @@ export class Instance {
       const survivors: Settings[] = [];
       for (const settings of candidates) {
         const isLast = settings === candidates.at(-1);
-        const failure = await this.restart(settings, isLast ? "healthy" : "settled");
+        const failure = isLast
+          ? await this.restart(settings, "healthy")
+          : await this.restart(settings, "settled").catch(reasonOf);
         if (failure === undefined) return settings;
 
-        const hasExited = this.#app?.end !== undefined;
+        const hasExited = this.#app === undefined || this.#app.end !== undefined;
         if (!hasExited) survivors.push(settings);
         if (candidates.length > 1) log(`Warning: settings ${settings.version} failed: ${failure}`);
         else if (!hasExited) log(`Warning: the app is ${failure}`);

@@ -16,7 +16,7 @@ import type { CheckServiceNode } from "@rollcall/client";
 import { deadlineSignal, pause } from "../platform/index.ts";
 import { describeRejection, type Settings, type Turn } from "../status/index.ts";
 import type { AgentApi } from "./agent-api.ts";
-import type { Instance } from "./instance.ts";
+import { reasonOf, type Instance } from "./instance.ts";
 import type { Registration } from "./registration.ts";
 import { RolloutStore, validateCopySize, type PrefixState } from "./rollout-store.ts";
 import { RunError, type RunOptions } from "./run-options.ts";
@@ -333,9 +333,3 @@ export class Rollout {
 
 const isDiscoverable = ({ Checks }: CheckServiceNode): boolean =>
   !Checks?.some(({ Status }) => Status === "critical");
-
-/** Treats an app that cannot start, such as with too large an environment, as a failed trial. */
-function reasonOf(error: unknown): string {
-  if (error instanceof RunError) return error.message;
-  throw error;
-}

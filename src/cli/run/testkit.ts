@@ -9,7 +9,8 @@ import "./run.ts";
 
 /**
  * The values of the `mode` setting. The app exits at once with `crash`, returns 503 with `sick`,
- * exits after a second with `late-crash`, and ignores SIGTERM with `stubborn`. Others are healthy.
+ * exits after a second with `late-crash`, ignores SIGTERM with `stubborn`, and cannot be spawned
+ * with `huge`. Others are healthy.
  */
 type Mode = string;
 
@@ -95,7 +96,8 @@ export class SimWrapper {
   }
 
   async #startApp({ env }: ChildRequest): Promise<Child> {
-    const code = this.#life.isOver ? "ESRCH" : this.startError;
+    if (this.#life.isOver) throw new Error("the wrapper was killed");
+    const code = env["MODE"] === "huge" ? "E2BIG" : this.startError;
     if (code !== undefined) throw Object.assign(new Error(code), { code });
 
     const { machine, host, port } = this.options;

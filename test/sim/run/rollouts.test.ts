@@ -155,6 +155,15 @@ describe("a starting instance", () => {
     expect([added.modes, added.servedMode]).toEqual([["v1", "crash"], "crash"]);
   });
 
+  test("falls back to the copy if it cannot spawn the app with the current settings", async () => {
+    await using cluster = await startOrders(0);
+    await cluster.request("PUT", GOOD, copyOf("mode", "v0"));
+    await cluster.set("mode", "huge");
+    const added = cluster.start();
+    await cluster.clock.run(10_000);
+    expect([added.servedMode, (await cluster.rollout()).state]).toEqual(["v0", "rejected"]);
+  });
+
   test("keeps the last healthy settings if none work", async () => {
     await using cluster = await startOrders(1);
     await change(cluster, "sick");

@@ -20,6 +20,7 @@ import type {
   ACLTokenListStub,
   AclBootstrapResponse,
 } from "../endpoints.ts";
+import { unlessMissing } from "../errors.ts";
 import type { Options } from "../request.ts";
 import type { Transport } from "../transport.ts";
 
@@ -326,8 +327,10 @@ export class AclRoles {
     id: string,
     options: Options<"GET /v1/acl/role/:role"> = {},
   ): Promise<ACLRole | undefined> {
-    const answer = await this.#transport.call("GET /v1/acl/role/:role", { ...options, path: id });
-    return answer.status === 404 ? undefined : answer.value;
+    const answer = await unlessMissing(
+      this.#transport.call("GET /v1/acl/role/:role", { ...options, path: id }),
+    );
+    return answer?.value;
   }
 
   /** Returns the role with a name, or undefined if there is none. */
@@ -336,8 +339,10 @@ export class AclRoles {
     options: Options<"GET /v1/acl/role/name/:name"> = {},
   ): Promise<ACLRole | undefined> {
     const request = { ...options, path: name };
-    const answer = await this.#transport.call("GET /v1/acl/role/name/:name", request);
-    return answer.status === 404 ? undefined : answer.value;
+    const answer = await unlessMissing(
+      this.#transport.call("GET /v1/acl/role/name/:name", request),
+    );
+    return answer?.value;
   }
 
   /** Replaces a role, and returns the changed role. */
@@ -392,8 +397,10 @@ export class AclAuthMethods {
     options: Options<"GET /v1/acl/auth-method/:method"> = {},
   ): Promise<ACLAuthMethod | undefined> {
     const request = { ...options, path: name };
-    const answer = await this.#transport.call("GET /v1/acl/auth-method/:method", request);
-    return answer.status === 404 ? undefined : answer.value;
+    const answer = await unlessMissing(
+      this.#transport.call("GET /v1/acl/auth-method/:method", request),
+    );
+    return answer?.value;
   }
 
   /** Deletes an auth method with its binding rules and the tokens of its logins. */
@@ -445,8 +452,10 @@ export class AclBindingRules {
     options: Options<"GET /v1/acl/binding-rule/:rule"> = {},
   ): Promise<ACLBindingRule | undefined> {
     const request = { ...options, path: id };
-    const answer = await this.#transport.call("GET /v1/acl/binding-rule/:rule", request);
-    return answer.status === 404 ? undefined : answer.value;
+    const answer = await unlessMissing(
+      this.#transport.call("GET /v1/acl/binding-rule/:rule", request),
+    );
+    return answer?.value;
   }
 
   /** Replaces a binding rule, and returns the changed rule. It applies to later logins. */

@@ -50,12 +50,17 @@ export const ACLS_DISABLED = "ACL support disabled";
 /** Returns a name for the directory that has the data directories of `rollcall demo`. */
 export const demoDirectoryName = (uuid: string): string => `rollcall-demo-${uuid.slice(-12)}`;
 
+const DEMO_DATA_DIRECTORY = /\brollcall-demo-[\da-f]{12}[/\\]server-\d$/;
+
 /** Whether a server's data ends with its process, as under `-dev` and in `rollcall demo`. */
 export const hasTemporaryData = ({ Error, DataDir }: ServerReport): boolean =>
-  Error === "" && (DataDir === "" || /\brollcall-demo-[\da-f]{12}[/\\]server-\d$/.test(DataDir));
+  Error === "" && (DataDir === "" || DEMO_DATA_DIRECTORY.test(DataDir));
 
 /** Whether all servers run under `-dev` or in the demo. Advice for production is then omitted. */
 export function isTrial({ reports }: Facts): boolean {
   const servers = reports.value?.Servers ?? [];
-  return servers.length > 0 && servers.every(hasTemporaryData);
+  // The demo crashes servers on purpose. Elsewhere, a silent server may hold lasting data.
+  const isDemo = servers.some(({ DataDir }) => DEMO_DATA_DIRECTORY.test(DataDir));
+  const judged = isDemo ? servers.filter(({ Error }) => Error === "") : servers;
+  return judged.length > 0 && judged.every(hasTemporaryData);
 }

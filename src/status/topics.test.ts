@@ -45,6 +45,15 @@ const backup = (fields: object) => ({
     ...fields,
   }),
 });
+const besideCrashed = (DataDir: string) => ({
+  ...backup({ Location: "" }),
+  reports: fact({
+    Servers: [
+      { Name: "s1", Error: "", DataDir },
+      { Name: "s2", Error: "no response", DataDir: "" },
+    ],
+  }),
+});
 
 const Receivers = [{ Name: "ops", Host: "", Error: "", FailureCount: 0 }];
 const NO_SENDER = "warning No server reports that it sends, so failures may cause no message";
@@ -88,6 +97,8 @@ test.for<[topic: string, expected: string, facts: Partial<Facts>]>([
   ["Backups", "warning disk full", backup({ LastError: "disk full" })],
   ["Backups", "warning The leader makes no scheduled backups", backup({ Location: "" })],
   ["Backups", "ok", { ...backup({ Location: "" }), ...report({ DataDir: DEMO_DIRECTORY }) }],
+  ["Backups", "ok", besideCrashed(DEMO_DIRECTORY)],
+  ["Backups", "warning The leader makes no scheduled backups", besideCrashed("")],
   ["Backups", "warning disk full", { ...backup({ LastError: "disk full" }), ...report({}) }],
   ...[{ Error: "it runs Consul" }, { DataDir: "/srv/rollcall-demo-shop/server-1" }].map(
     (fields): [string, string, Partial<Facts>] => [

@@ -157,3 +157,13 @@ test("finds a key in a line that stands for many keys", () => {
     lines.filter((line) => matchesLine(line, text)).map(({ subject }) => subject);
   expect(["host", "shop/db/pool", "a/c"].map(found)).toEqual([["a/"], ["shop/"], []]);
 });
+
+test.each([
+  ["created", "00000000-0000-0000-0000-000000000001", false],
+  ["created", "00000000-0000-0000-0000-000000000002", false],
+  ["changed", "00000000-0000-0000-0000-000000000002", true],
+  ["created", "5f423562-aca1-43c3-a121-cb0eb2ea1cd3", true],
+] as const)("offers no Undo that would delete a built-in record: %s %s", (Action, ID, canUndo) => {
+  const changes = [change(1, { Kind: "acl", Name: "policy/a", Action, ID })];
+  expect(changeLines({ changes }, "dc1")).toMatchObject([{ canUndo }]);
+});

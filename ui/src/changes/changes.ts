@@ -1,5 +1,6 @@
 /** The recent changes of the cluster as lines of a list, latest first. */
 import type { HistoryGap, StateChange } from "@rollcall/client";
+import { isBuiltIn } from "../access/access.ts";
 import { parseTimeMs } from "../browser.ts";
 import type { Page } from "../app/routes.ts";
 import {
@@ -66,6 +67,11 @@ export const kindsOf = (group: string): string => CHANGE_GROUPS[group as ChangeG
 const UNDO_KINDS: readonly string[] = ["key", "config-entry", "intention"];
 /** Changes that people make, as opposed to those that agents report. */
 export const EDIT_KINDS: readonly string[] = [...UNDO_KINDS, "acl"];
+
+function canUndo({ Kind, Action, ID = "" }: StateChange): boolean {
+  if (Kind !== "acl") return UNDO_KINDS.includes(Kind);
+  return ID !== "" && !(Action === "created" && isBuiltIn(ID));
+}
 
 /** Returns whether a change is the result of a health check, which nobody authors. */
 const isCheckResult = ({ Kind, CheckID = "" }: StateChange): boolean =>
@@ -173,7 +179,6 @@ export function changeLines(
 
     places.set(equal, lines.length);
     const key = `${change.Index} ${equal}`;
-    const canUndo = UNDO_KINDS.includes(Kind) || (Kind === "acl" && Boolean(change.ID));
     const description = describe(change, dc);
     // A page can end in the middle of a request, and the next page then has more of its keys.
     const isCut = keys !== undefined && next !== "" && change.Index === changes.at(-1)?.Index;
@@ -184,7 +189,7 @@ export function changeLines(
       count: 1,
       author,
       shortAuthor: authorName(change) || author,
-      canUndo,
+      canUndo: canUndo(change),
       isPrefix: Kind === "key" && Count > 1 && keys === undefined,
       ...description,
       ...(keys && { keys }),

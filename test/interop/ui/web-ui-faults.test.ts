@@ -43,6 +43,10 @@ test("shows a denied token only for its service and its node", async () => {
     await page.goto(`${origin}/ui/dc1/${path}`);
     await finding.waitFor();
   }
+  await page.goto(`${origin}/ui/dc1/services/orders`);
+  const instances = page.getByRole("region", { name: "Instances", exact: true });
+  expect(await instances.innerText()).toContain("1 of 1 last known healthy in dc1");
+
   await page.goto(`${origin}/ui/dc1/services/payments`);
   await page
     .getByText(/the only instance is healthy/i)

@@ -369,6 +369,14 @@ test("shows which local instances run the new setting, and undoes it", async () 
   await link("limits.json changed by deploy").waitFor();
   await look("settings");
 
+  await page.setViewportSize({ width: 1200, height: 800 });
+  const names = page.locator(".instance-table :is(.name, .result), .callers-card .truncate");
+  const truncated = () =>
+    names.evaluateAll((all) =>
+      all.filter((one) => one.scrollWidth > one.clientWidth).map((one) => one.textContent),
+    );
+  await expect.poll(truncated).toEqual([]);
+
   const turn = {
     Node: "s1",
     Instance: "payments-2",

@@ -7,6 +7,7 @@ import {
   ownChecks,
   type Instance,
 } from "../../../src/status/index.ts";
+import { faults } from "../api/catalog.ts";
 import { hrefOf } from "../app/location.ts";
 import type { InstanceKey } from "../app/routes.ts";
 import { wallMs } from "../browser.ts";
@@ -60,7 +61,7 @@ export function InstancesTab({
             {held.movedCount} rows moved: sort again
           </button>
         )}
-        <Card title="Instances" note={`${describeHealthy(instances)} in ${dc}`}>
+        <Card title="Instances" note={`${describeHealthy(instances, faults.value)} in ${dc}`}>
           {shown.length === 0 ? (
             <Empty title={rows.length === 0 ? "No instances" : "No matching instances"} />
           ) : (

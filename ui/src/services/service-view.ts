@@ -2,6 +2,7 @@
 import type { FailingCheck, HealthCheck } from "@rollcall/client";
 import {
   isUnreachable,
+  NO_FAULTS,
   outputLine,
   ownChecks,
   sinceMsOf,
@@ -41,11 +42,21 @@ export const countInstances = (count: number): string =>
 
 export const capitalize = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
 
-/** Returns a text such as "1 of 2 healthy". */
-export function describeHealthy(instances: readonly Instance[] | undefined): string {
+/**
+ * Returns a text such as "1 of 2 healthy".
+ *
+ * @param faults the faults in the instances' datacenter, which can make the count outdated
+ */
+export function describeHealthy(
+  instances: readonly Instance[] | undefined,
+  faults = NO_FAULTS,
+): string {
   if (instances === undefined) return "health unknown";
   const { passing, total } = healthOfInstances(instances);
-  return total === 0 ? "no instances" : `${passing} of ${total} healthy`;
+  const isStale = instances.some(({ node }) => faults.unsynced.has(node));
+  return total === 0
+    ? "no instances"
+    : `${passing} of ${total} ${isStale ? "last known " : ""}healthy`;
 }
 
 export interface InstanceHealth {

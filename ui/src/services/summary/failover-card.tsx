@@ -1,5 +1,6 @@
 /** The places that a service's prepared query tries, and the one that answers now. */
 import { Lock } from "lucide-static";
+import { faults } from "../../api/catalog.ts";
 import { hrefOf, setQueryValue } from "../../app/location.ts";
 import { Card } from "../../components/card.tsx";
 import { Empty } from "../../components/states.tsx";
@@ -44,7 +45,14 @@ export function FailoverCard({
               <span class="grow">
                 <b>{place.name}</b>
                 {place.isPeer && " (peer)"}
-                <small>{capitalize(describeHealthy(place.instances))}</small>
+                <small>
+                  {capitalize(
+                    describeHealthy(
+                      place.instances,
+                      place.instances === instances ? faults.value : undefined,
+                    ),
+                  )}
+                </small>
               </span>
               {at < answeringAt && <small class="critical">Skipped</small>}
               {at === answeringAt && (

@@ -1,5 +1,6 @@
 /** The Summary tab: how a service is doing, how to reach it, and who depends on it. */
 import { compareInstances } from "../../../../src/status/index.ts";
+import { faults } from "../../api/catalog.ts";
 import { hrefOf } from "../../app/location.ts";
 import { Card, MoreLink } from "../../components/card.tsx";
 import { useHeldOrder } from "../../components/held-order.ts";
@@ -49,7 +50,10 @@ function InstancesCard(view: ServiceView) {
   const rows = [...held.items.slice(0, LOCAL_ROWS_MAX), ...remote.slice(0, REMOTE_ROWS_MAX)];
 
   const note = [{ name: dc, instances }, ...(target ? [target] : [])]
-    .map((place) => `${describeHealthy(place.instances)} in ${place.name}`)
+    .map(
+      (place) =>
+        `${describeHealthy(place.instances, place.instances === instances ? faults.value : undefined)} in ${place.name}`,
+    )
     .join(" · ");
   const all = hrefOf({ name: "service", dc, service, tab: "instances" });
 

@@ -156,6 +156,10 @@ class DiskRegistrationStore implements RegistrationStore {
   readonly #restoredTtlStates = new Map<string, PersistedTtlState>();
   /** The latest TTL states, written or to be written. */
   readonly #ttlStates = new Map<string, PersistedTtlState>();
+  /** The TTL states whose last write has succeeded. */
+  readonly #writtenTtlStates = new Map<string, PersistedTtlState>();
+  /** The paths of expired and damaged TTL states. They stay until all checks are restored. */
+  readonly #lapsedTtlStates = new Set<string>();
   /** The writes in progress that change the status of a check, by check ID. */
   readonly #statusWrites = new Map<string, Promise<void>>();
 
@@ -199,9 +203,9 @@ class DiskRegistrationStore implements RegistrationStore {
       if (record.expiresS > nowS) {
         this.#ttlStates.set(id, record);
         this.#restoredTtlStates.set(id, record);
-      }
+      } else this.#lapsedTtlStates.add(this.#ttlStatePath(id));
       // Valid states under other names are written again when their check is restored.
-      if (record.expiresS > nowS && path === this.#ttlStatePath(id)) continue;
+      if (path === this.#ttlStatePath(id)) continue;
       await this.#tryOrLog("Failed purging check state", path, () => this.#files.remove(path));
     }
   }
@@ -332,12 +336,19 @@ class DiskRegistrationStore implements RegistrationStore {
    */
   #writeTtlState(id: string): Promise<void> {
     const path = this.#ttlStatePath(id);
-    return this.#queue.run(path, () => {
+    return this.#queue.run(path, async () => {
+      const written = this.#writtenTtlStates.get(id);
+      this.#writtenTtlStates.delete(id);
       if (!this.#options.state.checks.has(id)) this.#ttlStates.delete(id);
       const record = this.#ttlStates.get(id);
       if (record === undefined) return this.#files.remove(path);
       const { checkId: CheckID, output: Output, status: Status, expiresS: Expires } = record;
-      return this.#files.write(path, encodeTtlState({ CheckID, Output, Status, Expires }));
+      // If a power failure loses a later expiry or damages the file, the check only fails sooner.
+      const isExtension =
+        written?.status === Status && written.output === Output && written.expiresS <= Expires;
+      const text = encodeTtlState({ CheckID, Output, Status, Expires });
+      await this.#files.write(path, text, { isDurable: !isExtension });
+      this.#writtenTtlStates.set(id, record);
     });
   }
 
@@ -373,11 +384,27 @@ class DiskRegistrationStore implements RegistrationStore {
     return saved && { ...saved, leftMs: Math.max(0, saved.expiresS * 1_000 - nowMs) };
   }
 
+  keepLapsedTtlState(checkId: string): boolean {
+    if (this.#ttlStates.has(checkId)) return false;
+    if (!this.#lapsedTtlStates.delete(this.#ttlStatePath(checkId))) return false;
+    this.#ttlStates.set(checkId, { checkId, status: "critical", output: "", expiresS: 0 });
+    return true;
+  }
+
+  async #purgeLapsedTtlStates(): Promise<void> {
+    for (const id of this.#ttlStates.keys()) this.#lapsedTtlStates.delete(this.#ttlStatePath(id));
+    for (const path of this.#lapsedTtlStates) {
+      await this.#tryOrLog("Failed purging check state", path, () => this.#files.remove(path));
+    }
+    this.#lapsedTtlStates.clear();
+  }
+
   async moveToBroken(path: string, reason: string): Promise<void> {
     const { logger, platform } = this.#options;
     const [, directory = "", name = ""] = /^(.*)[/\\](.*)$/s.exec(path) ?? [];
     const brokenPath = join(directory, BROKEN, name);
     if (directory === this.#directories.checks) this.brokenChecks.add(name);
+    if (directory === this.#directories.states) this.#lapsedTtlStates.add(path);
     logger.error("Failed to restore a registration; moving its file", {
       file: path,
       moved_to: brokenPath,
@@ -389,7 +416,7 @@ class DiskRegistrationStore implements RegistrationStore {
       await platform.disk.makeDirectory(join(directory, BROKEN));
       await platform.disk.replace(brokenPath, bytes);
       this.#files.setContent(path, bytes);
-      await this.#files.remove(path);
+      if (!this.#lapsedTtlStates.has(path)) await this.#files.remove(path);
     });
   }
 
@@ -408,6 +435,8 @@ class DiskRegistrationStore implements RegistrationStore {
     replace: (checkId: string, serviceId: string) => Promise<void>,
   ): Promise<void> {
     const { state, logger, dataDir, platform } = this.#options;
+    await this.#purgeLapsedTtlStates();
+
     const marker = join(dataDir, LISTS_MARKER);
     const areListsCurrent = await platform.disk.read(marker).then(Boolean, () => true);
     for (const [owner, { serviceId, checkIds }] of this.#restoredLists) {

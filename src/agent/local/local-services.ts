@@ -43,7 +43,12 @@ export interface LocalServicesOptions extends RegistrationContext {
   readonly runners: Pick<CheckRunners, "start" | "stop" | "ttlSetter">;
   readonly store: Pick<
     RegistrationStore,
-    "save" | "saveTtlState" | "takeTtlState" | "sidecarPorts" | "saveSidecarPorts"
+    | "save"
+    | "saveTtlState"
+    | "takeTtlState"
+    | "keepLapsedTtlState"
+    | "sidecarPorts"
+    | "saveSidecarPorts"
   >;
   readonly sync: () => Promise<void>;
   /**
@@ -225,7 +230,8 @@ export class LocalServices {
     state.setCaller("check", [checkId], callerToken);
     const ttlNs = state.checks.get(checkId)?.definition?.TTL ?? 0;
     const saved = store.saveTtlState(checkId, ttlNs / MILLISECOND);
-    await this.#options.sync();
+    // Anti-entropy retries other records on its own schedule.
+    if (state.unsyncedChecks.has(checkId)) await this.#options.sync();
     await saved;
   }
 
@@ -346,8 +352,10 @@ export class LocalServices {
     const { CheckID, ServiceID } = definition;
     const instance = this.#serviceEntry(ServiceID);
     const entry = state.checks.get(CheckID);
-    const saved =
-      entry === undefined && definition.TTL > 0 ? store.takeTtlState(CheckID) : undefined;
+    const isNewTtl = entry === undefined && definition.TTL > 0;
+    const saved = isNewTtl ? store.takeTtlState(CheckID) : undefined;
+    const startsCritical =
+      initial === "" || initial === "critical" || (isNewTtl && store.keepLapsedTtlState(CheckID));
     const previous = entry?.check ?? (saved && { Status: saved.status, Output: saved.output });
 
     const check: HealthCheck = {
@@ -356,7 +364,7 @@ export class LocalServices {
       CheckID,
       Name: definition.Name,
       Notes: definition.Notes,
-      Status: previous?.Status ?? (initial === "" ? "critical" : initial),
+      Status: previous?.Status ?? (startsCritical ? "critical" : initial),
       Output: previous?.Output ?? "",
       ServiceID,
       ServiceName: instance?.service.Service ?? "",

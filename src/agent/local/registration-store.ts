@@ -39,6 +39,11 @@ export interface RegistrationStore extends AsyncDisposable {
    * Returns the status that a TTL check had before the restart, once, unless the TTL has expired.
    */
   takeTtlState(checkId: string): TtlResult | undefined;
+  /**
+   * Returns whether the stored state of a TTL check has expired or is damaged, and if so keeps that
+   * fact for later starts. Such a check must not get the initial status of its configuration.
+   */
+  keepLapsedTtlState(checkId: string): boolean;
   /** The ports of exposed checks before the restart, by check ID. */
   readonly exposedPorts: ReadonlyMap<string, number>;
   /** Replaces the ports of all exposed checks, in the background. Failures are only logged. */
@@ -78,6 +83,7 @@ export const EMPTY_STORE: RegistrationStore = {
   saveExposedPorts: () => {},
   saveSidecarPorts: () => {},
   saveTtlState: async () => {},
+  keepLapsedTtlState: () => false,
   takeTtlState: () => undefined,
   moveToBroken: async () => {},
   finishRestore: async () => {},

@@ -22,14 +22,14 @@ export class TrackedFiles {
    *
    * @throws {RollcallError} `disk/failed`
    */
-  write(path: string, text: string): Promise<void> {
+  write(path: string, text: string, options?: { readonly isDurable: boolean }): Promise<void> {
     return this.#changes.run(path, async () => {
       const bytes = withChecksum(text);
       const digest = digestOf(bytes);
       if (this.#digests.get(path) === digest) return;
       // After a failed change the content is unknown, but the file may exist.
       this.#digests.set(path, "");
-      await this.#disk.replace(path, bytes);
+      await this.#disk.replace(path, bytes, options);
       this.#digests.set(path, digest);
     });
   }

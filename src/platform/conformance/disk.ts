@@ -22,6 +22,8 @@ export function diskConformance(subject: () => Subject): void {
       expect(await readText(disk(), at("file"))).toBe("a long first text");
       await disk().replace(at("file"), Buffer.from("short"), { mode: 0o644 });
       expect(await readText(disk(), at("file"))).toBe("short");
+      await disk().replace(at("file"), Buffer.from("new"), { isDurable: false });
+      expect(await readText(disk(), at("file"))).toBe("new");
       await disk().replace(at("file"), new Uint8Array(0));
       expect(await disk().read(at("file"))).toHaveLength(0);
       expect(await disk().list(at())).toEqual([{ name: "file", kind: "file" }]);

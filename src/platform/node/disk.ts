@@ -2,7 +2,7 @@
  * Files. Durable changes also sync the directory: otherwise a new or renamed file can be missing
  * after a power loss, even if its content was synced.
  */
-import { constants, promises as fs } from "node:fs";
+import { constants, promises as fs, writeFile } from "node:fs";
 import { dirname, join } from "node:path";
 import { diskError, errnoOf } from "../go-errors.ts";
 import { KeyedQueue } from "../keyed-queue.ts";
@@ -80,12 +80,20 @@ function kindOf(entry: FileKind | undefined): DiskEntry["kind"] {
 async function replace(
   path: string,
   bytes: Uint8Array,
-  options?: { readonly mode?: number },
+  { mode = FILE_MODE, isDurable = true } = {},
 ): Promise<void> {
   temporaryCount += 1;
   const temporary = `${path}.${process.pid}-${temporaryCount}.tmp`;
   try {
-    const file = await fs.open(temporary, "w", options?.mode ?? FILE_MODE);
+    if (!isDurable) {
+      // The callback form needs no file handle, and so less CPU time.
+      await new Promise<void>((resolve, reject) => {
+        writeFile(temporary, bytes, { mode }, (error) => (error ? reject(error) : resolve()));
+      });
+      return await fs.rename(temporary, path);
+    }
+
+    const file = await fs.open(temporary, "w", mode);
     try {
       await file.writeFile(bytes);
       await file.sync();

@@ -54,7 +54,9 @@ export class AgentPair {
     await manage("PUT", "/v1/acl/token", { SecretID: APP_TOKEN, Policies: [{ Name: "app" }] });
 
     for (let i = 0; i < checkCount; i++) {
-      const service = { ID: `web-${i}`, Name: "web", Check: { CheckID: `ttl-${i}`, TTL: "1h" } };
+      // Lookups of `web` return three instances, whatever the number of checks.
+      const Name = i < 3 ? "web" : "worker";
+      const service = { ID: `${Name}-${i}`, Name, Check: { CheckID: `ttl-${i}`, TTL: "1h" } };
       await send(this.client, "PUT", "/v1/agent/service/register", service);
       await send(this.client, "PUT", `/v1/agent/check/pass/ttl-${i}`);
     }

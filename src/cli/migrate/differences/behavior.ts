@@ -198,6 +198,13 @@ export const DNS: Rows = {
       "Each heartbeat costs processor time, and a server with little processor time must still become a voter",
     noDetector: EVERYWHERE,
   },
+  "expired-ttl-status": {
+    subject: "An agent restarts after a TTL check from its configuration has expired",
+    consul: "The check gets the `status` of its configuration again, which can be `passing`",
+    rollcall: "The check is critical until its next update",
+    reason: "A restart must not bring a failed instance back into discovery",
+    noDetector: BY_OUTAGES,
+  },
   "dns-without-servers": {
     subject: "DNS queries to a client agent while no server responds",
     consul:

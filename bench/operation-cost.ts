@@ -19,8 +19,7 @@ import { median } from "./harness/statistics.ts";
 
 const STORED = join(import.meta.dirname, "counts/stored.json");
 const WARM_UP_COUNT = 4;
-const SAMPLE_COUNT = 5;
-const RUNS_PER_SAMPLE = 4;
+const SAMPLE_COUNT = 9;
 /** Five seconds, in which the agents elect a leader, join, and finish their deferred work. */
 const SETTLE_TICKS = 100;
 
@@ -58,7 +57,7 @@ async function measure(probes: Probes, operation: Operation) {
   const samples: Counts[] = [];
   while (samples.length < SAMPLE_COUNT) {
     await probes.tick();
-    samples.push(await probes.count(RUNS_PER_SAMPLE, run));
+    samples.push(await probes.count(run));
   }
   return countsOf((of) => median(samples.map((sample) => sample[of])));
 }
@@ -70,14 +69,14 @@ async function measureAll(checkout: string) {
   try {
     await probes.start(checkout);
     await probes.tick(SETTLE_TICKS);
-    await pair.prepare(WARM_UP_COUNT + SAMPLE_COUNT * RUNS_PER_SAMPLE);
+    await pair.prepare(WARM_UP_COUNT + SAMPLE_COUNT);
     await probes.tick(SETTLE_TICKS);
 
     const overhead = await measure(probes, async () => {});
     const table: Table = {};
     for (const [name, operation] of Object.entries(operationsOf(pair))) {
       const counts = await measure(probes, operation);
-      table[name] = countsOf((of) => Math.round((counts[of] - overhead[of]) / RUNS_PER_SAMPLE));
+      table[name] = countsOf((of) => counts[of] - overhead[of]);
     }
     return table;
   } catch (error) {

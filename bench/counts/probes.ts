@@ -83,13 +83,11 @@ export class Probes {
     await this.#waitUntilIdle();
   }
 
-  /** Returns the work of both agents for several runs, including what follows each response. */
-  async count(runCount: number, action: () => Promise<unknown>): Promise<Counts> {
+  /** Returns the work of both agents for one action, including what follows its response. */
+  async count(action: () => Promise<unknown>): Promise<Counts> {
     await this.#command("begin");
-    for (let i = 0; i < runCount; i++) {
-      await this.#waitUntilIdle();
-      await action();
-    }
+    await this.#waitUntilIdle();
+    await action();
     const all = await this.#command("end");
     return countsOf((measure) => sum(all.map((counts) => counts[measure])));
   }

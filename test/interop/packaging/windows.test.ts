@@ -136,7 +136,7 @@ describe("the executable for Windows", () => {
     const origin = `http://${address}:${PORTS.second}`;
 
     // The app is a second agent, because Wine has no other HTTP server.
-    const app = `rollcall.exe ${serverFlags(PORTS.second)} -data-dir=app-data -config-dir=app -log-level=err`;
+    const app = `./rollcall.exe ${serverFlags(PORTS.second)} -data-dir=app-data -config-dir=app -log-level=err`;
     const flags = `-http-addr=${address}:${PORTS.first} -name=app -address=${address} -port=${PORTS.second}`;
     const settings = "-check=/v1/status/leader -config=app/ -config-dir=app -drain=0s -settle=1s";
     await configure('node_meta { color = "blue" }');

@@ -14,11 +14,11 @@ const settings = (values: Record<string, string>) =>
 
 describe("environment variables", () => {
   test("are named after their keys, and lose one final newline", () => {
-    const given = settings({ "db/url": "a\n", "log-level": "b\r\n", "motd.txt": "c\n\n" });
+    const given = settings({ "db/url": "a\n", "log-level": "b\r\n", "motd.txt": "c\nd\n\n" });
     expect(Object.fromEntries(toEnvironment(given))).toEqual({
       DB_URL: "a",
       LOG_LEVEL: "b",
-      MOTD_TXT: "c\n",
+      MOTD_TXT: "c\nd\n",
     });
   });
 
@@ -31,9 +31,16 @@ describe("environment variables", () => {
     expect(validateEnvironment(settings({ [name]: "x" }), "linux")).toContain("not allowed");
   });
 
-  test.each(["node_env", "env", "ldap/url", "upload/path", "home_page", "pythonunbuffered"])(
-    "can come from the %s key",
-    (name) => expect(validateEnvironment(settings({ [name]: "x" }), "linux")).toBeUndefined(),
+  test.each([
+    "node_env",
+    "env",
+    "ldap/url",
+    "upload/path",
+    "home_page",
+    "build_id",
+    "pythonunbuffered",
+  ])("can come from the %s key", (name) =>
+    expect(validateEnvironment(settings({ [name]: "x" }), "linux")).toBeUndefined(),
   );
 
   test.each([
@@ -41,6 +48,7 @@ describe("environment variables", () => {
     ["is not text", { a: "\xff" }, "linux"],
     ["db-url and db/url both set DB_URL", { "db/url": "", "db-url": "" }, "linux"],
     ["not a valid name", { "../a": "x" }, "linux"],
+    ["not a valid name", { "./a": "x" }, "linux"],
     ["not a valid name", { "": "x" }, "linux"],
     ["too large", { a: "x".repeat(128 * 1024) }, "linux"],
     ["too large", { a: "x".repeat(32 * 1024) }, "windows"],
@@ -85,6 +93,25 @@ describe("a settings directory", () => {
     await disk.makeDirectory("/d");
     await disk.replace("/d/app.py", Buffer.from("code"));
     await expect(open().write(settings({ "app.py": "evil" }))).rejects.toThrow("has other files");
+  });
+
+  test("may have hidden files at first, and keeps a folder that the app uses", async () => {
+    const { disk, open, list } = setUp();
+    await disk.makeDirectory("/d");
+    await disk.replace("/d/.keep", Buffer.from(""));
+    await open().write(settings({ "db/url": "a" }));
+    await disk.replace("/d/db/cache", Buffer.from("the app's"));
+    await open().write(settings({}));
+    expect(await list()).toEqual(["file .keep", "file .rollcall-run", "directory db"]);
+  });
+
+  test("deletes nothing outside itself, whatever its manifest lists", async () => {
+    const { disk, open } = setUp();
+    await disk.makeDirectory("/d");
+    await disk.replace("/other", Buffer.from("x"));
+    await disk.replace("/d/.rollcall-run", Buffer.from('{"Instance":"one","Files":["../other"]}'));
+    await open().write(settings({}));
+    expect(await disk.read("/other")).toHaveLength(1);
   });
 
   test("belongs to one instance", async () => {

@@ -41,7 +41,7 @@ export const SERVICE_KEYS: readonly KeyRow[] = [
   copied("disable_external_checks", "flag", false, "disableExternalChecks",
     "Keeps this server from running the checks and probes of [external nodes](../services/external-nodes.md)."),
   copied("external_check_targets", "texts", ["0.0.0.0/0", "::/0"], "externalCheckTargets",
-    "Networks, addresses and names (also `*.example.com`) that this server calls for [external nodes](../services/external-nodes.md#permit-the-addresses). Loopback and link-local addresses need an entry of their own.",
+    "Networks, addresses and names (also `*.example.com`) that this server calls for [external nodes](../services/external-nodes.md#allow-check-targets). Loopback and link-local addresses need an entry of their own.",
     { reloads: true }),
   copied("disable_remote_exec", "flag", true, "disableRemoteExec",
     "Ignores the commands of `rollcall exec` and `consul exec`. If false, every client of the API can run programs."),

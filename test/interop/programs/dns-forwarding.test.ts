@@ -182,7 +182,7 @@ for (const { heading, tags, start } of RESOLVERS) {
         prepare(`${start} >resolver.log 2>&1 &`),
         // The shell has a mount namespace of its own, so the machine keeps its file.
         prepare("mount --bind resolv.conf /etc/resolv.conf; unset http_proxy"),
-        ...blocksOfSection("Test with an ordinary program"),
+        ...blocksOfSection("Test your setup"),
         prepare("getent hosts www.example.com | grep 198.51.100.7"),
       ]);
     },

@@ -14,7 +14,7 @@ export async function commandReference(): Promise<string> {
     ),
   );
   return [
-    "### Flags of all commands that send requests to an agent",
+    "### Common flags for commands that connect to an agent",
     flagTable([...clientFlags, ...serverFlags]),
     ...commands,
   ].join("\n\n");
@@ -36,5 +36,5 @@ function helpOf({ usage, flags }: Command): string {
 function flagTable(flags: readonly CommandFlag[]): string {
   if (flags.length === 0) return "";
   const rows = flags.map(({ name, help }) => [`\`-${name}\``, help.replaceAll("<", "&lt;")]);
-  return markdownTable(["Flag", "Meaning"], rows);
+  return markdownTable(["Flag", "Description"], rows);
 }

@@ -7,7 +7,7 @@ import { flag, type CommandFlag, type CommandFlags } from "./flags.ts";
 export const shellFlag: CommandFlag = flag(
   "bool",
   "shell",
-  "Run the command in a shell: $SHELL, or else sh (cmd on Windows). Default: true.",
+  "Run the command in $SHELL, falling back to sh (cmd on Windows). Default: true.",
 );
 
 /**

@@ -29,7 +29,7 @@ import { flag, type CommandFlag, type CommandFlags } from "./flags.ts";
 import { decodeWithLine } from "./unmarshal-json.ts";
 
 const commonFlags: readonly CommandFlag[] = [...clientFlags, ...serverFlags, ...scopeFlags];
-const kindFlag = flag("text", "kind", "Kind of the config entry, such as service-defaults.");
+const kindFlag = flag("text", "kind", "Kind of config entry, such as service-defaults.");
 const nameFlag = flag("text", "name", "Name of the config entry.");
 
 const decodeNames = jsonDecoder(list(struct("ConfigEntry", { Name: text() })), {
@@ -77,14 +77,18 @@ export const configWrite: Command = {
   usage: `
 Usage: rollcall config write [options] FILE
 
-  Creates or replaces a config entry. The file contains HCL or JSON; "-" is
-  standard input.
+  Creates or replaces a config entry from an HCL or JSON file. Use "-" to read
+  from standard input.
 
       $ rollcall config write web.hcl`,
   flags: [
     ...commonFlags,
-    flag("bool", "cas", "Write only if the entry still has the index of -modify-index."),
-    flag("uint", "modify-index", "With -cas: ModifyIndex of the entry; 0: only if there is none."),
+    flag("bool", "cas", "Write only if the entry's ModifyIndex equals -modify-index."),
+    flag(
+      "uint",
+      "modify-index",
+      "Expected ModifyIndex, for -cas. Use 0 to write only if the entry doesn't exist.",
+    ),
   ],
   async run(context) {
     const { args, flags, stdout } = context;
@@ -135,13 +139,17 @@ export const configList: Command = {
   usage: `
 Usage: rollcall config list [options] -kind KIND
 
-  Prints the names of the config entries of a kind.
+  Lists the names of all config entries of the given kind.
 
       $ rollcall config list -kind=service-defaults`,
   flags: [
     ...commonFlags,
     kindFlag,
-    flag("text", "filter", "Filter expression that the entries must match. For service-defaults."),
+    flag(
+      "text",
+      "filter",
+      "Filter expression that the entries must match. Only for service-defaults.",
+    ),
   ],
   async run(context) {
     const { flags, stdout } = context;
@@ -162,7 +170,8 @@ export const configDelete: Command = {
   usage: `
 Usage: rollcall config delete [options] -kind KIND -name NAME
 
-  Deletes a config entry. Instead of kind and name, a file can define it.
+  Deletes a config entry. Specify its kind and name, or pass the file that
+  defines it.
 
       $ rollcall config delete -kind=service-defaults -name=web
       $ rollcall config delete -filename=web.hcl`,
@@ -170,11 +179,11 @@ Usage: rollcall config delete [options] -kind KIND -name NAME
     ...commonFlags,
     kindFlag,
     nameFlag,
-    flag("text", "filename", "File (HCL or JSON) with the config entry to delete.", {
+    flag("text", "filename", "HCL or JSON file containing the config entry to delete.", {
       value: "file",
     }),
-    flag("bool", "cas", "Delete only if the entry still has the index of -modify-index."),
-    flag("uint", "modify-index", "With -cas: ModifyIndex of the entry."),
+    flag("bool", "cas", "Delete only if the entry's ModifyIndex equals -modify-index."),
+    flag("uint", "modify-index", "Expected ModifyIndex, for -cas."),
   ],
   async run(context) {
     const { flags, stdout } = context;

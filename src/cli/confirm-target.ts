@@ -9,7 +9,7 @@ const decodeNames = jsonDecoder(list(text()), { unknown: "ignore" });
 export const confirmTargetFlag = flag(
   "bool",
   "yes",
-  "Skip the confirmation, which is needed only in a terminal.",
+  "Skip the confirmation prompt, which only appears in a terminal.",
 );
 
 /** Returns the datacenter that the command's requests reach. The token needs no permission. */

@@ -32,13 +32,13 @@ export const debug: Command = {
   usage: `
 Usage: rollcall debug [options]
 
-  Records metrics and logs of the agent, and writes them to an archive with its
-  configuration and the list of members. An interrupt ends the recording early
-  and still writes the archive.
+  Captures the agent's metrics and logs and saves them to an archive, along with
+  its configuration and member list. If you interrupt the capture, the archive
+  is still written.
 
-  The archive does not contain tokens, encryption keys and headers of checks. It
-  can contain names of services and keys, addresses, and passwords in the URLs
-  and scripts of checks.
+  The archive excludes tokens, encryption keys and health check headers. It may
+  include service names, key names, addresses, and any passwords in check URLs
+  or scripts.
 
       $ rollcall debug -duration=1m -interval=10s`,
   flags: [
@@ -46,24 +46,24 @@ Usage: rollcall debug [options]
     flag(
       "bool",
       "archive",
-      "Create an archive; with -archive=false, create a directory. Default: true.",
+      "Create an archive. Use -archive=false to create a directory instead. Default: true.",
     ),
     flag(
       "list",
       "capture",
-      "Data to record: agent, host, members, metrics, logs or pprof. May be repeated. Default: all. pprof needs enable_debug or ACLs.",
+      "Data to capture: agent, host, members, metrics, logs or pprof. May be repeated. Default: all. pprof requires enable_debug or ACLs.",
     ),
-    flag("duration", "duration", "Duration of the recording, at least 10s. Default: 5m."),
-    flag("duration", "interval", "Interval between records, at least 5s. Default: 30s."),
+    flag("duration", "duration", "How long to capture data (at least 10s). Default: 5m."),
+    flag("duration", "interval", "Time between samples (at least 5s). Default: 30s."),
     flag(
       "duration",
       "since",
-      "Record nothing. Collect the current state, and the log files (log_file) of this time until now.",
+      "Instead of a live capture, collect the current state and the log files (log_file) going back this far.",
     ),
     flag(
       "text",
       "output",
-      "Path of the archive without .tar.gz, or of the directory. Default: consul-debug-<time>.",
+      "Output path for the archive (without .tar.gz) or directory. Default: consul-debug-<time>.",
     ),
   ],
   failurePrefix: "==> ",

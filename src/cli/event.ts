@@ -14,13 +14,14 @@ const FILTERS = ["node", "service", "tag"] as const;
 
 /** Flags that select the agents that receive an event. */
 export const eventFilterFlags: readonly CommandFlag[] = [
-  flag("text", "node", "Regular expression for the names of nodes."),
+  flag("text", "node", "Regular expression to match node names."),
   flag(
     "text",
     "service",
-    "Regular expression for services. Only nodes with a matching service receive the event.",
+    "Regular expression to match service names. Only nodes with a matching service receive " +
+      "the event.",
   ),
-  flag("text", "tag", "Regular expression for the tags of services. Requires -service."),
+  flag("text", "tag", "Regular expression to match service tags. Requires -service."),
 ];
 
 /**
@@ -63,19 +64,14 @@ export const event: Command = {
   usage: `
 Usage: rollcall event [options] [payload]
 
-  Sends a user event with an optional payload to all agents of the datacenter,
-  or to those that match the filters. Agents pass it to their watches of type
-  "event". Gossip delivers events quickly, but guarantees neither delivery nor
-  order.
+  Sends a user event with an optional payload to all agents in the datacenter,
+  or to those that match the filters. Agents pass it to their "event" watches.
+  Gossip delivers events quickly but doesn't guarantee delivery or ordering.
 
       $ rollcall event -name=deploy -service=web 1609030`,
   flags: [
     ...clientFlags,
-    flag(
-      "text",
-      "name",
-      "Name of the event, such as deploy, by which watches select it. Required.",
-    ),
+    flag("text", "name", "Event name, such as deploy. Watches can filter on it. Required."),
     ...eventFilterFlags,
   ],
   async run(context) {

@@ -56,13 +56,13 @@ export const exec: Command = {
   usage: `
 Usage: rollcall exec [options] [-|command...]
 
-  Runs a command on all nodes of the datacenter, or on those that match the
-  filters, and prints its output. With "-", runs a script from standard input.
-  Nodes run commands only if disable_remote_exec is false in their
-  configuration; others do not appear in the output.
+  Runs a command on every node in the datacenter, or on those that match the
+  filters, and prints the output. Use "-" to run a script from standard input.
+  Only nodes with disable_remote_exec set to false run the command or appear in
+  the output.
 
-  Exits with code 2 if a command failed or did not finish. If you interrupt it,
-  running commands continue.
+  Exits with code 2 if the command fails or doesn't finish on some node.
+  Pressing Ctrl-C doesn't stop commands that are already running.
 
       $ rollcall exec uptime
       $ rollcall exec -service=web 'systemctl reload nginx'
@@ -72,19 +72,19 @@ Usage: rollcall exec [options] [-|command...]
     ...serverFlags,
     ...eventFilterFlags,
     shellFlag,
-    flag("text", "prefix", "Prefix of the keys that contain the command and its output.", {
+    flag("text", "prefix", "Key prefix used to store the command and its output.", {
       value: PREFIX,
     }),
     flag("bool", "verbose", "Print each step."),
     flag(
       "duration",
       "wait",
-      "Stop after this time without new output or a response; after twice this time while a node is running the command. Default: 2s.",
+      "How long to wait for more output or responses before exiting. Doubled while a node is still running the command. Default: 2s.",
     ),
     flag(
       "duration",
       "wait-repl",
-      "Time to wait for the replication of the command before nodes are notified. Default: 200ms.",
+      "How long to let the command replicate before notifying nodes. Default: 200ms.",
     ),
   ],
   async run(context) {

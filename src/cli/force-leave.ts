@@ -10,15 +10,15 @@ export const forceLeave: Command = {
   usage: `
 Usage: rollcall force-leave [options] name
 
-  Forces a failed member into the "left" state, so that the cluster stops trying
-  to reconnect to it. A member that is still alive joins the cluster again.
+  Forces a failed member into the "left" state so that the cluster stops trying
+  to reconnect to it. A member that is still alive will rejoin.
 
       $ rollcall force-leave web-7`,
   flags: [
     ...clientFlags,
     partitionFlag,
-    flag("bool", "prune", "Also remove it from the list of members."),
-    flag("bool", "wan", "Only in the WAN pool. Requires a server."),
+    flag("bool", "prune", "Remove the member from the member list entirely."),
+    flag("bool", "wan", "Apply only to the WAN pool. Requires a server."),
   ],
   async run(context) {
     const [node, ...more] = context.args;

@@ -14,8 +14,8 @@ export const info: Command = {
   usage: `
 Usage: rollcall info [options]
 
-  Prints runtime statistics of the agent: the process, checks and gossip; on a
-  server also Raft.`,
+  Prints runtime statistics for the agent's process, checks and gossip, plus
+  Raft statistics on a server.`,
   flags: clientFlags,
   async run(context) {
     using api = await createApiClient(context);

@@ -177,22 +177,19 @@ export const intentionCreate: Command = {
 Usage: rollcall intention create [options] SOURCE DESTINATION
 Usage: rollcall intention create [options] -file FILE...
 
-  Allows or denies connections from a service to another one; "*" is all
+  Allows or denies connections from one service to another. Use "*" to match all
   services.
 
       $ rollcall intention create web db
       $ rollcall intention create -deny '*' db
 
-  Files contain an intention as JSON; "-" is standard input.`,
+  With -file, each file contains one intention as JSON. Use "-" to read from
+  standard input.`,
   flags: [
     ...requestFlags,
     flag("bool", "allow", "Allow connections. This is the default."),
-    flag(
-      "bool",
-      "deny",
-      "Make the intention deny the connections from the source to the destination.",
-    ),
-    flag("bool", "file", "The arguments are files with intentions."),
+    flag("bool", "deny", "Deny connections from the source to the destination."),
+    flag("bool", "file", "Treat the arguments as files to read intentions from."),
     flag("pairs", "meta", "Metadata, as key=value. May be repeated."),
     flag("bool", "replace", "Replace an intention with the same source and destination."),
   ],
@@ -316,8 +313,8 @@ export const intentionList: Command = {
   usage: `
 Usage: rollcall intention list [options]
 
-  Lists all intentions. Of several that apply to a connection, the one with the
-  highest precedence decides. If there is none, the exit code is 2.`,
+  Lists all intentions. When several match a connection, the one with the
+  highest precedence wins. The exit code is 2 if there are no intentions.`,
   flags: requestFlags,
   async run(context) {
     using api = await createApiClient(context);
@@ -341,15 +338,15 @@ export const intentionMatch: Command = {
   usage: `
 Usage: rollcall intention match [options] SERVICE
 
-  Prints the intentions that apply to connections to a service, or from it. The
-  first one that matches a connection decides.
+  Lists the intentions that apply to a service's inbound or outbound
+  connections. The first one that matches a connection wins.
 
       $ rollcall intention match db
       $ rollcall intention match -source web`,
   flags: [
     ...requestFlags,
-    flag("bool", "destination", "The service receives the connections. This is the default."),
-    flag("bool", "source", "The service opens the connections."),
+    flag("bool", "destination", "Match connections to the service. This is the default."),
+    flag("bool", "source", "Match connections from the service."),
   ],
   async run(context) {
     const { args, flags, stdout } = context;
@@ -407,8 +404,8 @@ export const intentionCheck: Command = {
   usage: `
 Usage: rollcall intention check [options] SOURCE DESTINATION
 
-  Prints whether a service may connect to another one. The exit code is 0 if it
-  may, 1 if not, and 2 after an error.
+  Checks whether one service is allowed to connect to another. The exit code is
+  0 if the connection is allowed, 1 if it is denied and 2 on error.
 
       $ rollcall intention check web db`,
   flags: [
@@ -416,7 +413,7 @@ Usage: rollcall intention check [options] SOURCE DESTINATION
     flag(
       "bool",
       "explain",
-      "Also print the intention that decides. Needs intentions:read for the destination.",
+      "Show which intention determined the result. Requires intentions:read on the destination.",
     ),
   ],
   async run(context) {

@@ -11,13 +11,14 @@ export const join: Command = {
   usage: `
 Usage: rollcall join [options] address ...
 
-  Makes the agent join a cluster. One address of an existing member is enough.
+  Joins the agent to a cluster. You only need the address of one existing
+  member.
 
       $ rollcall join 10.0.0.11 10.0.0.12`,
   flags: [
     ...clientFlags,
     partitionFlag,
-    flag("bool", "wan", "Join a server of another datacenter to the WAN pool."),
+    flag("bool", "wan", "Join a server in another datacenter through the WAN pool."),
   ],
   async run(context) {
     const { args, flags, stdout, stderr } = context;

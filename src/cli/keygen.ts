@@ -9,7 +9,7 @@ export const keygen: Command = {
   usage: `
 Usage: rollcall keygen
 
-  Prints a new random gossip encryption key, for the setting "encrypt" and for
+  Generates a random gossip encryption key for the "encrypt" setting or
   "rollcall keyring -install".`,
   flags: [],
   run({ platform, stdout }) {

@@ -45,26 +45,34 @@ export const keyring: Command = {
   usage: `
 Usage: rollcall keyring [options]
 
-  Lists and changes the gossip encryption keys of the LAN and WAN pools, through
-  a server. To rotate the key of a cluster: install the new key, use it, then
-  remove the old one. Before each step, check that the last one succeeded on all
-  members.
+  Manages the gossip encryption keys for the LAN and WAN pools through a server.
+  To rotate a cluster's key, install the new key, make it the primary with -use,
+  then remove the old one. Check that each step succeeded on all members before
+  you move on.
 
       $ rollcall keyring -list
       $ rollcall keyring -install=$(rollcall keygen)`,
   flags: [
     ...clientFlags,
-    flag("text", "install", "Install a new key on all members. It is not used for encryption yet."),
-    flag("bool", "list", "List all keys, with the number of members that have each of them."),
-    flag("bool", "list-primary", "List the primary keys, which members encrypt with."),
-    flag("bool", "local-only", "Query only the local datacenter. For -list and -list-primary."),
+    flag(
+      "text",
+      "install",
+      "Install a new key on all members without using it for encryption yet.",
+    ),
+    flag("bool", "list", "List all keys and how many members have each one."),
+    flag("bool", "list-primary", "List the primary keys, which members use for encryption."),
+    flag(
+      "bool",
+      "local-only",
+      "Query only the local datacenter. Used with -list and -list-primary.",
+    ),
     flag(
       "int",
       "relay-factor",
-      "Number of members that relay each response, 0 to 5, for networks with packet loss. Default: 0.",
+      "Number of members that relay each response (0 to 5). Useful on networks with packet loss. Default: 0.",
     ),
     flag("text", "remove", "Remove this key from all members."),
-    flag("text", "use", "Change the primary key to this installed key."),
+    flag("text", "use", "Make this key the primary key. It must already be installed."),
   ],
   async run(context) {
     const { flags, stdout, stderr } = context;

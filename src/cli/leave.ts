@@ -9,8 +9,9 @@ export const leave: Command = {
   usage: `
 Usage: rollcall leave [options]
 
-  Makes the agent leave its cluster gracefully and stop. The other members mark
-  it as left, not as failed, and its services are removed from the catalog.`,
+  Gracefully removes the agent from its cluster and shuts it down. The other
+  members mark it as left rather than failed, and its services are removed from
+  the catalog.`,
   flags: clientFlags,
   async run(context) {
     const { args, stdout, stderr } = context;

@@ -17,10 +17,11 @@ export const maint: Command = {
   usage: `
 Usage: rollcall maint [options]
 
-  Without options, lists the node and the services in maintenance mode.
+  Enables or disables maintenance mode, which drains traffic from a node or
+  service. With no options, lists what is currently in maintenance mode.
 
-  Maintenance mode adds a critical check to a node or service, so that DNS and
-  health queries exclude it. It persists across restarts until it is disabled.
+  Maintenance mode adds a critical check to a node or service so that DNS and
+  health queries exclude it. It persists across restarts until you disable it.
 
       $ rollcall maint -enable -reason="kernel upgrade"
       $ rollcall maint -disable
@@ -30,7 +31,7 @@ Usage: rollcall maint [options]
     flag("bool", "disable", "Disable maintenance mode."),
     flag("bool", "enable", "Enable maintenance mode."),
     flag("text", "reason", "Reason to show in the list and in the check."),
-    flag("text", "service", "ID of a service. Default: the node."),
+    flag("text", "service", "ID of the service to act on. Default: the whole node."),
   ],
   async run(context) {
     const { flags } = context;

@@ -42,12 +42,13 @@ export const members: Command = {
   usage: `
 Usage: rollcall members [options]
 
-  Lists the members of the cluster that the agent knows through gossip. If no
-  member matches, the exit code is 2. "Build" is the version of Consul that a
-  member reports. Unless the program is called as "consul", further columns have
-  the versions of Rollcall, and the problems that members report: they cannot
-  update the catalog, get no direct answer from other members, share their name
-  with another agent, or are servers whose clock differs from the others.
+  Lists the cluster members that the agent knows about through gossip. The exit
+  code is 2 if no members match.
+
+  "Build" is the Consul version that a member reports. Unless the binary is
+  invoked as "consul", additional columns show each member's Rollcall version
+  and any problems it reports: failed catalog updates, no direct response from
+  other members, a duplicate node name, or clock skew between servers.
 
       $ rollcall members -status='failed|left'`,
   flags: [
@@ -59,9 +60,9 @@ Usage: rollcall members [options]
       "filter",
       "Filter expression that members must match, such as 'Tags.role == \"consul\"'.",
     ),
-    flag("text", "segment", "Only members of this network segment (Consul Enterprise)."),
-    flag("text", "status", "Regular expression for the status of members."),
-    flag("bool", "wan", "List the servers of all datacenters. Requires a server."),
+    flag("text", "segment", "Include only members of this network segment (Consul Enterprise)."),
+    flag("text", "status", "Regular expression to match member status."),
+    flag("bool", "wan", "List the servers in all datacenters. Requires a server."),
   ],
   async run(context) {
     const { flags, stdout } = context;

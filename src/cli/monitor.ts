@@ -12,8 +12,8 @@ export const monitor: Command = {
   usage: `
 Usage: rollcall monitor [options]
 
-  Streams the logs of the agent until interrupted. The log level applies only to
-  this command.
+  Streams the agent's logs until interrupted. The log level applies only to this
+  command.
 
       $ rollcall monitor -log-level=debug`,
   flags: [

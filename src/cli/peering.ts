@@ -26,8 +26,8 @@ const decodeToken = jsonDecoder(PeeringTokenResponse, IGNORE);
 const encodePeering = jsonEncoder(PeeringInfo);
 
 const COMMON_FLAGS = [...clientFlags, partitionFlag];
-const NAME = flag("text", "name", "Name of the other cluster in this one. Required.");
-const META = flag("pairs", "meta", "Metadata of the peering, as key=value. Can be repeated.");
+const NAME = flag("text", "name", "Local name for the peer cluster. Required.");
+const META = flag("pairs", "meta", "Metadata for the peering, as key=value. Can be repeated.");
 export const FORMAT = flag("text", "format", "Output format: pretty or json. Default: pretty.");
 
 export function requireFlag({ flags, args }: CommandContext, name: string): string {
@@ -51,8 +51,8 @@ export const peeringGenerateToken: Command = {
   usage: `
 Usage: rollcall peering generate-token [options] -name=<peer>
 
-  Creates a peering, and prints the token with which the other cluster
-  establishes it. The token contains a secret, and works once.
+  Creates a peering and prints a token that the other cluster uses to establish
+  it. The token contains a secret and can only be used once.
 
       $ rollcall peering generate-token -name=west`,
   flags: [
@@ -63,7 +63,7 @@ Usage: rollcall peering generate-token [options] -name=<peer>
     flag(
       "text",
       "server-external-addresses",
-      "Addresses that the peer dials instead of those of the servers, such as that of a load balancer: host:port, separated by commas.",
+      "Comma-separated host:port addresses for the peer to dial instead of the servers' own, such as a load balancer's address.",
     ),
   ],
   async run(context) {
@@ -87,15 +87,15 @@ export const peeringEstablish: Command = {
   usage: `
 Usage: rollcall peering establish [options] -name=<peer> -peering-token=<token>
 
-  Establishes a peering with the cluster that has created the token. The
-  servers of this cluster dial the servers of that one.
+  Establishes a peering with the cluster that generated the token. This
+  cluster's servers dial the peer's servers.
 
       $ rollcall peering establish -name=east -peering-token="$TOKEN"`,
   flags: [
     ...COMMON_FLAGS,
     NAME,
     META,
-    flag("text", "peering-token", "Token of the other cluster. Required."),
+    flag("text", "peering-token", "Peering token from the other cluster. Required."),
   ],
   async run(context) {
     const PeerName = requireFlag(context, "name");
@@ -120,7 +120,7 @@ export const peeringList: Command = {
   usage: `
 Usage: rollcall peering list [options]
 
-  Lists the peerings, with their states and their numbers of services.`,
+  Lists all peerings with their state and service counts.`,
   flags: [...COMMON_FLAGS, FORMAT],
   async run(context) {
     const isJson = wantsJson(context);
@@ -153,7 +153,7 @@ export const peeringRead: Command = {
   usage: `
 Usage: rollcall peering read [options] -name=<peer>
 
-  Prints a peering, and the state of its stream.`,
+  Prints a peering and its stream status.`,
   flags: [...COMMON_FLAGS, NAME, FORMAT],
   async run(context) {
     const name = requireFlag(context, "name");
@@ -203,7 +203,7 @@ export const peeringExportedServices: Command = {
   usage: `
 Usage: rollcall peering exported-services [options] -name=<peer>
 
-  Lists the services that the stream of a peering exports.`,
+  Lists the services being exported to a peer.`,
   flags: [...COMMON_FLAGS, NAME, FORMAT],
   async run(context) {
     const name = requireFlag(context, "name");
@@ -221,8 +221,8 @@ export const peeringDelete: Command = {
   usage: `
 Usage: rollcall peering delete [options] -name=<peer>
 
-  Deletes a peering. Both clusters then delete the services that they have
-  imported from each other.`,
+  Deletes a peering. Both clusters then delete the services they imported from
+  each other.`,
   flags: [...COMMON_FLAGS, NAME],
   async run(context) {
     const name = requireFlag(context, "name");

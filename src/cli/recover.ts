@@ -21,22 +21,22 @@ export const recover: Command = {
   usage: `
 Usage: rollcall recover [options] DATA-DIR...
 
-  Recovers a cluster that has permanently lost the majority of its servers and
-  cannot elect a leader. Pass the remaining data directories, or copies of them.
-  The command prints the last log index and the damage of each, the safest one
-  to recover from, and possible losses. It does not change any file.
+  Recovers a cluster that has permanently lost quorum and can't elect a leader.
+  Pass the surviving data directories, or copies of them. The command reports
+  each directory's last log index and any damage, which one is safest to recover
+  from, and what you might lose. By default, it doesn't modify any files.
 
       $ rollcall recover /backup/server1 /backup/server2
 
-  With "-apply", the safest directory becomes a new cluster with one server.
-  First stop all servers of the old cluster, and never start the others again
-  with their old data. Afterwards, join new servers with empty data directories.
+  With "-apply", the safest directory becomes a new single-server cluster. Stop
+  every server in the old cluster first, and never restart the others with their
+  old data. Afterward, add new servers with empty data directories.
 
       $ rollcall recover -apply /var/lib/rollcall /backup/server2`,
   flags: [
-    flag("bool", "apply", "Make the safest directory a new cluster, after a confirmation."),
-    flag("bool", "yes", "Skip the confirmation."),
-    flag("text", "address", "New RPC address of the server. Default: its old address.", {
+    flag("bool", "apply", "Turn the safest directory into a new cluster. Asks for confirmation."),
+    flag("bool", "yes", "Skip the confirmation prompt."),
+    flag("text", "address", "New RPC address for the server. Default: its old address.", {
       value: "host:port",
     }),
   ],

@@ -25,7 +25,7 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./acl/auth-method.ts")).aclAuthMethodDelete,
   },
   "acl auth-method list": {
-    synopsis: "Lists the auth methods",
+    synopsis: "Lists auth methods",
     load: async () => (await import("./acl/auth-method.ts")).aclAuthMethodList,
   },
   "acl auth-method read": {
@@ -33,7 +33,7 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./acl/auth-method.ts")).aclAuthMethodRead,
   },
   "acl auth-method update": {
-    synopsis: "Changes an auth method",
+    synopsis: "Updates an auth method",
     load: async () => (await import("./acl/auth-method.ts")).aclAuthMethodUpdate,
   },
   "acl binding-rule create": {
@@ -45,7 +45,7 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./acl/binding-rule.ts")).aclBindingRuleDelete,
   },
   "acl binding-rule list": {
-    synopsis: "Lists the binding rules",
+    synopsis: "Lists binding rules",
     load: async () => (await import("./acl/binding-rule.ts")).aclBindingRuleList,
   },
   "acl binding-rule read": {
@@ -53,15 +53,15 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./acl/binding-rule.ts")).aclBindingRuleRead,
   },
   "acl binding-rule update": {
-    synopsis: "Changes a binding rule",
+    synopsis: "Updates a binding rule",
     load: async () => (await import("./acl/binding-rule.ts")).aclBindingRuleUpdate,
   },
   "acl bootstrap": {
-    synopsis: "Creates the first token, which has all permissions",
+    synopsis: "Creates the initial management token",
     load: async () => (await import("./acl/bootstrap.ts")).aclBootstrap,
   },
   "acl explain": {
-    synopsis: "Tells which rule allows or denies an access",
+    synopsis: "Shows which rule allows or denies access",
     load: async () => (await import("./acl/explain.ts")).aclExplain,
   },
   "acl policy create": {
@@ -73,7 +73,7 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./acl/policy.ts")).aclPolicyDelete,
   },
   "acl policy list": {
-    synopsis: "Lists the policies",
+    synopsis: "Lists policies",
     load: async () => (await import("./acl/policy.ts")).aclPolicyList,
   },
   "acl policy read": {
@@ -81,11 +81,11 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./acl/policy.ts")).aclPolicyRead,
   },
   "acl policy update": {
-    synopsis: "Changes a policy",
+    synopsis: "Updates a policy",
     load: async () => (await import("./acl/policy.ts")).aclPolicyUpdate,
   },
   "acl record": {
-    synopsis: "Records what a token uses, and prints the smallest policy for it",
+    synopsis: "Generates a least-privilege policy from a token's activity",
     load: async () => (await import("./acl/record.ts")).aclRecord,
   },
   "acl role create": {
@@ -97,7 +97,7 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./acl/role.ts")).aclRoleDelete,
   },
   "acl role list": {
-    synopsis: "Lists the roles",
+    synopsis: "Lists roles",
     load: async () => (await import("./acl/role.ts")).aclRoleList,
   },
   "acl role read": {
@@ -105,27 +105,27 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./acl/role.ts")).aclRoleRead,
   },
   "acl role update": {
-    synopsis: "Changes a role",
+    synopsis: "Updates a role",
     load: async () => (await import("./acl/role.ts")).aclRoleUpdate,
   },
   "acl set-agent-token": {
-    synopsis: "Changes a token that the agent uses itself",
+    synopsis: "Sets one of the agent's own tokens",
     load: async () => (await import("./acl/set-agent-token.ts")).aclSetAgentToken,
   },
   "acl templated-policy list": {
-    synopsis: "Lists the templated policies",
+    synopsis: "Lists templated policies",
     load: async () => (await import("./acl/templated-policy.ts")).aclTemplatedPolicyList,
   },
   "acl templated-policy preview": {
-    synopsis: "Prints the policy of a templated policy",
+    synopsis: "Renders a templated policy",
     load: async () => (await import("./acl/templated-policy.ts")).aclTemplatedPolicyPreview,
   },
   "acl templated-policy read": {
-    synopsis: "Prints the variables of a templated policy",
+    synopsis: "Prints a templated policy's variables",
     load: async () => (await import("./acl/templated-policy.ts")).aclTemplatedPolicyRead,
   },
   "acl token clone": {
-    synopsis: "Creates a token with the permissions of another one",
+    synopsis: "Creates a token with the same permissions as another",
     load: async () => (await import("./acl/token.ts")).aclTokenClone,
   },
   "acl token create": {
@@ -137,7 +137,7 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./acl/token.ts")).aclTokenDelete,
   },
   "acl token list": {
-    synopsis: "Lists the tokens",
+    synopsis: "Lists tokens",
     load: async () => (await import("./acl/token.ts")).aclTokenList,
   },
   "acl token read": {
@@ -145,7 +145,7 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./acl/token.ts")).aclTokenRead,
   },
   "acl token update": {
-    synopsis: "Changes a token",
+    synopsis: "Updates a token",
     load: async () => (await import("./acl/token.ts")).aclTokenUpdate,
   },
   agent: {
@@ -153,11 +153,11 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./agent/agent-command.ts")).agent,
   },
   "backup list": {
-    synopsis: "Lists the backups",
+    synopsis: "Lists backups",
     load: async () => (await import("./backup/list.ts")).backupList,
   },
   "backup restore": {
-    synopsis: "Restores the state of the servers from a backup, or single keys",
+    synopsis: "Restores the servers' state or selected keys from a backup",
     load: async () => (await import("./backup/restore.ts")).backupRestore,
   },
   "backup verify": {
@@ -169,11 +169,11 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./catalog/datacenters.ts")).catalogDatacenters,
   },
   "catalog nodes": {
-    synopsis: "Lists the nodes of a datacenter",
+    synopsis: "Lists the nodes in a datacenter",
     load: async () => (await import("./catalog/nodes.ts")).catalogNodes,
   },
   "catalog services": {
-    synopsis: "Lists the services of a datacenter or a node",
+    synopsis: "Lists the services in a datacenter or on a node",
     load: async () => (await import("./catalog/services.ts")).catalogServices,
   },
   "config delete": {
@@ -181,7 +181,7 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./config-entry.ts")).configDelete,
   },
   "config list": {
-    synopsis: "Lists the config entries of a kind",
+    synopsis: "Lists config entries of a given kind",
     load: async () => (await import("./config-entry.ts")).configList,
   },
   "config read": {
@@ -193,43 +193,43 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./config-entry.ts")).configWrite,
   },
   "connect ca get-config": {
-    synopsis: "Prints the configuration of the certificate authority",
+    synopsis: "Prints the CA configuration",
     load: async () => (await import("./connect/ca.ts")).connectCaGetConfig,
   },
   "connect ca set-config": {
-    synopsis: "Replaces the configuration of the certificate authority",
+    synopsis: "Replaces the CA configuration",
     load: async () => (await import("./connect/ca.ts")).connectCaSetConfig,
   },
   "connect envoy": {
-    synopsis: "Runs Envoy as the proxy of a service, or as a gateway",
+    synopsis: "Runs Envoy as a service proxy or gateway",
     load: async () => (await import("./connect/envoy.ts")).connectEnvoy,
   },
   "connect expose": {
-    synopsis: "Makes a service reachable through an ingress gateway",
+    synopsis: "Exposes a service through an ingress gateway",
     load: async () => (await import("./connect/expose.ts")).connectExpose,
   },
   "connect proxy": {
-    synopsis: "Encrypts and authorizes the connections of a service",
+    synopsis: "Runs the built-in mTLS proxy for a service",
     load: async () => (await import("./connect/proxy.ts")).connectProxy,
   },
   "connect redirect-traffic": {
-    synopsis: "Redirects the connections of a service through its transparent proxy",
+    synopsis: "Redirects a service's traffic through its transparent proxy",
     load: async () => (await import("./connect/redirect-traffic.ts")).connectRedirectTraffic,
   },
   debug: {
-    synopsis: "Records metrics, logs and the state of an agent in an archive",
+    synopsis: "Captures an agent's metrics, logs and state in an archive",
     load: async () => (await import("./debug.ts")).debug,
   },
   demo: {
-    synopsis: "Runs a cluster with a small shop, to try Rollcall",
+    synopsis: "Runs a demo cluster with a small shop",
     load: async () => (await import("./demo/demo.ts")).demo,
   },
   event: {
-    synopsis: "Sends a user event to the agents of a datacenter",
+    synopsis: "Sends a user event to the agents in a datacenter",
     load: async () => (await import("./event.ts")).event,
   },
   exec: {
-    synopsis: "Runs a command on the nodes of a datacenter",
+    synopsis: "Runs a command on the nodes in a datacenter",
     load: async () => (await import("./exec.ts")).exec,
   },
   "force-leave": {
@@ -237,11 +237,11 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./force-leave.ts")).forceLeave,
   },
   health: {
-    synopsis: "Lists services or instances with their status and its reason",
+    synopsis: "Shows the health of services and their instances",
     load: async () => (await import("./health/health.ts")).health,
   },
   history: {
-    synopsis: "Prints who changed what, and when",
+    synopsis: "Shows who changed what, and when",
     load: async () => (await import("./history/history.ts")).history,
   },
   "history purge": {
@@ -249,11 +249,11 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./history/history.ts")).historyPurge,
   },
   info: {
-    synopsis: "Prints runtime statistics of the agent",
+    synopsis: "Prints the agent's runtime statistics",
     load: async () => (await import("./info.ts")).info,
   },
   "intention check": {
-    synopsis: "Tells whether a service may connect to another one",
+    synopsis: "Checks whether one service is allowed to connect to another",
     load: async () => (await import("./intention.ts")).intentionCheck,
   },
   "intention create": {
@@ -269,7 +269,7 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./intention.ts")).intentionGet,
   },
   "intention list": {
-    synopsis: "Lists the intentions",
+    synopsis: "Lists intentions",
     load: async () => (await import("./intention.ts")).intentionList,
   },
   "intention match": {
@@ -277,7 +277,7 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./intention.ts")).intentionMatch,
   },
   join: {
-    synopsis: "Makes the agent join a cluster",
+    synopsis: "Joins the agent to a cluster",
     load: async () => (await import("./join.ts")).join,
   },
   keygen: {
@@ -285,7 +285,7 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./keygen.ts")).keygen,
   },
   keyring: {
-    synopsis: "Lists and changes the gossip encryption keys",
+    synopsis: "Lists and rotates gossip encryption keys",
     load: async () => (await import("./keyring.ts")).keyring,
   },
   "kv cp": {
@@ -293,7 +293,7 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./kv/copy.ts")).kvCp,
   },
   "kv delete": {
-    synopsis: "Deletes a key, or all keys with a prefix",
+    synopsis: "Deletes a key or all keys with a prefix",
     load: async () => (await import("./kv/delete.ts")).kvDelete,
   },
   "kv diff": {
@@ -301,7 +301,7 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./kv/diff.ts")).kvDiff,
   },
   "kv export": {
-    synopsis: "Prints the entries under a prefix as JSON, or writes them as files",
+    synopsis: "Exports the entries under a prefix as JSON or files",
     load: async () => (await import("./kv/export.ts")).kvExport,
   },
   "kv get": {
@@ -309,7 +309,7 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./kv/get.ts")).kvGet,
   },
   "kv import": {
-    synopsis: "Writes entries from JSON",
+    synopsis: "Imports entries from JSON",
     load: async () => (await import("./kv/import.ts")).kvImport,
   },
   "kv mv": {
@@ -318,11 +318,11 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
   },
   "kv put": { synopsis: "Writes a value", load: async () => (await import("./kv/put.ts")).kvPut },
   "kv restore": {
-    synopsis: "Restores a key, or the keys of a recursive delete",
+    synopsis: "Restores a key or reverts a recursive delete",
     load: async () => (await import("./kv/restore.ts")).kvRestore,
   },
   "kv sync": {
-    synopsis: "Makes the keys under a prefix equal to the files of a directory",
+    synopsis: "Syncs a directory of files to a key prefix",
     load: async () => (await import("./kv/sync/sync.ts")).kvSync,
   },
   "kv tree": {
@@ -330,7 +330,7 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./kv/tree.ts")).kvTree,
   },
   leave: {
-    synopsis: "Makes the agent leave its cluster and stop",
+    synopsis: "Leaves the cluster gracefully and stops the agent",
     load: async () => (await import("./leave.ts")).leave,
   },
   licenses: {
@@ -338,7 +338,7 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./licenses.ts")).licenses,
   },
   lock: {
-    synopsis: "Runs a program while holding a lock",
+    synopsis: "Runs a command while holding a lock",
     load: async () => (await import("./lock/lock.ts")).lock,
   },
   login: {
@@ -346,31 +346,31 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./acl/login.ts")).login,
   },
   logout: {
-    synopsis: "Deletes an ACL token that a login created",
+    synopsis: "Deletes an ACL token created by logging in",
     load: async () => (await import("./acl/login.ts")).logout,
   },
   maint: {
-    synopsis: "Enables or disables maintenance mode of a node or service",
+    synopsis: "Enables or disables maintenance mode for a node or service",
     load: async () => (await import("./maint.ts")).maint,
   },
   man: {
-    synopsis: "Prints the manual page",
+    synopsis: "Prints the man page",
     load: async () => (await import("./help/man.ts")).createManCommand(COMMANDS),
   },
   members: {
-    synopsis: "Lists the members of the cluster",
+    synopsis: "Lists cluster members",
     load: async () => (await import("./members.ts")).members,
   },
   "migrate check": {
-    synopsis: "Tells whether and how a datacenter can move from Consul",
+    synopsis: "Checks whether a datacenter is ready to migrate from Consul",
     load: async () => (await import("./migrate/check.ts")).migrateCheck,
   },
   "migrate compare": {
-    synopsis: "Compares Consul's answers with Rollcall's, on your own data",
+    synopsis: "Compares Consul's and Rollcall's responses using your own data",
     load: async () => (await import("./migrate/compare/compare.ts")).migrateCompare,
   },
   monitor: {
-    synopsis: "Streams the logs of the agent",
+    synopsis: "Streams the agent's logs",
     load: async () => (await import("./monitor.ts")).monitor,
   },
   "notify test": {
@@ -382,11 +382,11 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./operator/autopilot.ts")).operatorAutopilotGetConfig,
   },
   "operator autopilot set-config": {
-    synopsis: "Changes the Autopilot configuration",
+    synopsis: "Updates the Autopilot configuration",
     load: async () => (await import("./operator/autopilot.ts")).operatorAutopilotSetConfig,
   },
   "operator autopilot state": {
-    synopsis: "Prints the state of the servers as Autopilot knows it",
+    synopsis: "Prints Autopilot's view of the servers",
     load: async () => (await import("./operator/autopilot-state.ts")).operatorAutopilotState,
   },
   "operator raft list-peers": {
@@ -398,7 +398,7 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./operator/raft.ts")).operatorRaftRemovePeer,
   },
   "operator raft transfer-leader": {
-    synopsis: "Transfers the leadership to another server",
+    synopsis: "Transfers leadership to another server",
     load: async () => (await import("./operator/raft.ts")).operatorRaftTransferLeader,
   },
   "operator usage instances": {
@@ -414,27 +414,27 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./peering.ts")).peeringDelete,
   },
   "peering establish": {
-    synopsis: "Establishes a peering with the token of another cluster",
+    synopsis: "Establishes a peering using another cluster's token",
     load: async () => (await import("./peering.ts")).peeringEstablish,
   },
   "peering exported-services": {
-    synopsis: "Lists the services that a peer receives",
+    synopsis: "Lists the services exported to a peer",
     load: async () => (await import("./peering.ts")).peeringExportedServices,
   },
   "peering generate-token": {
-    synopsis: "Creates the token with which another cluster establishes a peering",
+    synopsis: "Generates a peering token for another cluster",
     load: async () => (await import("./peering.ts")).peeringGenerateToken,
   },
   "peering list": {
-    synopsis: "Lists the peerings",
+    synopsis: "Lists peerings",
     load: async () => (await import("./peering.ts")).peeringList,
   },
   "peering read": {
-    synopsis: "Prints a peering and the state of its stream",
+    synopsis: "Prints a peering and its stream status",
     load: async () => (await import("./peering.ts")).peeringRead,
   },
   "query create": {
-    synopsis: "Creates a prepared query, such as a failover",
+    synopsis: "Creates a prepared query, for example for failover",
     load: async () => (await import("./query/write-commands.ts")).queryCreate,
   },
   "query delete": {
@@ -442,7 +442,7 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./query/write-commands.ts")).queryDelete,
   },
   "query list": {
-    synopsis: "Lists the prepared queries",
+    synopsis: "Lists prepared queries",
     load: async () => (await import("./query/read-commands.ts")).queryList,
   },
   "query read": {
@@ -450,19 +450,19 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./query/read-commands.ts")).queryRead,
   },
   "query run": {
-    synopsis: "Prints the instances that a prepared query returns now",
+    synopsis: "Runs a prepared query and prints the results",
     load: async () => (await import("./query/read-commands.ts")).queryRun,
   },
   "query update": {
-    synopsis: "Changes a prepared query",
+    synopsis: "Updates a prepared query",
     load: async () => (await import("./query/write-commands.ts")).queryUpdate,
   },
   recover: {
-    synopsis: "Recovers a cluster that has lost the majority of its servers",
+    synopsis: "Recovers a cluster that has permanently lost quorum",
     load: async () => (await import("./recover.ts")).recover,
   },
   reload: {
-    synopsis: "Reloads the configuration files of the agent",
+    synopsis: "Reloads the agent's configuration files",
     load: async () => (await import("./reload.ts")).reload,
   },
   rtt: {
@@ -474,15 +474,15 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./run/run.ts")).run,
   },
   "secure add-client": {
-    synopsis: "Creates the token and the file of one more client of a secure cluster",
+    synopsis: "Creates the token and file for a new client",
     load: async () => (await import("./secure/add-client.ts")).secureAddClient,
   },
   "secure add-datacenter": {
-    synopsis: "Writes the files of one more datacenter, and creates its tokens",
+    synopsis: "Creates the tokens and files for a new datacenter",
     load: async () => (await import("./secure/add-datacenter.ts")).secureAddDatacenter,
   },
   "secure add-server": {
-    synopsis: "Creates the token and the files of one more server of a secure cluster",
+    synopsis: "Creates the token and files for a new server",
     load: async () => (await import("./secure/add-server.ts")).secureAddServer,
   },
   "secure add-service": {
@@ -490,35 +490,35 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./secure/add-service.ts")).secureAddService,
   },
   "secure create-tokens": {
-    synopsis: "Creates the tokens that the files of the agents name",
+    synopsis: "Creates the tokens referenced in the agents' files",
     load: async () => (await import("./secure/create-tokens.ts")).secureCreateTokens,
   },
   "secure enable-auto-config": {
-    synopsis: "Lets machines that a tool creates join with a JWT",
+    synopsis: "Lets automatically provisioned machines join with a JWT",
     load: async () => (await import("./secure/enable-auto-config.ts")).secureEnableAutoConfig,
   },
   "secure export": {
-    synopsis: "Prints the files of one machine, for secure install",
+    synopsis: "Exports one machine's files for secure install",
     load: async () => (await import("./secure/export.ts")).secureExport,
   },
   "secure init": {
-    synopsis: "Writes the files to encrypt a new or a running cluster",
+    synopsis: "Generates the files to encrypt a new or running cluster",
     load: async () => (await import("./secure/init.ts")).secureInit,
   },
   "secure install": {
-    synopsis: "Installs the files of this machine, with their owner and mode",
+    synopsis: "Installs this machine's files with the right permissions",
     load: async () => (await import("./secure/install.ts")).secureInstall,
   },
   "secure issue-jwt": {
-    synopsis: "Prints a JWT and the files of a new machine, for secure install",
+    synopsis: "Exports a JWT and a new machine's files for secure install",
     load: async () => (await import("./secure/issue-jwt.ts")).secureIssueJwt,
   },
   "secure renew": {
-    synopsis: "Renews the certificates that secure init has written",
+    synopsis: "Renews the certificates created by secure init",
     load: async () => (await import("./secure/renew.ts")).secureRenew,
   },
   "secure replace-management-token": {
-    synopsis: "Replaces the token with all permissions, also in all files",
+    synopsis: "Rotates the management token and updates its files",
     load: async () =>
       (await import("./secure/replace-management-token.ts")).secureReplaceManagementToken,
   },
@@ -535,7 +535,7 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./services/export.ts")).servicesExportedServices,
   },
   "services fail-open": {
-    synopsis: "Overrules a wrong health check that removes a whole service from DNS",
+    synopsis: "Keeps a service in DNS when a faulty check fails every instance",
     load: async () => (await import("./services/fail-open.ts")).servicesFailOpen,
   },
   "services register": {
@@ -543,7 +543,7 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./services/register.ts")).servicesRegister,
   },
   "snapshot decode": {
-    synopsis: "Prints the content of a snapshot file as JSON",
+    synopsis: "Prints the contents of a snapshot file as JSON",
     load: async () => (await import("./snapshot/decode.ts")).snapshotDecode,
   },
   "snapshot inspect": {
@@ -551,15 +551,15 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./snapshot/inspect.ts")).snapshotInspect,
   },
   "snapshot restore": {
-    synopsis: "Replaces the state of the servers with a snapshot",
+    synopsis: "Replaces the servers' state with a snapshot",
     load: async () => (await import("./snapshot/restore.ts")).snapshotRestore,
   },
   "snapshot save": {
-    synopsis: "Saves the state of the servers to a file",
+    synopsis: "Saves the servers' state to a file",
     load: async () => (await import("./snapshot/save.ts")).snapshotSave,
   },
   status: {
-    synopsis: "Says whether the cluster is healthy, and lists its problems",
+    synopsis: "Shows whether the cluster is healthy and lists any problems",
     load: async () => (await import("./status/status.ts")).status,
   },
   "tls ca create": {
@@ -567,51 +567,51 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./tls/ca-create.ts")).tlsCaCreate,
   },
   "tls cert create": {
-    synopsis: "Creates a certificate for a server, a client or commands",
+    synopsis: "Creates a certificate for a server, a client or the CLI",
     load: async () => (await import("./tls/cert-create.ts")).tlsCertCreate,
   },
   top: {
-    synopsis: "Lists the callers that cause the most load",
+    synopsis: "Lists the callers that generate the most load",
     load: async () => (await import("./top.ts")).top,
   },
   troubleshoot: {
-    synopsis: "Tells why a service cannot reach another",
+    synopsis: "Shows why one service can't reach another",
     load: async () => (await import("./troubleshoot/services.ts")).troubleshootServices,
   },
   "troubleshoot ports": {
-    synopsis: "Tells which TCP ports of a server accept connections",
+    synopsis: "Checks which of a server's TCP ports accept connections",
     load: async () => (await import("./troubleshoot/ports.ts")).troubleshootPorts,
   },
   "troubleshoot proxy": {
-    synopsis: "Tells whether an Envoy can reach an upstream",
+    synopsis: "Checks whether Envoy can reach an upstream",
     load: async () => (await import("./troubleshoot/proxy.ts")).troubleshootProxy,
   },
   "troubleshoot upstreams": {
-    synopsis: "Lists the upstreams of an Envoy",
+    synopsis: "Lists Envoy's upstreams",
     load: async () => (await import("./troubleshoot/upstreams.ts")).troubleshootUpstreams,
   },
   undo: {
-    synopsis: "Reverts the changes of one request",
+    synopsis: "Reverts the changes made by a request",
     load: async () => (await import("./history/undo.ts")).undo,
   },
   "usage graph": {
-    synopsis: "Lists which services look up which services",
+    synopsis: "Shows which services look up each other",
     load: async () => (await import("./usage.ts")).usageGraph,
   },
   "usage key": {
-    synopsis: "Lists who reads or writes the keys with a prefix",
+    synopsis: "Shows who reads or writes the keys under a prefix",
     load: async () => (await import("./usage.ts")).usageKey,
   },
   "usage service": {
-    synopsis: "Lists who looks up a service",
+    synopsis: "Shows who looks up a service",
     load: async () => (await import("./usage.ts")).usageService,
   },
   "usage token": {
-    synopsis: "Lists from where a token is used, and for what",
+    synopsis: "Shows where and how a token is used",
     load: async () => (await import("./usage.ts")).usageToken,
   },
   "usage unused": {
-    synopsis: "Lists the tokens, services and keys that nobody uses",
+    synopsis: "Lists unused tokens, services and keys",
     load: async () => (await import("./usage.ts")).usageUnused,
   },
   validate: {
@@ -623,23 +623,23 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./version.ts")).version,
   },
   watch: {
-    synopsis: "Watches for changes, and runs a program after each one",
+    synopsis: "Watches for changes and runs a command after each one",
     load: async () => (await import("./watch.ts")).watch,
   },
 };
 
 /** Commands and groups of Consul that Rollcall does not implement, with the reason. */
 export const UNSUPPORTED_COMMANDS: Readonly<Record<string, string>> = {
-  "operator utilization": "it reports the usage of Consul Enterprise to its manufacturer",
-  resource: "it belongs to an experimental API of Consul",
+  "operator utilization": "it reports Consul Enterprise usage to the vendor",
+  resource: "it is part of an experimental Consul API",
 };
 
 export const GROUPS: Readonly<Record<string, Group>> = {
   acl: {
     synopsis: "Manages access control: tokens, policies, roles and logins",
     usage: `
-  Requests need a token with the permissions that they use. Create the first
-  token, and one for a service:
+  Every request needs a token with the right permissions. Create the initial
+  management token, then a token for a service:
 
       $ rollcall acl bootstrap
       $ export CONSUL_HTTP_TOKEN=<SecretID>
@@ -647,59 +647,60 @@ export const GROUPS: Readonly<Record<string, Group>> = {
       $ rollcall acl token create -policy-name=read-keys`,
   },
   "acl auth-method": {
-    synopsis: "Manages the auth methods, which verify the identities of logins",
+    synopsis: "Manages auth methods, which verify identities at login",
     usage: `
-  An auth method trusts tokens of another system, such as Kubernetes. Binding
-  rules define the permissions of its logins.
+  An auth method accepts tokens from another system, such as Kubernetes. Binding
+  rules determine which permissions a login receives.
 
       $ rollcall acl auth-method create -name=ci -type=jwt -config=@jwt.json
       $ rollcall acl auth-method list`,
   },
   "acl binding-rule": {
-    synopsis: "Manages the rules that give permissions to logins",
+    synopsis: "Manages the rules that grant permissions at login",
     usage: `
-  A login gets the permissions of all rules whose selector matches its identity.
+  A login receives permissions from every rule whose selector matches the
+  caller's identity.
 
       $ rollcall acl binding-rule create -method=ci -bind-type=role \\
           -bind-name=deploy -selector='value.branch==main'
       $ rollcall acl binding-rule list -method=ci`,
   },
   "acl policy": {
-    synopsis: "Manages the policies, which contain rules",
+    synopsis: "Manages policies: named sets of ACL rules",
     usage: `
-  Tokens and roles link to policies.
+  Attach policies to tokens and roles to grant permissions.
 
       $ rollcall acl policy create -name=read-keys -rules=@rules.hcl
       $ rollcall acl policy read -name=read-keys`,
   },
   "acl role": {
-    synopsis: "Manages the roles: permissions that tokens share",
+    synopsis: "Manages roles: sets of permissions that tokens share",
     usage: `
       $ rollcall acl role create -name=crawler -policy-name=read-keys
       $ rollcall acl role list`,
   },
   "acl templated-policy": {
-    synopsis: "Prints the built-in policies with variables",
+    synopsis: "Shows the built-in policy templates",
     usage: `
       $ rollcall acl templated-policy list
       $ rollcall acl templated-policy preview -name=builtin/service -var=name:web`,
   },
   "acl token": {
-    synopsis: "Manages the tokens",
+    synopsis: "Manages tokens",
     usage: `
   A token has an accessor ID, which identifies it, and a secret ID, which
-  requests send.
+  authenticates requests.
 
       $ rollcall acl token create -policy-name=read-keys
       $ rollcall acl token list
       $ rollcall acl token delete -accessor-id=<id>`,
   },
   backup: {
-    synopsis: "Lists, tests and restores the backups that the servers make",
+    synopsis: "Lists, verifies and restores automatic backups",
     usage: `
-  The servers make backups if their configuration has a "backup" block. These
-  commands read the directory or bucket themselves. Run them where the backups
-  are, as a user who may read them.
+  The servers take backups if their configuration includes a "backup" block.
+  These commands read the directory or bucket directly, so run them on a machine
+  that can reach the backups, as a user with read access.
 
       $ rollcall backup list
       $ rollcall backup verify
@@ -716,7 +717,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
       $ rollcall catalog services -tags`,
   },
   config: {
-    synopsis: "Manages config entries, the settings of the service mesh",
+    synopsis: "Manages config entries for the service mesh",
     usage: `
   An entry has a kind, such as service-defaults, and a name.
 
@@ -725,21 +726,22 @@ export const GROUPS: Readonly<Record<string, Group>> = {
       $ rollcall config read -kind=service-defaults -name=web`,
   },
   connect: {
-    synopsis: "Runs proxies of the service mesh",
+    synopsis: "Runs service mesh proxies",
     usage: `
-  Proxies encrypt connections between services, and intentions authorize them.
+  Proxies encrypt connections between services with mTLS, and intentions
+  authorize them.
 
       $ rollcall connect proxy -sidecar-for=web`,
   },
   "connect ca": {
-    synopsis: "Manages the certificate authority of the service mesh",
+    synopsis: "Manages the service mesh's certificate authority (CA)",
     usage: `
-  The certificate authority signs the certificates of services and agents.
+  The certificate authority signs certificates for services and agents.
 
       $ rollcall connect ca get-config`,
   },
   intention: {
-    synopsis: "Manages intentions: which services may connect to each other",
+    synopsis: "Controls which services can connect to each other",
     usage: `
   Allow connections from web to db, and deny all others to db:
 
@@ -750,13 +752,13 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   kv: {
     synopsis: "Reads and writes the key/value store",
     usage: `
-  Write a value, read it with its metadata, delete it:
+  Write a value, read it with its metadata, then delete it:
 
       $ rollcall kv put redis/config/connections 5
       $ rollcall kv get -detailed redis/config/connections
       $ rollcall kv delete redis/config/connections
 
-  Print all keys as a tree, rename some of them:
+  Print all keys as a tree, then rename some of them:
 
       $ rollcall kv tree
       $ rollcall kv mv -recurse redis/ cache/
@@ -766,73 +768,74 @@ export const GROUPS: Readonly<Record<string, Group>> = {
       $ rollcall kv export app/ | rollcall kv import -http-addr=10.0.0.9:8500 -`,
   },
   migrate: {
-    synopsis: "Guides the move from Consul",
+    synopsis: "Helps you migrate from Consul",
     usage: `
-  Find out what blocks a move, and when the next server may be replaced:
+  Find out what's blocking a migration and when it's safe to replace the next
+  server:
 
       $ rollcall migrate check /etc/consul.d`,
   },
   notify: {
-    synopsis: "Tests the messages that the servers send when something fails",
+    synopsis: "Tests the notifications that servers send when something fails",
     usage: `
-  The "notify" block in the configuration of the servers names the receivers,
-  such as the webhook of a chat. Check that each of them gets its messages:
+  The "notify" block in the server configuration defines receivers, such as a
+  chat webhook. Check that notifications reach each one:
 
       $ rollcall notify test`,
   },
   operator: {
-    synopsis: "Operates the servers of a datacenter",
+    synopsis: "Operates the servers in a datacenter",
     parameters: "[options]",
     usage: `
-  Tools for cluster operators. Incorrect use can cause a loss of quorum and of
-  data.`,
+  Tools for cluster operators. Using them incorrectly can cause quorum loss and
+  data loss.`,
   },
   "operator autopilot": {
-    synopsis: "Prints and changes the Autopilot configuration",
+    synopsis: "Manages the Autopilot configuration",
     parameters: "[options]",
     usage: `
   Autopilot removes dead servers and promotes new servers to voters.`,
   },
   "operator raft": {
-    synopsis: "Lists and removes Raft servers, and transfers the leadership",
+    synopsis: "Manages Raft peers and leadership",
     parameters: "[options]",
     usage: `
-  The servers of a datacenter replicate all changes with the Raft protocol.`,
+  The servers in a datacenter replicate all changes with the Raft protocol.`,
   },
   "operator usage": {
-    synopsis: "Counts the nodes, services and instances",
+    synopsis: "Counts nodes, services and instances",
     usage: `
-  The numbers of a datacenter, or of all datacenters.`,
+  Shows counts for one datacenter or for all of them.`,
   },
   secure: {
     synopsis: "Creates clusters with encryption and access control",
     usage: `
-  Write the configuration, certificates and keys of three servers and of all
+  Generate the configuration, certificates and keys for three servers and all
   clients:
 
       $ rollcall secure init 10.0.0.1 10.0.0.2 10.0.0.3`,
   },
   snapshot: {
-    synopsis: "Saves and restores the state of the servers",
+    synopsis: "Saves and restores the servers' state",
     usage: `
-  A snapshot contains the complete state of the servers: the catalog, keys and
-  values, sessions, prepared queries and ACLs. Store backups on other machines.
+  A snapshot contains the servers' complete state: the catalog, keys and values,
+  sessions, prepared queries and ACLs. Store backups on other machines.
 
       $ rollcall snapshot save backup.snap
       $ rollcall snapshot inspect backup.snap
       $ rollcall snapshot restore backup.snap`,
   },
   peering: {
-    synopsis: "Manages the peerings with other clusters",
+    synopsis: "Manages peerings with other clusters",
     usage: `
   Peered clusters share the services that they export to each other. Create a
-  token in one cluster, and use it in the other:
+  token in one cluster and use it in the other:
 
       $ rollcall peering generate-token -name=west
       $ rollcall peering establish -name=east -peering-token=<token>`,
   },
   query: {
-    synopsis: "Manages prepared queries, for failover between datacenters",
+    synopsis: "Manages prepared queries for failover between datacenters",
     usage: `
   A prepared query is a stored service lookup that can filter instances and fail
   over to other datacenters. Callers look it up as NAME.query.consul.
@@ -841,19 +844,19 @@ export const GROUPS: Readonly<Record<string, Group>> = {
       $ rollcall query run payments`,
   },
   services: {
-    synopsis: "Registers services with the agent, and exports them to peers",
+    synopsis: "Registers services with the agent and exports them to peers",
     usage: `
-  Registrations change the local agent only. To list the services of all
-  agents, use "rollcall catalog services".
+  Registrations only affect the local agent. To list services across all agents,
+  use "rollcall catalog services".
 
       $ rollcall services register -name=web -port=80
       $ rollcall services deregister -id=web`,
   },
   tls: {
-    synopsis: "Creates certificates for encrypted connections between agents",
+    synopsis: "Creates TLS certificates for connections between agents",
     parameters: "<subcommand> [options]",
     usage: `
-  Create an authority, and a certificate for each agent:
+  Create a certificate authority (CA), then a certificate for each agent:
 
       $ rollcall tls ca create
       $ rollcall tls cert create -server
@@ -863,22 +866,23 @@ export const GROUPS: Readonly<Record<string, Group>> = {
     synopsis: "Manages certificate authorities",
     parameters: "[options]",
     usage: `
-  The authority signs the certificates of all agents.
+  The certificate authority (CA) signs every agent's certificate.
 
       $ rollcall tls ca create`,
   },
   "tls cert": {
-    synopsis: "Manages the certificates of agents",
+    synopsis: "Manages agent certificates",
     parameters: "[options]",
     usage: `
-  Run this command in the directory of the authority's files.
+  Run this command in the directory that contains the CA files.
 
       $ rollcall tls cert create -server`,
   },
   usage: {
-    synopsis: "Tells who uses a service, a key or a token",
+    synopsis: "Shows who uses a service, key or token",
     usage: `
-  The servers record the last uses for 90 days. Ask before you delete:
+  The servers keep last-use records for 90 days. Check them before you delete
+  anything:
 
       $ rollcall usage service payments
       $ rollcall usage unused -since=30d`,

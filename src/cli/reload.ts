@@ -8,8 +8,9 @@ export const reload: Command = {
   usage: `
 Usage: rollcall reload
 
-  Makes the agent reload its configuration files, as SIGHUP does. If they are
-  invalid, prints the error; the agent keeps its configuration.`,
+  Reloads the agent's configuration files, just like sending SIGHUP. If the
+  files are invalid, the command prints the error and the agent keeps its
+  current configuration.`,
   flags: clientFlags,
   async run(context) {
     using api = await createApiClient(context);

@@ -24,12 +24,13 @@ export const rtt: Command = {
 Usage: rollcall rtt [options] node1 [node2]
 
   Estimates the round-trip time between two nodes from their network
-  coordinates. Use the node names of "rollcall members". The default for node2
-  is the node of the agent. With -wan, names have the form <node>.<datacenter>.
+  coordinates. Use the node names shown by "rollcall members". If you omit
+  node2, the agent's own node is used. With -wan, names have the form
+  <node>.<datacenter>.
 
       $ rollcall rtt web-1 db-1
       $ rollcall rtt -wan server-1.dc1 server-1.dc2`,
-  flags: [...clientFlags, flag("bool", "wan", "Use the WAN coordinates of servers.")],
+  flags: [...clientFlags, flag("bool", "wan", "Use the servers' WAN coordinates.")],
   async run(context) {
     const { args, flags, stdout } = context;
     if (args.length < 1 || args.length > 2) {

@@ -13,21 +13,21 @@ export const top: Command = {
   usage: `
 Usage: rollcall top [options]
 
-  Records the calls that all servers answer for 5 seconds, and prints the 50
-  heaviest callers. Needs operator:read, and no leader.
+  Records the requests to all servers for 5 seconds and lists the 50 heaviest
+  callers. Requires operator:read and works without a leader.
 
       $ rollcall top
       $ rollcall top -by=token -source=10.0.0.11
 
-  Servers see a client agent as one source. To see the programs that call it,
-  use -agent with that agent. That needs agent:read.`,
+  Servers see each client agent as a single source. To see the apps behind it,
+  run the command against that agent with -agent, which requires agent:read.`,
   flags: [
     ...clientFlags,
     ...serverFlags.filter(({ name }) => name !== "stale"),
-    flag("bool", "agent", "Record the HTTP and DNS requests of one agent instead of the servers."),
-    flag("text", "by", "Group by source (default), token (needs acl:read), method or subject."),
-    flag("duration", "duration", "Time to record, at most 60s. Default: 5s."),
-    flag("text", "source", "Record only the calls from this IP address."),
+    flag("bool", "agent", "Record HTTP and DNS requests on one agent instead of on the servers."),
+    flag("text", "by", "Group by source (default), token (requires acl:read), method or subject."),
+    flag("duration", "duration", "How long to record, up to 60s. Default: 5s."),
+    flag("text", "source", "Record only requests from this IP address."),
   ],
   async run(context) {
     const { flags, stdout } = context;

@@ -175,8 +175,8 @@ function usageCommand({ call, help, path, filters = [], formats }: UsageCommand)
     flags: [
       ...clientFlags,
       ...serverFlags.filter(({ name }) => name !== "stale"),
-      flag("text", "since", "Length of the period, such as 12h or 7d, at most 90d. Default: 30d."),
-      flag("text", "format", `Format of the output: ${names.join(", ")}. Default: pretty.`),
+      flag("text", "since", "How far back to look, such as 12h or 7d, up to 90d. Default: 30d."),
+      flag("text", "format", `Output format: ${names.join(", ")}. Default: pretty.`),
       ...filters,
     ],
     async run(context) {
@@ -204,25 +204,25 @@ function usageCommand({ call, help, path, filters = [], formats }: UsageCommand)
 export const usageService = usageCommand({
   call: "service NAME",
   help: `
-  Lists the nodes and tokens that have looked up a service, and says whether the
-  service is used, unused, or whether that is unknown. Needs service:read.`,
+  Lists the nodes and tokens that have looked up a service, and reports the
+  service as used, unused or unknown. Requires service:read.`,
   formats: { pretty: formatUses },
 });
 
 export const usageKey = usageCommand({
   call: "key PREFIX",
   help: `
-  Lists the nodes and tokens that have read or written the keys with a prefix.
+  Lists the nodes and tokens that have read or written keys under a prefix.
   Servers record only the first two segments of a key, such as app/config/.
-  Needs key:read for all keys with these segments.`,
+  Requires key:read on all keys under those segments.`,
   formats: { pretty: formatUses },
 });
 
 export const usageToken = usageCommand({
   call: "token ACCESSOR",
   help: `
-  Lists from which nodes a token was used, and for which services and keys. It
-  also works after the token was deleted. Needs acl:read.`,
+  Shows which nodes used a token and which services and keys they accessed with
+  it. Works even if the token has been deleted. Requires acl:read.`,
   formats: { pretty: formatUses },
 });
 
@@ -230,11 +230,11 @@ export const usageUnused = usageCommand({
   call: "unused",
   path: "list",
   help: `
-  Lists the tokens, services and keys that no call has used in the period, and
-  those for which that is unknown. It shows only what your token may read. The
-  JSON also has the records that are used.`,
+  Lists the tokens, services and keys that weren't used during the period, along
+  with those whose usage is unknown. You only see what your token can read. JSON
+  output also includes the records that are in use.`,
   filters: [
-    flag("text", "kind", "List only these kinds: token, service, key. Separate them by commas."),
+    flag("text", "kind", "Comma-separated kinds to list: token, service, key."),
     flag("text", "prefix", "List only the keys with this prefix."),
   ],
   formats: { pretty: formatUnused },
@@ -243,7 +243,8 @@ export const usageUnused = usageCommand({
 export const usageGraph = usageCommand({
   call: "graph",
   help: `
-  Lists which services and nodes look up which services. Graphviz can draw it:
+  Shows which services each service or node looks up. You can render the graph
+  with Graphviz:
 
       $ rollcall usage graph -format=dot | dot -Tsvg > graph.svg`,
   formats: { pretty: formatGraph, dot: formatDot },

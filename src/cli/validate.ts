@@ -10,12 +10,17 @@ export const validate: Command = {
 Usage: rollcall validate [options] FILE_OR_DIRECTORY...
 
   Validates configuration files and directories without starting an agent. Pass
-  all files that the agent will use: missing settings are errors. It also tests
-  the agent's TLS certificates, and warns if other agents would refuse them.
+  every file the agent will use, because missing settings are reported as
+  errors. The command also checks the agent's TLS certificates and warns if
+  other agents would reject them.
 
       $ rollcall validate /etc/rollcall.d`,
   flags: [
-    flag("text", "config-format", "Format of all files, hcl or json. Default: by file extension."),
+    flag(
+      "text",
+      "config-format",
+      "Format of all files: hcl or json. Default: detected from the file extension.",
+    ),
     flag("bool", "quiet", "Print only errors."),
   ],
   async run({ args, flags, platform, stdout, stderr }) {

@@ -11,8 +11,8 @@ export const version: Command = {
   usage: `
 Usage: rollcall version [options]
 
-  Prints the version of Rollcall, and the version of Consul that it reports. If
-  the program is called as "consul", Consul's version is the first line.`,
+  Prints the Rollcall version and the Consul version that it reports. If the
+  binary is invoked as "consul", the Consul version comes first.`,
   flags: [flag("text", "format", 'Output format: "pretty" or "json". Default: "pretty".')],
   run({ flags, stdout, isCalledAsConsul = false }) {
     const format = flags.has("format") ? flags.text("format") : "pretty";

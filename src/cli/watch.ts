@@ -37,9 +37,10 @@ export const watch: Command = {
   usage: `
 Usage: rollcall watch [options] [child...]
 
-  Without a program, prints the current data as JSON and exits. With a program,
-  runs it now and after each change, with the JSON on its standard input and the
-  index in the environment variable CONSUL_INDEX. Exits if the program fails.
+  Runs a command immediately and again after every change, passing the data as
+  JSON on standard input and the index in the CONSUL_INDEX environment variable.
+  The watch exits if the command fails. If you don't specify a command, it
+  prints the current data as JSON and exits.
 
       $ rollcall watch -type=service -service=web
       $ rollcall watch -type=keyprefix -prefix=app/ ./reconfigure.sh`,
@@ -53,11 +54,11 @@ Usage: rollcall watch [options] [child...]
       "Filter expression that the data must match. For -type=services, nodes, service and checks.",
     ),
     flag("text", "key", "Key to watch. For -type=key."),
-    flag("text", "name", "Only events with this name. For -type=event."),
+    flag("text", "name", "Include only events with this name. For -type=event."),
     flag(
       "text",
       "passingonly",
-      "Only instances with passing checks: true or false. For -type=service.",
+      "Include only instances with passing checks: true or false. For -type=service.",
     ),
     flag("text", "prefix", "Key prefix to watch. For -type=keyprefix."),
     flag(
@@ -68,14 +69,14 @@ Usage: rollcall watch [options] [child...]
     flag(
       "text",
       "state",
-      "Only checks in this state: passing, warning or critical. For -type=checks.",
+      "Include only checks in this state: passing, warning or critical. For -type=checks.",
     ),
-    flag("list", "tag", "Only instances with this tag. For -type=service. May be repeated."),
     flag(
-      "text",
-      "type",
-      "Type of the watch: key, keyprefix, services, nodes, service, checks or event.",
+      "list",
+      "tag",
+      "Include only instances with this tag. For -type=service. May be repeated.",
     ),
+    flag("text", "type", "Watch type: key, keyprefix, services, nodes, service, checks or event."),
   ],
   async run(context) {
     const { args, flags } = context;

@@ -84,20 +84,21 @@ const authMethodKind = defineKind({
     ),
 });
 
-const nameFlag = flag("text", "name", "Unique name of the auth method, which each login gives.");
+const nameFlag = flag("text", "name", "Unique name of the auth method, used when logging in.");
 const contentFlags: readonly CommandFlag[] = [
   flag(
     "text",
     "config",
-    "Settings of the auth method, as JSON: @FILE reads them from a file, - from standard input.",
+    "Auth method configuration as JSON. Use @FILE to read it from a file, or - for standard " +
+      "input.",
     { value: "json" },
   ),
-  flag("text", "description", "Free text that tells people what the auth method is for."),
-  flag("text", "display-name", "Name that user interfaces show."),
+  flag("text", "description", "Human-readable description of the auth method."),
+  flag("text", "display-name", "Name to display in user interfaces."),
   flag(
     "text",
     "kubernetes-ca-cert",
-    "Certificate of the Kubernetes API's CA (PEM): @FILE reads it from a file. Only for -type=kubernetes.",
+    "CA certificate (PEM) for the Kubernetes API. Use @FILE to read it from a file. Only for -type=kubernetes.",
     { value: "pem" },
   ),
   flag("text", "kubernetes-host", "URL of the Kubernetes API. Only for -type=kubernetes.", {
@@ -106,10 +107,13 @@ const contentFlags: readonly CommandFlag[] = [
   flag(
     "text",
     "kubernetes-service-account-jwt",
-    "JWT with which servers verify logins at the Kubernetes API. Only for -type=kubernetes.",
+    "JWT that the servers use to verify logins against the Kubernetes API. Only for " +
+      "-type=kubernetes.",
     { value: "jwt" },
   ),
-  flag("duration", "max-token-ttl", "Lifetime of the tokens. Default: unlimited.", { value: "1h" }),
+  flag("duration", "max-token-ttl", "How long issued tokens are valid. Default: unlimited.", {
+    value: "1h",
+  }),
   flag(
     "text",
     "token-locality",
@@ -173,7 +177,8 @@ export const aclAuthMethodCreate: Command = {
   usage: `
 Usage: rollcall acl auth-method create -name NAME -type TYPE [options]
 
-  Creates an auth method. Its binding rules define the permissions of logins.
+  Creates an auth method. Its binding rules determine which permissions a login
+  receives.
 
       $ rollcall acl auth-method create -name=ci -type=jwt -config=@jwt.json
       $ rollcall acl auth-method create -name=minikube -type=kubernetes \\
@@ -183,7 +188,7 @@ Usage: rollcall acl auth-method create -name NAME -type TYPE [options]
     ...requestFlags,
     ...outputFlags,
     nameFlag,
-    flag("text", "type", "Type of the auth method: jwt, kubernetes or oidc.", { value: "type" }),
+    flag("text", "type", "Auth method type: jwt, kubernetes or oidc.", { value: "type" }),
     ...contentFlags,
   ],
   async run(context) {
@@ -222,8 +227,8 @@ export const aclAuthMethodUpdate: Command = {
   usage: `
 Usage: rollcall acl auth-method update -name NAME [options]
 
-  Changes the given settings of an auth method. The others keep their values,
-  except with -no-merge.
+  Updates an auth method. Settings you omit keep their values unless you pass
+  -no-merge.
 
       $ rollcall acl auth-method update -name=ci -max-token-ttl=10m`,
   flags: [
@@ -231,7 +236,7 @@ Usage: rollcall acl auth-method update -name NAME [options]
     ...outputFlags,
     nameFlag,
     ...contentFlags,
-    flag("bool", "no-merge", "Replace all settings. Those that are not given become empty."),
+    flag("bool", "no-merge", "Replace all settings, clearing any that you omit."),
   ],
   async run(context) {
     const { flags } = context;
@@ -274,7 +279,7 @@ export const aclAuthMethodRead = createReadCommand(authMethodKind, {
   usage: `
 Usage: rollcall acl auth-method read -name NAME [options]
 
-  Prints an auth method with its settings.`,
+  Prints an auth method and its configuration.`,
   flags: [nameFlag],
 });
 
@@ -283,7 +288,7 @@ export const aclAuthMethodList = createListCommand(authMethodKind, {
   usage: `
 Usage: rollcall acl auth-method list [options]
 
-  Lists the auth methods, without their settings.`,
+  Lists auth methods without their configuration.`,
   flags: [],
 });
 
@@ -292,6 +297,6 @@ export const aclAuthMethodDelete = createDeleteCommand(authMethodKind, {
   usage: `
 Usage: rollcall acl auth-method delete -name NAME [options]
 
-  Deletes an auth method, its binding rules, and the tokens of its logins.`,
+  Deletes an auth method, its binding rules and all tokens it issued.`,
   flags: [nameFlag],
 });

@@ -54,32 +54,28 @@ const bindingRuleKind = defineKind({
     toText(rules.flatMap((rule) => [`${rule.ID}:`, ...indent(formatDetails(rule, withMetadata))])),
 });
 
-const idFlag = flag("text", "id", "ID of the binding rule, or a unique prefix of it.");
-const methodFlag = flag(
-  "text",
-  "method",
-  "Unique name of the auth method, which each login gives.",
-);
+const idFlag = flag("text", "id", "Binding rule ID, or a unique prefix of the ID.");
+const methodFlag = flag("text", "method", "Unique name of the auth method, used when logging in.");
 const contentFlags: readonly CommandFlag[] = [
   flag(
     "text",
     "bind-name",
-    "Name of the service, node, role or policy. It can contain variables: ${value.name}.",
+    "Name of the service, node, role or policy. Can contain variables, such as ${value.name}.",
   ),
   flag(
     "text",
     "bind-type",
-    "Kind of permissions that logins get: service or node (an identity), role, policy or templated-policy. Default: service.",
+    "What to bind the login to: service or node (an identity), role, policy or templated-policy. Default: service.",
     { value: "type" },
   ),
-  flag("list", "bind-vars", "Variable of the templated policy, as NAME:VALUE.", {
+  flag("list", "bind-vars", "Variable for the templated policy, as NAME:VALUE.", {
     value: "name:value",
   }),
-  flag("text", "description", "Free text that tells people what the binding rule is for."),
+  flag("text", "description", "Human-readable description of the binding rule."),
   flag(
     "text",
     "selector",
-    "Filter expression on the identity of the login. Default: every login matches.",
+    "Filter expression that the caller's identity must match. Default: every login matches.",
     { value: "expression" },
   ),
 ];
@@ -112,7 +108,8 @@ export const aclBindingRuleCreate: Command = {
   usage: `
 Usage: rollcall acl binding-rule create [options]
 
-  Creates a rule that gives permissions to logins with an auth method.
+  Creates a binding rule, which grants permissions to callers who log in through
+  an auth method.
 
       $ rollcall acl binding-rule create -method=minikube \\
           -bind-type=service -bind-name='\${serviceaccount.name}' \\
@@ -137,8 +134,8 @@ export const aclBindingRuleUpdate: Command = {
   usage: `
 Usage: rollcall acl binding-rule update -id ID [options]
 
-  Changes the given settings of a binding rule. The others keep their values,
-  except with -no-merge.
+  Updates a binding rule. Settings you omit keep their values unless you pass
+  -no-merge.
 
       $ rollcall acl binding-rule update -id=<id> -bind-name=web`,
   flags: [
@@ -146,7 +143,7 @@ Usage: rollcall acl binding-rule update -id ID [options]
     ...outputFlags,
     idFlag,
     ...contentFlags,
-    flag("bool", "no-merge", "Replace all settings. Those that are not given become empty."),
+    flag("bool", "no-merge", "Replace all settings, clearing any that you omit."),
   ],
   async run(context) {
     const { flags } = context;
@@ -193,8 +190,8 @@ export const aclBindingRuleList = createListCommand(
     usage: `
 Usage: rollcall acl binding-rule list [options]
 
-  Lists the binding rules.`,
-    flags: [flag("text", "method", "List only the rules of this auth method.")],
+  Lists all binding rules.`,
+    flags: [flag("text", "method", "List only the rules for this auth method.")],
   },
   { method: "authmethod" },
 );
@@ -204,6 +201,7 @@ export const aclBindingRuleDelete = createDeleteCommand(bindingRuleKind, {
   usage: `
 Usage: rollcall acl binding-rule delete -id ID [options]
 
-  Deletes a binding rule. Tokens of earlier logins keep their permissions.`,
+  Deletes a binding rule. Tokens that were already issued keep their
+  permissions.`,
   flags: [idFlag],
 });

@@ -10,13 +10,14 @@ export const aclBootstrap: Command = {
   usage: `
 Usage: rollcall acl bootstrap [options] [FILE]
 
-  Creates the first token of a cluster, which has all permissions. This works
-  once. FILE contains the secret of the token (UUID); - is standard input. By
-  default, the secret is random.
+  Creates the cluster's initial management token, which has all permissions. You
+  can only do this once. The token's secret is random by default. To choose your
+  own, pass a FILE containing a UUID, or - for standard input.
 
-  If you have lost all management tokens, run the command again. Its error has
-  a reset index. Write that number into the file acl-bootstrap-reset in the
-  data directory of the leader, and the command works once more.
+  If you've lost all management tokens, run the command again and note the reset
+  index in the error message. Write that number to a file named
+  acl-bootstrap-reset in the leader's data directory, and you can bootstrap one
+  more time.
 
       $ rollcall acl bootstrap
       $ uuidgen | rollcall acl bootstrap -`,

@@ -17,27 +17,24 @@ export const aclExplain: Command = {
   usage: `
 Usage: rollcall acl explain [options] RESOURCE [NAME] ACCESS
 
-  Prints whether a token allows an access, and the rule that decides. The exit
-  code is 0 if the access is allowed, and 2 if it is denied.
+  Shows whether a token has a permission, and which rule grants or denies it.
+  The exit code is 0 if access is allowed and 2 if it is denied.
 
       $ rollcall acl explain -token=<SecretID> key app/config write
 
-  With acl:read, explain another token by its accessor, or the anonymous token:
+  With acl:read, you can check another token by accessor ID, or the anonymous
+  token:
 
       $ rollcall acl explain -accessor=anonymous service web read
 
-  List all tokens that allow the access:
+  List every token that has a permission:
 
       $ rollcall acl explain -who operator write`,
   flags: [
     ...clientFlags,
     ...serverFlags,
-    flag(
-      "text",
-      "accessor",
-      "Accessor ID of the token, or anonymous. Default: the token of the request.",
-    ),
-    flag("bool", "who", "List the tokens that allow the access."),
+    flag("text", "accessor", "The token's accessor ID, or anonymous. Default: your own token."),
+    flag("bool", "who", "List the tokens that have this permission."),
   ],
   async run(context) {
     const { args, flags, stdout } = context;

@@ -35,32 +35,34 @@ export const login: Command = {
   usage: `
 Usage: rollcall login [options]
 
-  Exchanges the credentials of an auth method for an ACL token, and writes its
-  secret to a file. "rollcall logout" deletes the token.
+  Logs in through an auth method, exchanging your credentials for an ACL token,
+  and writes the token's secret to a file. Use "rollcall logout" to delete the
+  token.
 
       $ rollcall login -method=minikube -token-sink-file=token.txt \\
           -bearer-token-file=/run/secrets/kubernetes.io/serviceaccount/token
       $ rollcall members -token-file=token.txt
 
-  Log in with the browser, for an auth method of type oidc:
+  Log in to an OIDC auth method in your browser:
 
       $ rollcall login -method=people -type=oidc -token-sink-file=token.txt`,
   flags: [
     ...clientFlags,
     ...serverFlags,
     ...scopeFlags,
-    flag("text", "bearer-token-file", "File that contains the credentials, such as a JWT.", {
+    flag("text", "bearer-token-file", "File containing the credentials, such as a JWT.", {
       value: "file",
     }),
     flag("pairs", "meta", "Metadata for the token's description, as key=value. May be repeated."),
-    flag("text", "method", "Unique name of the auth method, which each login gives."),
+    flag("text", "method", "Unique name of the auth method, used when logging in."),
     flag(
       "text",
       "oidc-callback-listen-addr",
-      `Address to which the provider redirects the browser. Default: ${DEFAULT_CALLBACK_ADDRESS}.`,
+      "Callback address that the provider redirects your browser to. Default: " +
+        `${DEFAULT_CALLBACK_ADDRESS}.`,
     ),
-    flag("text", "token-sink-file", "File for the secret of the new token.", { value: "file" }),
-    flag("text", "type", "Type of the auth method. Only oidc has an effect."),
+    flag("text", "token-sink-file", "File to write the new token's secret to.", { value: "file" }),
+    flag("text", "type", "Auth method type. Values other than oidc are ignored."),
   ],
   async run(context) {
     const { args, flags, platform } = context;
@@ -113,7 +115,7 @@ export const logout: Command = {
   usage: `
 Usage: rollcall logout [options]
 
-  Deletes the token of the command, which "rollcall login" created.
+  Deletes your current token, which must have been created by "rollcall login".
 
       $ rollcall logout -token-file=token.txt`,
   flags: [...clientFlags, ...serverFlags],

@@ -18,14 +18,14 @@ import {
 
 /** Flags, without their prefix, and what they link to. */
 const LINKS = [
-  ["policy-id", "Policy by its ID, or a unique prefix of the ID"],
-  ["policy-name", "Policy by its name"],
-  ["service-identity", "Permissions of a service, as SERVICE or SERVICE:DATACENTER,DATACENTER"],
-  ["node-identity", "Permissions of a node, as NODE:DATACENTER"],
+  ["policy-id", "Policy to attach, by ID or unique ID prefix"],
+  ["policy-name", "Policy to attach, by name"],
+  ["service-identity", "Service identity to attach, as SERVICE or SERVICE:DATACENTER,DATACENTER"],
+  ["node-identity", "Node identity to attach, as NODE:DATACENTER"],
 ] as const;
 const ROLE_LINKS = [
-  ["role-id", "Role by its ID, or a unique prefix of the ID"],
-  ["role-name", "Role by its name"],
+  ["role-id", "Role to attach, by ID or unique ID prefix"],
+  ["role-name", "Role to attach, by name"],
 ] as const;
 
 const toFlags = (

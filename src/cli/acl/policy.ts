@@ -12,18 +12,18 @@ import {
 import { readRecord, requireSelector, selectedId, writeRecord } from "./record-kind.ts";
 import { openAclApi, outputFlags, printRecord } from "./record-output.ts";
 
-const idFlag = flag("text", "id", "ID of the policy, or a unique prefix of it.");
+const idFlag = flag("text", "id", "Policy ID, or a unique prefix of the ID.");
 const nameFlag = flag(
   "text",
   "name",
-  "Unique name of the policy, by which tokens and roles refer to it.",
+  "Unique name that tokens and roles use to refer to the policy.",
 );
 const contentFlags: readonly CommandFlag[] = [
-  flag("text", "description", "Free text that tells people what the policy is for."),
+  flag("text", "description", "Human-readable description of the policy."),
   flag(
     "text",
     "rules",
-    "Rules of the policy (HCL or JSON): @FILE reads them from a file, - from standard input.",
+    "Policy rules in HCL or JSON. Use @FILE to read them from a file, or - for standard input.",
   ),
   flag("list", "valid-datacenter", "Datacenter where the policy applies. May be repeated.", {
     value: "datacenter",
@@ -48,7 +48,7 @@ export const aclPolicyCreate: Command = {
   usage: `
 Usage: rollcall acl policy create -name NAME [options]
 
-  Creates a policy: rules that tokens and roles can share.
+  Creates a policy: a set of rules that you can attach to tokens and roles.
 
       $ rollcall acl policy create -name=read-keys \\
           -rules='key_prefix "" { policy = "read" }'
@@ -82,8 +82,8 @@ export const aclPolicyUpdate: Command = {
   usage: `
 Usage: rollcall acl policy update [options]
 
-  Changes the given settings of a policy. The others keep their values, except
-  with -no-merge.
+  Updates a policy. Settings you omit keep their values unless you pass
+  -no-merge.
 
       $ rollcall acl policy update -name=web -rules=@web.hcl
 
@@ -94,9 +94,9 @@ Usage: rollcall acl policy update [options]
     ...requestFlags,
     ...outputFlags,
     idFlag,
-    flag("text", "name", "Name of the policy; with -id, its new name."),
+    flag("text", "name", "Name of the policy to update, or its new name if you pass -id."),
     ...contentFlags,
-    flag("bool", "no-merge", "Replace all settings. Those that are not given become empty."),
+    flag("bool", "no-merge", "Replace all settings, clearing any that you omit."),
   ],
   async run(context) {
     const { flags } = context;
@@ -131,7 +131,7 @@ export const aclPolicyRead: Command = {
   usage: `
 Usage: rollcall acl policy read [options]
 
-  Prints a policy with its rules.
+  Prints a policy and its rules.
 
       $ rollcall acl policy read -name=web`,
   flags: [...requestFlags, ...outputFlags, idFlag, nameFlag],
@@ -157,7 +157,7 @@ export const aclPolicyList = createListCommand(policyKind, {
   usage: `
 Usage: rollcall acl policy list [options]
 
-  Lists the policies, without their rules.`,
+  Lists policies without their rules.`,
   flags: [],
 });
 
@@ -166,7 +166,8 @@ export const aclPolicyDelete = createDeleteCommand(policyKind, {
   usage: `
 Usage: rollcall acl policy delete [options]
 
-  Deletes a policy. Tokens and roles with the policy lose its permissions.
+  Deletes a policy. Tokens and roles that use it lose the permissions it
+  granted.
 
       $ rollcall acl policy delete -name=web`,
   flags: [idFlag, nameFlag],

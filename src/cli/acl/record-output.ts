@@ -8,12 +8,12 @@ import type { RecordKind } from "./record-kind.ts";
 export const formatFlag: CommandFlag = flag(
   "text",
   "format",
-  'Format of the output: "pretty" or "json". Default: pretty.',
+  'Output format: "pretty" or "json". Default: pretty.',
   { value: "pretty|json" },
 );
 export const outputFlags: readonly CommandFlag[] = [
   formatFlag,
-  flag("bool", "meta", "Also print the indexes, and the hash of the content."),
+  flag("bool", "meta", "Include the indexes and the content hash."),
 ];
 
 /**

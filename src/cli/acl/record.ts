@@ -29,23 +29,24 @@ export const aclRecord: Command = {
   usage: `
 Usage: rollcall acl record -accessor=ID [options]
 
-  Records which permissions a token uses, and prints the smallest policy that
-  allows the same. Needs acl:write. Ctrl-C ends the recording earlier.
+  Records the permissions that a token uses and prints a least-privilege policy
+  that covers them. Requires acl:write. Press Ctrl-C to stop recording early.
 
       $ rollcall acl record -accessor=<AccessorID> -duration=24h >web.hcl
       $ rollcall acl policy create -name=web -rules=@web.hcl
 
-  All servers of the datacenter record, and the agent that runs the command. Use
-  the agent of the program to record its requests about that agent, too.`,
+  Requests are recorded on every server in the datacenter and on the agent you
+  connect to. Connect to your app's agent to also capture the requests that it
+  handles locally.`,
   flags: [
     ...clientFlags,
     ...serverFlags,
-    flag("text", "accessor", "Accessor ID of the token, or anonymous. Required."),
-    flag("duration", "duration", "Duration of the recording, such as 24h. Default: 10m."),
+    flag("text", "accessor", "The token's accessor ID, or anonymous. Required."),
+    flag("duration", "duration", "How long to record, such as 24h. Default: 10m."),
     flag(
       "int",
       "prefix-depth",
-      'Replace keys with more path segments by a prefix with that many: with 1, "app/port" by "app/".',
+      'Shorten keys to a prefix of this many path segments. For example, 1 turns "app/port" into "app/".',
     ),
   ],
   async run(context) {

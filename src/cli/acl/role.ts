@@ -23,17 +23,13 @@ import {
   replaceTemplatedPolicyFlags,
 } from "./templated-policy-flags.ts";
 
-const idFlag = flag("text", "id", "ID of the role, or a unique prefix of it.");
+const idFlag = flag("text", "id", "Role ID, or a unique prefix of the ID.");
 const nameFlag = flag(
   "text",
   "name",
-  "Unique name of the role, by which tokens and binding rules refer to it.",
+  "Unique name that tokens and binding rules use to refer to the role.",
 );
-const descriptionFlag = flag(
-  "text",
-  "description",
-  "Free text that tells people what the role is for.",
-);
+const descriptionFlag = flag("text", "description", "Human-readable description of the role.");
 
 const NEW = { ID: "", Name: "", Description: "", Hash: null, CreateIndex: 0, ModifyIndex: 0 };
 
@@ -71,20 +67,20 @@ export const aclRoleUpdate: Command = {
   usage: `
 Usage: rollcall acl role update -id ID [options]
 
-  Changes the name or description of a role, and adds permissions. With
-  -no-merge, it replaces all of them.
+  Updates a role's name or description, or adds permissions to it. Pass
+  -no-merge to replace all of its settings instead.
 
       $ rollcall acl role update -id=<id> -policy-name=read-keys`,
   flags: [
     ...requestFlags,
     ...outputFlags,
     idFlag,
-    flag("text", "name", "New name of the role."),
+    flag("text", "name", "New name for the role."),
     descriptionFlag,
     ...permissionFlags,
     ...appendTemplatedPolicyFlags,
     ...replaceTemplatedPolicyFlags,
-    flag("bool", "no-merge", "Replace all settings. Those that are not given become empty."),
+    flag("bool", "no-merge", "Replace all settings, clearing any that you omit."),
   ],
   async run(context) {
     const { flags } = context;
@@ -137,7 +133,7 @@ export const aclRoleList = createListCommand(roleKind, {
   usage: `
 Usage: rollcall acl role list [options]
 
-  Lists the roles.`,
+  Lists all roles.`,
   flags: [],
 });
 
@@ -146,7 +142,7 @@ export const aclRoleDelete = createDeleteCommand(roleKind, {
   usage: `
 Usage: rollcall acl role delete [options]
 
-  Deletes a role. Tokens with the role lose its permissions.
+  Deletes a role. Tokens that use it lose the permissions it granted.
 
       $ rollcall acl role delete -name=crawler`,
   flags: [idFlag, nameFlag],

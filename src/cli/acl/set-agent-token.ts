@@ -19,18 +19,18 @@ export const aclSetAgentToken: Command = {
   usage: `
 Usage: rollcall acl set-agent-token [options] TYPE TOKEN
 
-  Changes a token that the agent uses itself. After a restart, the agent uses
-  the token of its configuration again, except with enable_token_persistence.
-  TOKEN can be @file, or - for standard input. TYPE is one of:
+  Sets one of the agent's own tokens. Unless enable_token_persistence is set,
+  the agent reverts to its configured token when it restarts. TOKEN can be
+  @file, or - for standard input. TYPE is one of:
 
-      default        for requests without a token, and in place of the others
+      default        for requests without a token, and as the fallback
       agent          to register the node and its coordinates
-      recovery       accepted by this agent while no server responds; Consul
-                     before 1.11 calls it master
+      recovery       accepted by this agent when no server responds (called
+                     master before Consul 1.11)
       replication    to replicate from the primary datacenter
       dns            for DNS requests
       config_file_service_registration
-                     to register services in configuration files
+                     to register services from configuration files
 
       $ rollcall acl set-agent-token default c4d0f8df-3aba-4ab6-a7a0-35b760dc29a1`,
   flags: [...clientFlags, ...serverFlags],

@@ -12,7 +12,7 @@ import { flag, type CommandFlag } from "../flags.ts";
 export const variableFlag: CommandFlag = flag(
   "list",
   "var",
-  "Variable of the templated policy, as NAME:VALUE. May be repeated.",
+  "Variable for the templated policy, as NAME:VALUE. May be repeated.",
   { value: "name:value" },
 );
 
@@ -20,11 +20,11 @@ const NAME = "templated-policy";
 const FILE = "templated-policy-file";
 
 const policyFlags = (prefix: string, note: string): readonly CommandFlag[] => [
-  flag("text", `${prefix}${NAME}`, `Templated policy by its name, such as builtin/service.${note}`),
+  flag("text", `${prefix}${NAME}`, `Name of a templated policy, such as builtin/service.${note}`),
   flag(
     "text",
     `${prefix}${FILE}`,
-    `File (HCL or JSON) with templated policies and their variables.${note}`,
+    `HCL or JSON file containing templated policies and their variables.${note}`,
   ),
 ];
 

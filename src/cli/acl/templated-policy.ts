@@ -29,7 +29,7 @@ const toJson = jsonEncoder(Template, "pretty");
 const decodeMap = jsonDecoder(map(Template), { unknown: "ignore" });
 const mapToJson = jsonEncoder(map(Template), "pretty");
 
-const metaFlag = flag("bool", "meta", "Also print the schema of the variables, and the template.");
+const metaFlag = flag("bool", "meta", "Include the template and the schema for its variables.");
 const nameFlag = flag("text", "name", "Name of the templated policy, such as builtin/service.");
 
 export const aclTemplatedPolicyList: Command = {
@@ -37,7 +37,7 @@ export const aclTemplatedPolicyList: Command = {
   usage: `
 Usage: rollcall acl templated-policy list [options]
 
-  Lists the names of the templated policies.`,
+  Lists the available templated policies by name.`,
   flags: [...requestFlags, formatFlag],
   async run(context) {
     using api = await openAclApi(context);
@@ -54,7 +54,7 @@ export const aclTemplatedPolicyRead: Command = {
   usage: `
 Usage: rollcall acl templated-policy read -name NAME [options]
 
-  Prints the variables of a templated policy.
+  Prints a templated policy's variables.
 
       $ rollcall acl templated-policy read -name=builtin/service`,
   flags: [...requestFlags, formatFlag, nameFlag, metaFlag],
@@ -92,7 +92,7 @@ export const aclTemplatedPolicyPreview: Command = {
   usage: `
 Usage: rollcall acl templated-policy preview [options]
 
-  Prints the policy that a templated policy gives to a token.
+  Renders a templated policy to show the rules that a token would receive.
 
       $ rollcall acl templated-policy preview -name=builtin/service -var=name:web`,
   flags: [
@@ -100,7 +100,7 @@ Usage: rollcall acl templated-policy preview [options]
     formatFlag,
     nameFlag,
     variableFlag,
-    flag("text", "file", "File (HCL or JSON) with templated policies and their variables."),
+    flag("text", "file", "HCL or JSON file containing templated policies and their variables."),
   ],
   async run(context) {
     const templates = await templatedPoliciesOf(context, "name", "file");

@@ -25,14 +25,14 @@ const idFlags: readonly CommandFlag[] = [
   flag(
     "text",
     "accessor-id",
-    'Accessor ID of the token, or a unique prefix of it, or "anonymous".',
+    `The token's accessor ID, a unique prefix of the ID, or "anonymous".`,
   ),
-  flag("text", "id", "Older name of -accessor-id."),
+  flag("text", "id", "Legacy alias for -accessor-id."),
 ];
 const descriptionFlag = flag(
   "text",
   "description",
-  "Free text that tells people who uses the token, and for what.",
+  "Description of who uses the token and what it's for.",
 );
 
 export const aclTokenCreate: Command = {
@@ -40,7 +40,7 @@ export const aclTokenCreate: Command = {
   usage: `
 Usage: rollcall acl token create [options]
 
-  Creates a token with the given permissions, and prints its secret.
+  Creates a token with the given permissions and prints its secret.
 
       $ rollcall acl token create -description=crawler -policy-name=read-keys
       $ rollcall acl token create -service-identity=web -expires-ttl=1h`,
@@ -50,12 +50,14 @@ Usage: rollcall acl token create [options]
     descriptionFlag,
     ...permissionFlags,
     ...roleFlags,
-    flag("text", "accessor", "Accessor ID of the token (UUID). Default: a random one.", {
+    flag("text", "accessor", "Accessor ID (UUID) for the new token. Default: randomly generated.", {
       value: "uuid",
     }),
-    flag("duration", "expires-ttl", "Lifetime of the token. Default: unlimited.", { value: "1h" }),
+    flag("duration", "expires-ttl", "How long the token is valid. Default: unlimited.", {
+      value: "1h",
+    }),
     flag("bool", "local", "Make the token valid only in this datacenter."),
-    flag("text", "secret", "Secret ID of the token (UUID). Default: a random one.", {
+    flag("text", "secret", "Secret ID (UUID) for the new token. Default: randomly generated.", {
       value: "uuid",
     }),
   ],
@@ -88,8 +90,9 @@ export const aclTokenUpdate: Command = {
   usage: `
 Usage: rollcall acl token update -accessor-id ID [options]
 
-  Changes only what the flags specify. Policies, roles and identities replace
-  the existing ones of their kind, and the -append flags add to them:
+  Updates a token, changing only what you specify. Any policies, roles or
+  identities that you pass replace the existing ones of the same kind. Use the
+  -append flags to add to them instead:
 
       $ rollcall acl token update -accessor-id=<id> -append-policy-name=read-keys
 
@@ -203,14 +206,18 @@ export const aclTokenClone: Command = {
   usage: `
 Usage: rollcall acl token clone -accessor-id ID [options]
 
-  Creates a token with the same permissions as another one.
+  Creates a token with the same permissions as an existing token.
 
       $ rollcall acl token clone -accessor-id=<id> -description=replica`,
   flags: [
     ...requestFlags,
     ...outputFlags,
     ...idFlags,
-    flag("text", "description", "Description of the new token. Default: that of the other one."),
+    flag(
+      "text",
+      "description",
+      "Description of the new token. Default: the original token's description.",
+    ),
   ],
   async run(context) {
     const { flags } = context;
@@ -237,15 +244,15 @@ Usage: rollcall acl token read [options]
       $ rollcall acl token read -accessor-id=<id>
       $ rollcall acl token read -accessor-id=<id> -expanded
 
-  Print the token of the command, -token or CONSUL_HTTP_TOKEN:
+  Print your own token, as set by -token or CONSUL_HTTP_TOKEN:
 
       $ rollcall acl token read -self`,
   flags: [
     ...requestFlags,
     ...outputFlags,
     ...idFlags,
-    flag("bool", "expanded", "Also print the content of the policies and roles."),
-    flag("bool", "self", "Print the token that the command sends."),
+    flag("bool", "expanded", "Include the contents of the token's policies and roles."),
+    flag("bool", "self", "Print the token you're currently using."),
   ],
   async run(context) {
     const { flags } = context;
@@ -277,10 +284,9 @@ const plainList = createListCommand(tokenKind, {
   usage: `
 Usage: rollcall acl token list [options]
 
-  Lists the tokens. Their secrets are hidden unless the token of the command has
-  the permission acl:write. With -last-use, it also shows when each token was
-  last used, and from which node.`,
-  flags: [flag("bool", "last-use", "Also print the time and the node of the last use.")],
+  Lists all tokens. Secrets are hidden unless your own token has acl:write. Pass
+  -last-use to see when each token was last used, and from which node.`,
+  flags: [flag("bool", "last-use", "Show when each token was last used, and from which node.")],
 });
 
 /**
@@ -313,6 +319,6 @@ export const aclTokenDelete = createDeleteCommand(tokenKind, {
   usage: `
 Usage: rollcall acl token delete -accessor-id ID [options]
 
-  Deletes a token. Requests with its secret are refused from then on.`,
+  Deletes a token. Any later request that uses it is rejected.`,
   flags: idFlags,
 });

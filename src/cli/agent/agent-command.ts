@@ -50,7 +50,8 @@ export const agent: Command = {
   name: "agent",
   usage: `Usage: rollcall agent [options]
 
-  Runs an agent until a signal stops it. Development mode needs no configuration:
+  Runs an agent until it is stopped by a signal. Development mode requires no
+  configuration:
 
       $ rollcall agent -dev`,
   flags: agentFlags.map((flag) => ({ ...flag, help: helpOf(flag) })),

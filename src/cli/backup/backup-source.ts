@@ -23,7 +23,7 @@ const decodeStatus = jsonDecoder(BackupStatus, { unknown: "ignore" });
 export const fromFlag = flag(
   "text",
   "from",
-  "Directory or s3:// URL of the backups. Default: `backup` in the configuration of the servers.",
+  "Directory or s3:// URL where the backups are stored. Default: the servers' `backup` setting.",
 );
 
 export interface BackupSource {

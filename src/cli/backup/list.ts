@@ -10,7 +10,7 @@ export const backupList: Command = {
   usage: `
 Usage: rollcall backup list [options]
 
-  Prints the backups, the newest first.
+  Lists backups, newest first.
 
       $ rollcall backup list
       $ rollcall backup list -from=s3://backups/rollcall`,

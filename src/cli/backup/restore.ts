@@ -20,13 +20,13 @@ export const backupRestore: Command = {
   usage: `
 Usage: rollcall backup restore [options] [NAME]
 
-  Replaces the state of the servers with that of a backup, after verifying it.
-  Default: the backup with the highest index, which has the most recent state.
-  It needs a NAME if that backup is empty, is from another datacenter, or is not
-  the leader's newest. In a terminal, a full restore asks for a confirmation.
+  Verifies a backup and restores it, replacing the servers' state. Defaults to
+  the backup with the highest index, which holds the most recent state. You must
+  pass a NAME if that backup is empty, comes from another datacenter or isn't
+  the leader's newest. In a terminal, a full restore asks for confirmation.
 
-  With "-key", writes only the keys under a prefix. Other keys do not change,
-  and keys that are not in the backup are not deleted.
+  Use "-key" to restore only the keys under a prefix. This leaves other keys
+  untouched and doesn't delete keys that are missing from the backup.
 
       $ rollcall backup restore
       $ rollcall backup restore -key=app/`,

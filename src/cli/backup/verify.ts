@@ -10,9 +10,9 @@ export const backupVerify: Command = {
   usage: `
 Usage: rollcall backup verify [options] [NAME]
 
-  Verifies the checksums of a backup, loads each of its records as a restore
-  does, and prints what it contains. Does not change the servers. Default: the
-  backup that "rollcall backup restore" uses.
+  Verifies a backup's checksums, loads every record as a restore would, and
+  summarizes the contents. Nothing changes on the servers. Defaults to the
+  backup that "rollcall backup restore" would use.
 
       $ rollcall backup verify`,
   flags: [fromFlag, ...clientFlags, ...serverFlags],

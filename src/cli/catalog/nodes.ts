@@ -19,7 +19,7 @@ export const catalogNodes: Command = {
   usage: `
 Usage: rollcall catalog nodes [options]
 
-  Lists the nodes of a datacenter, including unhealthy ones.
+  Lists the nodes in a datacenter, including unhealthy ones.
 
       $ rollcall catalog nodes -detailed
       $ rollcall catalog nodes -service=web
@@ -28,15 +28,15 @@ Usage: rollcall catalog nodes [options]
     ...clientFlags,
     partitionFlag,
     ...serverFlags,
-    flag("bool", "detailed", "Show complete IDs, tagged addresses and metadata."),
-    flag("text", "filter", "Only nodes that match this filter expression."),
+    flag("bool", "detailed", "Show full IDs, tagged addresses and metadata."),
+    flag("text", "filter", "Include only nodes that match this filter expression."),
     flag(
       "text",
       "near",
       'Sort by the estimated round-trip time from this node. Use "_agent" for the agent\'s node.',
     ),
-    flag("pairs", "node-meta", "Only nodes with this metadata. May be repeated."),
-    flag("text", "service", "Only nodes that provide this service.", { value: "name" }),
+    flag("pairs", "node-meta", "Include only nodes with this metadata. May be repeated."),
+    flag("text", "service", "Include only nodes that provide this service.", { value: "name" }),
   ],
   async run(context) {
     const { args, flags, stdout, stderr } = context;

@@ -18,7 +18,7 @@ export const catalogServices: Command = {
   usage: `
 Usage: rollcall catalog services [options]
 
-  Lists the services of a datacenter, including unhealthy ones.
+  Lists the services in a datacenter, including unhealthy ones.
 
       $ rollcall catalog services -tags
       $ rollcall catalog services -node=web-1`,
@@ -26,9 +26,13 @@ Usage: rollcall catalog services [options]
     ...clientFlags,
     ...serverFlags,
     ...scopeFlags,
-    flag("text", "node", "Only services of this node.", { value: "id or name" }),
-    flag("pairs", "node-meta", "Only services of nodes with this metadata. May be repeated."),
-    flag("bool", "tags", "Show the tags of each service."),
+    flag("text", "node", "Include only services on this node.", { value: "id or name" }),
+    flag(
+      "pairs",
+      "node-meta",
+      "Include only services on nodes with this metadata. May be repeated.",
+    ),
+    flag("bool", "tags", "Show each service's tags."),
   ],
   async run(context) {
     const { args, flags, stdout, stderr } = context;

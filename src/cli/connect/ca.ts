@@ -27,7 +27,7 @@ export const connectCaGetConfig: Command = {
   usage: `
 Usage: rollcall connect ca get-config [options]
 
-  Prints the configuration of the certificate authority as JSON.`,
+  Prints the certificate authority (CA) configuration as JSON.`,
   flags: [...clientFlags, ...serverFlags],
   async run(context) {
     using api = await createApiClient(context);
@@ -42,20 +42,20 @@ export const connectCaSetConfig: Command = {
   usage: `
 Usage: rollcall connect ca set-config -config-file=<path> [options]
 
-  Replaces the configuration of the certificate authority. A changed key or
-  provider creates a new root certificate, which services trust before the old
-  one is removed.
+  Replaces the certificate authority (CA) configuration. Changing the key or
+  provider rotates the root certificate. Services start trusting the new root
+  before the old one is removed.
 
       $ rollcall connect ca get-config > ca.json
       $ rollcall connect ca set-config -config-file=ca.json`,
   flags: [
     ...clientFlags,
     ...serverFlags,
-    flag("text", "config-file", "File with the configuration as JSON."),
+    flag("text", "config-file", "JSON file containing the configuration."),
     flag(
       "bool",
       "force-without-cross-signing",
-      "Do not sign a new root with the old one. Connections fail until all services have the new root.",
+      "Don't cross-sign the new root with the old one. Connections fail until all services have the new root.",
     ),
   ],
   async run(context) {

@@ -72,47 +72,51 @@ export const connectEnvoy: Command = {
   usage: `
 Usage: rollcall connect envoy [options] [-- envoy options]
 
-  Runs Envoy as the proxy of a service, or as a gateway. Envoy gets its
-  configuration from the agent, whose gRPC port must be enabled (ports.grpc).
+  Runs Envoy as a service proxy or a gateway. Envoy fetches its configuration
+  from the agent, so the agent's gRPC port (ports.grpc) must be enabled.
 
-  For a service whose definition has a sidecar (connect { sidecar_service {} }):
+  Run the sidecar for a service defined with connect { sidecar_service {} }:
 
       $ rollcall connect envoy -sidecar-for=web
 
-  Prints the configuration with which Envoy would start. It contains the token:
+  Print Envoy's bootstrap configuration, which contains the ACL token:
 
       $ rollcall connect envoy -sidecar-for=web -bootstrap`,
   flags: [
     ...clientFlags,
     ...scopeFlags,
     ...serverFlags,
-    flag("text", "address", "LAN address of a gateway for -register: host:port."),
+    flag("text", "address", "The gateway's LAN address as host:port. Used with -register."),
     flag(
       "text",
       "admin-access-log-path",
-      "File for the requests to Envoy's admin interface. Default: /dev/null.",
+      "Access log file for Envoy's admin interface. Default: /dev/null.",
     ),
     flag("text", "admin-bind", "Address of Envoy's admin interface. Default: localhost:19000."),
     flag(
       "list",
       "bind-address",
-      "Additional address that a gateway listens on: name=host:port. May be repeated.",
+      "Additional address for the gateway to listen on, as name=host:port. May be repeated.",
     ),
     flag("bool", "bootstrap", "Print Envoy's configuration as JSON instead of running Envoy."),
     flag(
       "text",
       "deregister-after-critical",
-      "Time after which an unreachable gateway is deregistered. Default: 6h.",
+      "How long a gateway can be unreachable before it is deregistered. Default: 6h.",
     ),
     flag("bool", "enable-config-gen-logging", "Has no effect: only errors are printed."),
-    flag("text", "envoy-binary", "Path of Envoy. Default: envoy in $PATH."),
+    flag("text", "envoy-binary", "Path to the Envoy binary. Default: envoy in $PATH."),
     flag(
       "text",
       "envoy-ready-bind-address",
-      "Address at which Envoy serves /ready. Needs -envoy-ready-bind-port.",
+      "Address where Envoy serves /ready. Requires -envoy-ready-bind-port.",
     ),
-    flag("int", "envoy-ready-bind-port", "Port at which Envoy serves /ready."),
-    flag("text", "envoy-version", "Has no effect: the configuration suits all supported versions."),
+    flag("int", "envoy-ready-bind-port", "Port where Envoy serves /ready."),
+    flag(
+      "text",
+      "envoy-version",
+      "Has no effect: the configuration works with all supported versions.",
+    ),
     flag("text", "gateway", "Kind of gateway to run: api, ingress, terminating or mesh."),
     flag(
       "text",
@@ -129,66 +133,67 @@ Usage: rollcall connect envoy [options] [-- envoy options]
       "grpc-ca-path",
       "Directory of CA certificate files (PEM) for gRPC with TLS. Environment: CONSUL_GRPC_CAPATH.",
     ),
-    flag(
-      "bool",
-      "ignore-envoy-compatibility",
-      "Has no effect: the version of Envoy is not checked.",
-    ),
+    flag("bool", "ignore-envoy-compatibility", "Has no effect: the Envoy version isn't checked."),
     flag("bool", "mesh-gateway", "Deprecated: use -gateway=mesh."),
-    flag("bool", "no-central-config", "Ignore the envoy_ settings of the proxy's registration."),
+    flag("bool", "no-central-config", "Ignore the envoy_ settings in the proxy's registration."),
     flag(
       "text",
       "node-name",
-      "Node of a proxy that is only in the catalog. Needs -proxy-id, and the gRPC port of a server.",
+      "Node name for a proxy registered only in the catalog. Requires -proxy-id and a server's gRPC port.",
     ),
     flag(
       "bool",
       "omit-deprecated-tags",
-      "Tag metrics only with consul.destination.*, not also with the older consul.*.",
+      "Tag metrics with consul.destination.* only, omitting the older consul.* tags.",
     ),
     flag(
       "int",
       "prometheus-backend-port",
-      "Local port of a program that answers at envoy_prometheus_bind_addr instead of Envoy.",
+      "Local port to forward envoy_prometheus_bind_addr requests to, instead of serving " +
+        "Envoy's own metrics.",
     ),
-    flag("text", "prometheus-ca-file", "CA certificate file (PEM) for the clients of the metrics."),
+    flag("text", "prometheus-ca-file", "CA certificate file (PEM) used to verify metrics clients."),
     flag(
       "text",
       "prometheus-ca-path",
-      "Directory that Envoy watches, instead of -prometheus-ca-file.",
+      "CA directory for Envoy to watch. An alternative to -prometheus-ca-file.",
     ),
     flag(
       "text",
       "prometheus-cert-file",
-      "Certificate file (PEM) with which Envoy serves envoy_prometheus_bind_addr over TLS.",
+      "Certificate file (PEM) for serving envoy_prometheus_bind_addr over TLS.",
     ),
-    flag("text", "prometheus-key-file", "Private key file (PEM) of -prometheus-cert-file."),
+    flag("text", "prometheus-key-file", "Private key file (PEM) for -prometheus-cert-file."),
     flag(
       "text",
       "prometheus-scrape-path",
-      "Path of the metrics at envoy_prometheus_bind_addr. Default: /metrics.",
+      "URL path for metrics on envoy_prometheus_bind_addr. Default: /metrics.",
     ),
     flag(
       "text",
       "proxy-id",
-      "ID of a proxy or gateway that is registered with the agent. Environment: CONNECT_PROXY_ID.",
+      "ID of a proxy or gateway registered with the agent. Environment: CONNECT_PROXY_ID.",
     ),
     flag("bool", "register", "Register the gateway with the agent first."),
     flag(
       "bool",
       "expose-servers",
-      "The mesh gateway of -register also connects the servers of datacenters.",
+      "Also use the mesh gateway for server traffic between datacenters. Used with -register.",
     ),
-    flag("text", "service", "Name of the gateway for -register. Default: its kind."),
+    flag(
+      "text",
+      "service",
+      "Service name for the gateway. Used with -register. Default: the gateway's kind.",
+    ),
     flag(
       "text",
       "sidecar-for",
-      "ID of a service whose sidecar this proxy is. Environment: CONNECT_SIDECAR_FOR.",
+      "ID of the service to run the sidecar for. Environment: CONNECT_SIDECAR_FOR.",
     ),
     flag(
       "text",
       "wan-address",
-      "Address of a gateway for other datacenters, for -register: host:port.",
+      "The gateway's address as seen from other datacenters, as host:port. Used with -register.",
     ),
   ],
   async run(context) {

@@ -27,17 +27,18 @@ export const connectExpose: Command = {
   usage: `
 Usage: rollcall connect expose [options]
 
-  Makes a service of the mesh reachable through an ingress gateway. Adds it to
-  the gateway's config entry, and creates an intention that allows the gateway.
+  Exposes a mesh service through an ingress gateway. This adds the service to
+  the gateway's config entry and creates an intention that allows the gateway to
+  connect.
 
       $ rollcall connect expose -ingress-gateway=edge -service=web -port=8080`,
   flags: [
     ...clientFlags,
     ...serverFlags,
-    flag("list", "host", "Additional host name of the service, for HTTP. May be repeated."),
+    flag("list", "host", "Additional hostname for an HTTP service. May be repeated."),
     flag("text", "ingress-gateway", "Name of the gateway. Required."),
-    flag("int", "port", "Port of the gateway's listener. Required."),
-    flag("text", "protocol", "Protocol of the listener. Default: tcp."),
+    flag("int", "port", "Port for the gateway to listen on. Required."),
+    flag("text", "protocol", "Listener protocol. Default: tcp."),
     flag("text", "service", "Name of the service. Required."),
   ],
   async run(context) {

@@ -54,15 +54,17 @@ export const connectProxy: Command = {
   usage: `
 Usage: rollcall connect proxy [options]
 
-  Encrypts and authorizes connections between services: accepts connections for
-  a service, connects it to upstreams, or both. Runs until it is interrupted.
-  Its token needs service:write for the service.
+  Runs the built-in proxy, which encrypts and authorizes connections between
+  services with mTLS. It can accept inbound connections for a service, connect
+  the service to its upstreams, or both, and runs until interrupted. Requires
+  service:write on the service.
 
-  For a service whose definition has a sidecar (connect { sidecar_service {} }):
+  Run the sidecar for a service defined with connect { sidecar_service {} }:
 
       $ rollcall connect proxy -sidecar-for=web
 
-  Without a registration: programs that connect to port 9191 reach "db" as "web".
+  Run an unregistered proxy, so apps that connect to port 9191 reach "db" as
+  "web":
 
       $ rollcall connect proxy -service=web -upstream=db:9191`,
   flags: [
@@ -71,38 +73,38 @@ Usage: rollcall connect proxy [options]
     flag(
       "text",
       "listen",
-      "Address on which to accept connections for the service. Needs -service and -service-addr.",
+      "Address to listen on for inbound connections. Requires -service and -service-addr.",
     ),
-    flag("bool", "log-json", "Write each line of the log as a JSON object."),
+    flag("bool", "log-json", "Write each log line as a JSON object."),
     flag("text", "log-level", "Log level: trace, debug, info, warn or error. Default: info."),
     flag(
       "text",
       "metrics-addr",
-      "Address on which to serve the number of connections and bytes at /metrics, for Prometheus.",
+      "Address for a Prometheus /metrics endpoint with connection and byte counts.",
     ),
     flag(
       "text",
       "proxy-id",
-      "ID of a proxy that is registered with the agent. Environment: CONNECT_PROXY_ID.",
+      "ID of a proxy registered with the agent. Environment: CONNECT_PROXY_ID.",
     ),
     flag("text", "pprof-addr", "Has no effect: the proxy has no profiler."),
-    flag("bool", "register", "Register the proxy with the agent while it runs. Needs -listen."),
+    flag("bool", "register", "Register the proxy with the agent while it runs. Requires -listen."),
     flag(
       "text",
       "register-id",
-      "Suffix of the ID for -register, if a service has several proxies.",
+      "ID suffix to use with -register when a service has several proxies.",
     ),
-    flag("text", "service", "Name of the service, for a proxy without a registration."),
-    flag("text", "service-addr", "Address of the service itself, for -listen."),
+    flag("text", "service", "Name of the service that an unregistered proxy represents."),
+    flag("text", "service-addr", "Address of the service behind the proxy. Used with -listen."),
     flag(
       "text",
       "sidecar-for",
-      "ID of a service whose sidecar this proxy is. Environment: CONNECT_SIDECAR_FOR.",
+      "ID of the service to run the sidecar for. Environment: CONNECT_SIDECAR_FOR.",
     ),
     flag(
       "list",
       "upstream",
-      "Service to connect to, and the local port: name:port or name:address:port. For a prepared query, the name is NAME.query or NAME.query.consul. May be repeated.",
+      "Upstream service and its local port, as name:port or name:address:port. For a prepared query, use NAME.query or NAME.query.consul as the name. May be repeated.",
     ),
   ],
   failurePrefix: "==> ",

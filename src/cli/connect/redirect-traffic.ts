@@ -54,44 +54,49 @@ export const connectRedirectTraffic: Command = {
   usage: `
 Usage: rollcall connect redirect-traffic [options]
 
-  Redirects all TCP connections over IPv4 of this network namespace through a
-  transparent proxy. Needs iptables, and the permission to change its rules.
-  Run it in the namespace of one service, not in that of the machine.
+  Redirects all IPv4 TCP connections in the current network namespace through a
+  transparent proxy. Requires iptables and permission to change its rules. Run
+  it in the service's own namespace, not the host's.
 
-  With the ports of a registered proxy, whose Envoy runs as the user 1234:
+  Use the ports of a registered proxy, with Envoy running as user 1234:
 
       $ rollcall connect redirect-traffic -proxy-uid=1234 \\
           -proxy-id=web-sidecar-proxy`,
   flags: [
     ...clientFlags,
     ...scopeFlags,
-    flag("text", "consul-dns-ip", "IP address of the agent that gets all DNS queries."),
+    flag("text", "consul-dns-ip", "IP address of the agent to redirect all DNS queries to."),
     flag(
       "int",
       "consul-dns-port",
-      "Its DNS port. If set, only queries to port 53 of that address are redirected.",
+      "The agent's DNS port. If set, only queries to port 53 on the agent's address are " +
+        "redirected.",
     ),
-    flag(
-      "list",
-      "exclude-inbound-port",
-      "Port that is reached without the proxy. May be repeated.",
-    ),
+    flag("list", "exclude-inbound-port", "Inbound port that bypasses the proxy. May be repeated."),
     flag(
       "list",
       "exclude-outbound-cidr",
-      "Network that is reached without the proxy. May be repeated.",
+      "Destination network that bypasses the proxy. May be repeated.",
     ),
     flag(
       "list",
       "exclude-outbound-port",
-      "Port of other machines that is reached without the proxy. May be repeated.",
+      "Outbound port that bypasses the proxy. May be repeated.",
     ),
-    flag("list", "exclude-uid", "User whose connections are not redirected. May be repeated."),
-    flag("text", "netns", "Path of another network namespace. Needs nsenter."),
-    flag("text", "node-name", "Node of the proxy in the catalog. Default: ask the agent."),
-    flag("text", "proxy-id", "ID of the proxy, whose registration contains the ports."),
-    flag("int", "proxy-inbound-port", "Port of the proxy's public listener, instead of -proxy-id."),
-    flag("int", "proxy-outbound-port", "Port of the proxy's outbound listener. Default: 15001."),
+    flag("list", "exclude-uid", "User whose connections bypass the proxy. May be repeated."),
+    flag("text", "netns", "Path to another network namespace. Requires nsenter."),
+    flag(
+      "text",
+      "node-name",
+      "Catalog node where the proxy is registered. Default: look up the proxy on the agent.",
+    ),
+    flag("text", "proxy-id", "ID of the registered proxy to read the ports from."),
+    flag(
+      "int",
+      "proxy-inbound-port",
+      "The proxy's public listener port. An alternative to -proxy-id.",
+    ),
+    flag("int", "proxy-outbound-port", "The proxy's outbound listener port. Default: 15001."),
     flag("text", "proxy-uid", "ID of the user that Envoy runs as. Required."),
   ],
   failurePrefix: "==> ",

@@ -25,29 +25,29 @@ export const demo: Command = {
   usage: `
 Usage: rollcall demo [options]
 
-  Runs six agents in two datacenters, and a small shop whose services find each
-  other through them. In a terminal, single keys cause failures and repair them.
-  Ctrl-C stops the demo, and deletes all of its data.
+  Runs six agents in two datacenters, plus a small shop that uses them for
+  service discovery. In a terminal, you can trigger and repair failures with a
+  single keypress. Ctrl-C stops the demo and deletes all of its data.
 
       $ rollcall demo
 
-  To see all failures and repairs without pressing a key:
+  To run through every failure and repair automatically:
 
       $ rollcall demo -tour`,
   flags: [
     flag(
       "text",
       "client",
-      "IP address of the API, DNS and the shop, such as 0.0.0.0 in a container. Everyone who can reach it has all permissions. Default: 127.0.0.1.",
+      "IP address for the API, DNS and the shop, such as 0.0.0.0 in a container. Anyone who can reach it has full access. Default: 127.0.0.1.",
     ),
-    flag("int", "dns-port", "Port of DNS, or 0 for any free port. Default: 8600."),
+    flag("int", "dns-port", "DNS port, or 0 for any free port. Default: 8600."),
     flag(
       "int",
       "http-port",
-      "Port of the HTTP API and the web UI, or 0 for any free port. Default: 8500.",
+      "Port for the HTTP API and the web UI, or 0 for any free port. Default: 8500.",
     ),
-    flag("int", "shop-port", "Port of the shop, or 0 for any free port. Default: 8700."),
-    flag("bool", "tour", "Cause and repair each failure, check the results, and exit."),
+    flag("int", "shop-port", "Port for the shop, or 0 for any free port. Default: 8700."),
+    flag("bool", "tour", "Trigger and repair each failure, check the results, and exit."),
   ],
   run,
 };

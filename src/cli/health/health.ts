@@ -36,18 +36,19 @@ export const health: Command = {
   usage: `
 Usage: rollcall health [options] [SERVICE]
 
-  Prints each service with its status and the reason for it, worst first. With
-  the name of a service, prints its instances. Shows only the services and nodes
-  for which the token has service:read and node:read.
+  Lists services with their health status and the reason for it, worst first.
+  Pass a service name to list its instances. You only see services and nodes
+  that your token can read (service:read and node:read).
 
       $ rollcall health
       $ rollcall health -watch web
 
-  For a service or a prepared query's name, it also shows which datacenter
-  answers each query now. Finding queries with other names needs query:read.
+  If you pass the name of a service or prepared query, the output also shows
+  which datacenter is currently answering each query. Finding related queries
+  with a different name requires query:read.
 
-  The exit code is 1 if a request fails or there is nothing to list, and
-  otherwise 0. For an exit code that reports problems, use "rollcall status".`,
+  The exit code is 1 if a request fails or there is nothing to list, and 0
+  otherwise. For an exit code that reflects health, use "rollcall status".`,
   flags: [
     ...clientFlags,
     ...serverFlags,
@@ -55,7 +56,7 @@ Usage: rollcall health [options] [SERVICE]
     flag(
       "bool",
       "watch",
-      "Print the result again after each change, until Ctrl-C. With -format=json, each result is one line.",
+      "Print the result after every change until you press Ctrl-C. With -format=json, each result is one line.",
     ),
   ],
   async run(context) {

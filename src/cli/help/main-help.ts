@@ -15,22 +15,22 @@ interface Task {
  */
 const TASKS: readonly Task[] = [
   {
-    title: "Try Rollcall, or run an agent",
+    title: "Try Rollcall or run an agent",
     names: ["demo", "agent", "validate", "reload", "join", "leave"],
     example: "agent -dev",
   },
   {
-    title: "Register and find services",
+    title: "Register and discover services",
     names: ["run", "services", "health", "catalog", "query", "maint", "watch"],
     example: "services register -name=web -port=8080",
   },
   {
-    title: "Store settings and coordinate programs",
+    title: "Store settings and coordinate apps",
     names: ["kv", "lock", "event", "exec"],
     example: "kv put app/greeting hello",
   },
   {
-    title: "Find the cause of a problem",
+    title: "Diagnose problems",
     names: ["status", "members", "monitor", "troubleshoot", "top", "rtt", "info", "debug"],
     example: "status",
   },
@@ -54,7 +54,7 @@ const TASKS: readonly Task[] = [
     names: ["snapshot", "backup", "notify", "operator", "force-leave", "recover", "migrate"],
     example: "snapshot save backup.snap",
   },
-  { title: "Learn about this program", names: ["version", "man", "licenses"], example: "version" },
+  { title: "About Rollcall", names: ["version", "man", "licenses"], example: "version" },
 ];
 
 export function formatMainHelp(paint: Paint): string {
@@ -65,7 +65,7 @@ export function formatMainHelp(paint: Paint): string {
   return [
     "Usage: rollcall [--version] [--help] <command> [<args>]\n",
     ...sections,
-    'Run "rollcall <command> -help" for the details of a command.\n',
+    'Run "rollcall <command> -help" for details on a command.\n',
   ].join("\n");
 }
 

@@ -14,7 +14,7 @@ export const createManCommand = (rows: Readonly<Record<string, Row>>): Command =
   usage: `
 Usage: rollcall man
 
-  Prints a manual page with all commands. To install it:
+  Prints a man page covering all commands. To install it:
 
       $ rollcall man > /usr/local/share/man/man1/rollcall.1`,
   flags: [],
@@ -26,10 +26,10 @@ Usage: rollcall man
         `.TH ROLLCALL 1 "" "Rollcall ${VERSION}" "User Commands"`,
         `.SH NAME\nrollcall \\- service discovery, health checks and a key/value store`,
         ".SH SYNOPSIS\n.B rollcall\n.I command\n[options] [args]",
-        `.SH DESCRIPTION\nRollcall is compatible with the APIs and the command line of HashiCorp Consul ${CONSUL_VERSION}.`,
+        `.SH DESCRIPTION\nRollcall is compatible with the APIs and command line of HashiCorp Consul ${CONSUL_VERSION}.`,
         `.SH COMMANDS\n${synopses.join("\n")}`,
         `.SH COMMAND OPTIONS\n${commands.map(section).join("\n")}`,
-        `.SH FILES\n${item("/usr/share/doc/rollcall/docs", "The manual, whose pages errors and notifications name.")}`,
+        `.SH FILES\n${item("/usr/share/doc/rollcall/docs", "The full manual, which errors and notifications refer to.")}`,
         ".SH SEE ALSO\n.BR systemctl (1),\n.BR dig (1)\n",
       ].join("\n"),
     );

@@ -38,16 +38,28 @@ const decodePurged = jsonDecoder(HistoryPurge, { unknown: "ignore" });
  * The flags that select changes. They have the same names as the query parameters of the HTTP API.
  */
 const FILTERS = [
-  flag("text", "author", "Only changes by the token with this accessor ID. Needs acl:read."),
+  flag(
+    "text",
+    "author",
+    "Show only changes made by the token with this accessor ID. Requires acl:read.",
+  ),
   flag(
     "text",
     "kind",
-    "Only these kinds, with commas: key, config-entry, intention, service, check, node, acl.",
+    "Comma-separated kinds to show: key, config-entry, intention, service, check, node, acl.",
   ),
-  flag("text", "request", "Only the changes of the request with this index, each key in a row."),
-  flag("text", "service", "Only changes of this service, and of nodes."),
-  flag("text", "since", "Only changes since this time: a duration ago (2h), or as in RFC 3339."),
-  flag("text", "until", "Only changes until this time, in the format of -since."),
+  flag(
+    "text",
+    "request",
+    "Show only the changes made by the request at this index, one row per key.",
+  ),
+  flag("text", "service", "Show only changes to this service and to nodes."),
+  flag(
+    "text",
+    "since",
+    "Show only changes since this time, given as a duration (2h) or an RFC 3339 timestamp.",
+  ),
+  flag("text", "until", "Show only changes up to this time, in the same format as -since."),
 ];
 
 export const history: Command = {
@@ -55,11 +67,12 @@ export const history: Command = {
   usage: `
 Usage: rollcall history [options] [PREFIX]
 
-  Prints who changed what, the latest change first. With PREFIX, only names
-  that start with it. Instances and checks also need node:read, authors need
-  acl:read, and -diff needs the permission to write the record. For policies,
-  roles and binding rules, acl:read is enough.
-  "rollcall history purge" deletes the history.
+  Shows who changed what, newest first. Pass a PREFIX to show only names that
+  start with it. To delete the history, use "rollcall history purge".
+
+  You also need node:read to see instances and checks, and acl:read to see
+  authors. Using -diff requires write access to the record, except for policies,
+  roles and binding rules, where acl:read is enough.
 
       $ rollcall history -since=2h -service=web
       $ rollcall history -kind=key -diff app/`,
@@ -67,9 +80,13 @@ Usage: rollcall history [options] [PREFIX]
     ...clientFlags,
     ...serverFlags,
     ...FILTERS,
-    flag("bool", "diff", "Print how each value has changed. With JSON: add the previous values."),
+    flag(
+      "bool",
+      "diff",
+      "Show how each value changed. In JSON output, include the previous values.",
+    ),
     flag("text", "format", "Output format: pretty (default) or json."),
-    flag("uint", "limit", "Maximum number of rows; 0 for all. Default: 100."),
+    flag("uint", "limit", "Maximum number of rows, or 0 for no limit. Default: 100."),
   ],
   async run(context) {
     const { args, flags, stdout } = context;
@@ -112,9 +129,10 @@ export const historyPurge: Command = {
   usage: `
 Usage: rollcall history purge [options]
 
-  Deletes the history and all earlier versions of keys on all servers, for
-  example after a secret was written by mistake. Needs acl:write. The exit code
-  is 1 if a server has not responded. In a terminal, it asks for a confirmation.`,
+  Deletes the history, including all previous versions of keys, from every
+  server. Use it if someone stored a secret by mistake, for example. Requires
+  acl:write and asks for confirmation in a terminal. The exit code is 1 if any
+  server fails to respond.`,
   flags: [...clientFlags, ...serverFlags.filter(({ name }) => name !== "stale"), confirmTargetFlag],
   async run(context) {
     checkArgumentCount(context.args, 0);

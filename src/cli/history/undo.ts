@@ -17,14 +17,14 @@ export const undoFlags = [
   flag(
     "bool",
     "ignore-gaps",
-    "Restore what is still deleted, although the history has a gap after the request.",
+    "Restore anything that is still deleted, even if the history has a gap after the request.",
   ),
   flag(
     "bool",
     "skip-changed",
-    "Leave out what is locked or has changed since, and revert the rest.",
+    "Skip anything that is locked or has since changed, and revert the rest.",
   ),
-  flag("bool", "yes", "Skip the confirmation."),
+  flag("bool", "yes", "Skip the confirmation prompt."),
 ];
 
 /** The advice that is appended to an `UndoError`, by its reason. */
@@ -38,11 +38,13 @@ export const undo: Command = {
   usage: `
 Usage: rollcall undo [options] INDEX
 
-  Reverts the changes that one request has made to keys, config entries,
-  intentions, policies, roles or binding rules. "rollcall history" prints the
-  index of the request. Prints the differences, asks for a confirmation, and
-  never overwrites a later write. A deleted policy or role returns with its ID,
-  so that its tokens work again; that needs acl:write.
+  Reverts the changes that a single request made to keys, config entries,
+  intentions, policies, roles or binding rules. Use "rollcall history" to find
+  the request's index. The command shows a diff, asks for confirmation and never
+  overwrites a later write.
+
+  A deleted policy or role is restored with its original ID, so tokens that used
+  it work again. This requires acl:write.
 
       $ rollcall undo 844`,
   flags: [...clientFlags, ...serverFlags.filter(({ name }) => name !== "stale"), ...undoFlags],

@@ -17,8 +17,8 @@ import { runKeyOperations } from "./kv-transaction.ts";
 const FLAGS = [
   ...clientFlags,
   ...serverFlags,
-  flag("bool", "force", "Replace keys that exist already."),
-  flag("bool", "recurse", "SOURCE and TARGET are prefixes of keys. Skips rollout state in .run/."),
+  flag("bool", "force", "Overwrite existing keys."),
+  flag("bool", "recurse", "Treat SOURCE and TARGET as key prefixes. Skips rollout state in .run/."),
 ];
 
 export const kvCp: Command = {
@@ -26,8 +26,8 @@ export const kvCp: Command = {
   usage: `
 Usage: rollcall kv cp [options] SOURCE TARGET
 
-  Copies a key with its flags, but not its lock and its TTL. Does not replace
-  an existing key.
+  Copies a key and its flags, but not its lock or TTL. Existing keys aren't
+  overwritten by default.
 
       $ rollcall kv cp config/app config/app.old
 
@@ -50,14 +50,14 @@ export const kvMv: Command = {
   usage: `
 Usage: rollcall kv mv [options] SOURCE TARGET
 
-  Renames a key. Each key is moved in one transaction: it is never lost, and
-  never exists under both names. Does not replace an existing key, and does not
-  move a locked one.
+  Renames a key. Each key moves in a single transaction, so it is never lost and
+  never exists under both names. Locked keys can't be moved, and existing keys
+  aren't overwritten by default.
 
       $ rollcall kv mv config/app config/application
 
-  Rename all keys that begin with a prefix. If the command stops at an error,
-  run it again to move the rest:
+  Rename all keys that begin with a prefix. If the command fails partway
+  through, run it again to move the rest:
 
       $ rollcall kv mv -recurse app/ application/`,
   flags: FLAGS,

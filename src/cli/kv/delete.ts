@@ -14,8 +14,8 @@ Usage: rollcall kv delete [options] KEY_OR_PREFIX
 
       $ rollcall kv delete config/redis/maxconns
 
-  Delete all keys that begin with a prefix. The prefix "app" also matches the
-  key "apple"; the prefix "app/" does not. A slash at the start is ignored.
+  Delete all keys that begin with a prefix. Note that "app" also matches
+  "apple", while "app/" doesn't. A leading slash is ignored.
 
       $ rollcall kv delete -recurse app/`,
   flags: [

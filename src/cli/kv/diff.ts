@@ -15,14 +15,14 @@ export const kvDiff: Command = {
   usage: `
 Usage: rollcall kv diff [options] PREFIX OTHER_PREFIX
 
-  Compares the values and flags under two prefixes, and prints one line for
-  each difference:
+  Compares the values and flags under two prefixes and prints one line for each
+  difference:
 
       - key   exists only under the first prefix
-      + key   exists only under the second one
-      ~ key   is different
+      + key   exists only under the second prefix
+      ~ key   differs between the two
 
-  The exit code is 0 without differences, 2 with differences, and 1 after an
+  The exit code is 0 if nothing differs, 2 if there are differences and 1 on
   error. Rollout state in .run/ is ignored.
 
       $ rollcall kv diff app/ backup/app/`,

@@ -22,14 +22,14 @@ Usage: rollcall kv export [KEY_OR_PREFIX]
 
       $ rollcall kv export app/ > app.json
 
-  Write each value into a file instead, for "rollcall kv sync":
+  Write each value to its own file instead, for use with "rollcall kv sync":
 
       $ rollcall kv export -dir=./config config/`,
   flags: [
     ...clientFlags,
     ...serverFlags,
     ...scopeFlags,
-    flag("text", "dir", "Empty or new directory that gets a file for each key under the prefix.", {
+    flag("text", "dir", "Write one file per key to this directory, which must be new or empty.", {
       value: "path",
     }),
   ],

@@ -13,8 +13,8 @@ export const kvGet: Command = {
   usage: `
 Usage: rollcall kv get [options] [KEY_OR_PREFIX]
 
-  Prints the value of a key byte for byte, followed by a newline. If the key
-  does not exist, the exit code is 1.
+  Prints a key's value byte for byte, followed by a newline. If the key does not
+  exist, the exit code is 1.
 
       $ rollcall kv get config/redis/maxconns
 
@@ -31,13 +31,13 @@ Usage: rollcall kv get [options] [KEY_OR_PREFIX]
     ...serverFlags,
     ...scopeFlags,
     flag("bool", "base64", "Print values in base64."),
-    flag("bool", "detailed", "Print indexes, flags and session with the value."),
+    flag("bool", "detailed", "Print the indexes, flags and session along with the value."),
     flag("bool", "keys", "List keys that begin with the prefix, without values."),
     flag("bool", "recurse", "Print all entries whose key begins with the prefix."),
     flag(
       "text",
       "separator",
-      'With -keys: cut keys after the first separator that follows the prefix. Use "" for complete keys. Default: "/".',
+      'With -keys, truncate each key at the first separator that follows the prefix. Use "" for full keys. Default: "/".',
     ),
   ],
   async run(context) {

@@ -27,9 +27,9 @@ export const kvImport: Command = {
   usage: `
 Usage: rollcall kv import [DATA]
 
-  Writes the entries from "rollcall kv export" one after the other, and stops at
-  the first error; earlier entries stay written. Keys that are not in DATA do
-  not change. Rollout state in .run/ is skipped.
+  Imports the output of "rollcall kv export", one entry at a time. The import
+  stops at the first error and doesn't roll back earlier entries. Keys that
+  aren't in DATA are left unchanged, and rollout state in .run/ is skipped.
 
       $ rollcall kv import @app.json
       $ rollcall kv export app/ | rollcall kv import -http-addr=10.0.0.9:8500 -`,
@@ -37,7 +37,7 @@ Usage: rollcall kv import [DATA]
     ...clientFlags,
     ...serverFlags,
     ...scopeFlags,
-    flag("text", "prefix", "Path below which the entries are written, such as restored."),
+    flag("text", "prefix", 'Prefix to import the entries under, such as "restored".'),
   ],
   async run(context) {
     const { args, flags } = context;

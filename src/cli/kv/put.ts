@@ -12,7 +12,7 @@ export const kvPut: Command = {
   usage: `
 Usage: rollcall kv put [options] KEY [DATA]
 
-  Writes DATA under KEY. Without DATA the value is empty.
+  Writes DATA to KEY. If you omit DATA, the value is empty.
 
       $ rollcall kv put config/redis/maxconns 5
 
@@ -21,8 +21,8 @@ Usage: rollcall kv put [options] KEY [DATA]
       $ rollcall kv put config/license @license.txt
       $ date | rollcall kv put config/deployed -
 
-  Write only if the key has not changed since it was read (check-and-set).
-  "rollcall kv get -detailed" prints the ModifyIndex:
+  Write only if the key hasn't changed since you read it (check-and-set). Use
+  "rollcall kv get -detailed" to find the ModifyIndex:
 
       $ rollcall kv put -cas -modify-index=844 config/redis/maxconns 5
 
@@ -41,7 +41,7 @@ Usage: rollcall kv put [options] KEY [DATA]
     flag("uint", "flags", "Application-defined 64-bit number to store with the value. Default: 0."),
     flag("uint", "modify-index", "Expected ModifyIndex, for -cas."),
     flag("bool", "release", "Unlock the key. -session must hold the lock."),
-    flag("text", "session", "ID of a session, for -acquire and -release."),
+    flag("text", "session", "Session ID to use with -acquire or -release."),
   ],
   async run(context) {
     const { flags, stdout } = context;

@@ -25,13 +25,13 @@ export const kvRestore: Command = {
   usage: `
 Usage: rollcall kv restore [options] KEY
 
-  Writes the value that a key had before its last change, or before it was
-  deleted. The servers have the last versions of each key in their history.
-  Reading them needs the permission to write the key.
+  Restores the value that a key had before it was last changed or deleted. The
+  servers keep recent versions of each key in their history. You need write
+  access to the key to read them.
 
       $ rollcall kv restore config/app
 
-  Print the known versions, and restore one of them:
+  List the available versions, then restore one:
 
       $ rollcall kv restore -list config/app
       $ rollcall kv restore -index=844 config/app
@@ -43,8 +43,12 @@ Usage: rollcall kv restore [options] KEY
     ...clientFlags,
     ...serverFlags,
     flag("uint", "index", "Index of the version to restore. Default: the previous version."),
-    flag("bool", "list", "Print the known versions, the latest first, and write nothing."),
-    flag("bool", "recurse", "KEY is a prefix: restore its keys of the last recursive delete."),
+    flag("bool", "list", "List the available versions, newest first, without restoring anything."),
+    flag(
+      "bool",
+      "recurse",
+      "Treat KEY as a prefix and restore the keys under it that the last recursive delete removed.",
+    ),
     ...undoFlags,
   ],
   async run(context) {

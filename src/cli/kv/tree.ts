@@ -12,11 +12,11 @@ export const kvTree: Command = {
   usage: `
 Usage: rollcall kv tree [options] [PREFIX]
 
-  Prints all keys that begin with a prefix as a tree.
+  Prints the keys under a prefix as a tree.
 
       $ rollcall kv tree app/
 
-  Print only the first levels, with the number of keys under each folder:
+  Print only the top levels, with the number of keys under each folder:
 
       $ rollcall kv tree -depth=1`,
   flags: [

@@ -37,12 +37,14 @@ export const lock: Command = {
   usage: `
 Usage: rollcall lock [options] prefix child...
 
-  Acquires the lock at a key prefix, and runs a program while holding it. If the
-  lock is lost, or not confirmed for 14 seconds, the program is stopped. With -n,
-  several programs can hold the lock at the same time.
+  Acquires a lock on a key prefix and runs a child process while holding it. The
+  process is stopped if the lock is lost or can't be confirmed for 14 seconds.
+  With -n, the lock acts as a semaphore that several processes can hold at the
+  same time.
 
-  Waiting programs get the lock in their order. Writes of a program with
-  ?fence=$ROLLCALL_LOCK_FENCE&lock=prefix/.lock fail once it has lost the lock.
+  Waiting processes acquire the lock in the order they arrived. For fencing, add
+  ?fence=$ROLLCALL_LOCK_FENCE&lock=prefix/.lock to your writes so that they fail
+  once the lock is lost.
 
       $ rollcall lock jobs/backup ./backup.sh
       $ rollcall lock -n=3 -timeout=30s jobs/import ./import.sh`,
@@ -53,16 +55,17 @@ Usage: rollcall lock [options] prefix child...
     flag(
       "bool",
       "child-exit-code",
-      "Exit with code 2 if the program fails. By default, only lock errors set the exit code.",
+      "Exit with code 2 if the child process fails. By default, only lock errors set the " +
+        "exit code.",
     ),
     flag(
       "int",
       "monitor-retry",
-      "Number of retries, one per second, when the agent does not respond. The lock counts as lost after that. Default: 3.",
+      "How many times to retry an unresponsive agent, once per second, before the lock is considered lost. Default: 3.",
     ),
     flag("int", "n", "Maximum number of lock holders. Default: 1."),
     flag("text", "name", "Name of the session."),
-    flag("bool", "pass-stdin", "Pass the standard input to the program."),
+    flag("bool", "pass-stdin", "Pass standard input to the child process."),
     flag(
       "duration",
       "timeout",

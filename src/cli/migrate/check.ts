@@ -23,14 +23,17 @@ export const migrateCheck: Command = {
   usage: `
 Usage: rollcall migrate check [options] [FILE_OR_DIRECTORY...]
 
-  Reads a running datacenter or a snapshot, and changes nothing. Prints what
-  blocks a move from Consul, what will differ, and the steps. During the move,
-  it tells whether the next server may stop. The arguments are the configuration
-  files of one agent. With ACLs, the token needs acl = "write",
-  operator = "read" and node_prefix "" { policy = "read" }.
+  Checks whether you can migrate from Consul by inspecting a running datacenter
+  or a snapshot, without changing anything. It reports blockers, behavior that
+  will differ and the steps to follow. During the migration, it shows whether
+  it's safe to stop the next server.
 
-  Exits with 0 if nothing blocks, with 2 if something does or the servers are
-  not ready, and with 1 after an error.
+  Pass one agent's configuration files as arguments. If ACLs are enabled, your
+  token needs acl = "write", operator = "read" and node_prefix "" { policy =
+  "read" }.
+
+  The exit code is 0 if there are no blockers, 2 if there are blockers or the
+  servers aren't ready, and 1 on error.
 
       $ rollcall migrate check /etc/consul.d
       $ rollcall migrate check -snapshot=backup.snap`,
@@ -39,7 +42,7 @@ Usage: rollcall migrate check [options] [FILE_OR_DIRECTORY...]
     flag(
       "list",
       "accept",
-      "ID of a finding whose added access you want, so that it does not block. Can be given several times.",
+      "Accept the additional access reported by the finding with this ID, so it no longer blocks the migration. May be repeated.",
       { value: "ID" },
     ),
     flag("text", "format", "Output format: pretty or json. Default: pretty."),

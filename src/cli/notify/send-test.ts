@@ -12,12 +12,12 @@ export const notifyTest: Command = {
   usage: `
 Usage: rollcall notify test [options]
 
-  Sends a test message to each receiver in the "notify" block of the servers.
-  The message comes from the server that also sends the real ones. A receiver
-  gets at most one message in ten seconds, so the command may have to wait.
-  Needs a token with operator:write.
+  Sends a test notification to every receiver in the servers' "notify" block,
+  from the same server that sends real notifications. Each receiver is limited
+  to one message every ten seconds, so there may be a short wait. Requires
+  operator:write.
 
-  Exits with 0 if all receivers have accepted the message, and otherwise with 1.
+  The exit code is 0 if every receiver accepts the message, and 1 otherwise.
 
       $ rollcall notify test`,
   flags: [...clientFlags, ...serverFlags.filter(({ name }) => name !== "stale")],

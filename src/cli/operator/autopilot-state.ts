@@ -49,7 +49,7 @@ export const operatorAutopilotState: Command = {
   usage: `
 Usage: rollcall operator autopilot state [options]
 
-  Prints the state of the servers as Autopilot knows it.`,
+  Prints Autopilot's view of the servers.`,
   flags: [
     ...clientFlags,
     ...serverFlags,

@@ -45,7 +45,7 @@ export const operatorAutopilotSetConfig: Command = {
   usage: `
 Usage: rollcall operator autopilot set-config [options]
 
-  Changes the given settings of Autopilot. The others keep their values.
+  Updates the Autopilot configuration. Settings you omit keep their values.
 
       $ rollcall operator autopilot set-config -cleanup-dead-servers=false`,
   flags: [
@@ -55,46 +55,43 @@ Usage: rollcall operator autopilot set-config [options]
       wording: "strconv",
       value: "true|false",
     }),
-    flag(
-      "bool",
-      "disable-upgrade-migration",
-      "Disable the upgrade migration (Consul Enterprise).",
-      { wording: "strconv", value: "true|false" },
-    ),
+    flag("bool", "disable-upgrade-migration", "Disable upgrade migrations (Consul Enterprise).", {
+      wording: "strconv",
+      value: "true|false",
+    }),
     flag(
       "duration",
       "last-contact-threshold",
-      "Maximum time since the last contact with the leader for a healthy server.",
+      "How long a server can be out of contact with the leader and still be considered healthy.",
       { wording: "strconv", value: "200ms" },
     ),
     flag(
       "uint",
       "max-trailing-logs",
-      "Maximum number of log entries that a healthy server can be behind the leader.",
+      "How many log entries a server can lag behind the leader and still be considered healthy.",
       { wording: "strconv", value: "value" },
     ),
-    flag(
-      "uint",
-      "min-quorum",
-      "Minimum number of servers. Dead servers are not removed below it.",
-      { wording: "strconv", value: "value" },
-    ),
+    flag("uint", "min-quorum", "Minimum number of servers to keep when removing dead servers.", {
+      wording: "strconv",
+      value: "value",
+    }),
     flag(
       "text",
       "redundancy-zone-tag",
-      "Node metadata key of the servers' redundancy zone (Consul Enterprise).",
+      "Node metadata key that holds a server's redundancy zone (Consul Enterprise).",
       { value: "value" },
     ),
     flag(
       "duration",
       "server-stabilization-time",
-      "Minimum time that a new server must be healthy before it becomes a voter.",
+      "How long a new server must be healthy before it becomes a voter.",
       { wording: "strconv", value: "10s" },
     ),
     flag(
       "text",
       "upgrade-version-tag",
-      "Node metadata key of the servers' version for upgrade migrations (Consul Enterprise).",
+      "Node metadata key that holds a server's version for upgrade migrations (Consul " +
+        "Enterprise).",
       { value: "value" },
     ),
   ],

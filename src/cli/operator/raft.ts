@@ -33,7 +33,7 @@ export const operatorRaftListPeers: Command = {
   usage: `
 Usage: rollcall operator raft list-peers [options]
 
-  Lists the servers in the Raft configuration, and which of them is the leader.
+  Lists the servers in the Raft configuration and shows which one is the leader.
   Use "-stale" if there is no leader.`,
   flags: [...clientFlags, ...serverFlags],
   async run(context) {
@@ -75,8 +75,8 @@ export const operatorRaftRemovePeer: Command = {
 Usage: rollcall operator raft remove-peer [options]
 
   Removes a server from the Raft configuration. Use this only for a failed
-  server that is no longer a member of the cluster; for a member, use "rollcall
-  force-leave".
+  server that is no longer a member of the cluster. If it's still a member, use
+  "rollcall force-leave".
 
       $ rollcall operator raft remove-peer -id=<node id>`,
   flags: [
@@ -112,8 +112,8 @@ export const operatorRaftTransferLeader: Command = {
   usage: `
 Usage: rollcall operator raft transfer-leader [options]
 
-  Transfers the leadership to another server: the one given with "-id", or the
-  one with the most recent log.
+  Transfers leadership to the server specified by "-id" or, by default, to the
+  one with the most up-to-date log.
 
       $ rollcall operator raft transfer-leader -id=<node id>`,
   flags: [...clientFlags, ...serverFlags, flag("text", "id", "ID of the new leader.")],

@@ -26,7 +26,7 @@ Usage: rollcall operator usage instances [options]
   flags: [
     ...clientFlags,
     ...serverFlags,
-    flag("bool", "all-datacenters", "Also print the numbers of the other datacenters."),
+    flag("bool", "all-datacenters", "Include counts for the other datacenters."),
     flag("bool", "billable", "Print only services that are neither proxies nor gateways."),
     flag("bool", "connect", "Print only instances in the service mesh."),
   ],

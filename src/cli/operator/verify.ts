@@ -13,13 +13,13 @@ export const operatorVerify: Command = {
   usage: `
 Usage: rollcall operator verify [options]
 
-  Compares the state of all servers at one index, and names the first record
-  that differs. Servers that run Consul are compared through their snapshots.
-  A server that differs from a majority of all voters repairs itself. Needs a
-  token with acl:write.
+  Compares every server's state at the same index and reports the first record
+  that differs. Servers running Consul are compared using their snapshots. A
+  server that disagrees with a majority of voters repairs itself. Requires
+  acl:write.
 
-  Exits with 0 if all servers are equal, with 2 if one differs, and with 1 if
-  one could not be compared.
+  The exit code is 0 if all servers match, 2 if any server differs and 1 if a
+  server couldn't be compared.
 
       $ rollcall operator verify`,
   flags: [...clientFlags, ...serverFlags.filter(({ name }) => name !== "stale")],

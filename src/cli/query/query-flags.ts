@@ -12,12 +12,12 @@ export const queryFlags = [
   flag(
     "list",
     "failover",
-    "Datacenters to try, in order, when no local instance is healthy, such as dc2,dc3. Write peer:NAME for a peered cluster.",
+    "Datacenters to try, in order, when no local instance is healthy, such as dc2,dc3. Use peer:NAME for a peered cluster.",
   ),
   flag(
     "text",
     "file",
-    "JSON file with the whole query, for templates and other fields without a flag. Use - for stdin. Flags override it.",
+    "JSON file containing the full query, for templates and other fields that have no flag. Use - for stdin. Flags override the file.",
     { value: "path" },
   ),
   flag(
@@ -30,7 +30,7 @@ export const queryFlags = [
     "nearest",
     "Fail over to this many of the nearest datacenters, before those in -failover.",
   ),
-  flag("bool", "only-passing", "Also leave out instances with a warning."),
+  flag("bool", "only-passing", "Also exclude instances in the warning state."),
   flag("text", "service", "Service to look up. Default: the query's name."),
   flag(
     "list",

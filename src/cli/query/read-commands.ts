@@ -35,8 +35,8 @@ export const queryList: Command = {
   usage: `
 Usage: rollcall query list [options]
 
-  Lists the datacenter's prepared queries. A * marks a template, which answers
-  for all names with that prefix. Needs query:read.`,
+  Lists the datacenter's prepared queries. A * marks a template, which matches
+  any name with that prefix. Requires query:read.`,
   flags: readFlags,
   async run(context) {
     const { args, stdout, stderr } = context;
@@ -71,8 +71,8 @@ export const queryRead: Command = {
   usage: `
 Usage: rollcall query read NAME [options]
 
-  Prints a prepared query's settings. NAME can also be the query's ID. The JSON
-  format is the one that "rollcall query update -file" takes. Needs query:read.`,
+  Prints a prepared query's settings. NAME can also be the query's ID. You can
+  pass the JSON output to "rollcall query update -file". Requires query:read.`,
   flags: readFlags,
   acceptsLateFlags: true,
   async run(context) {
@@ -91,9 +91,9 @@ export const queryRun: Command = {
   usage: `
 Usage: rollcall query run NAME [options]
 
-  Prints the instances that a prepared query returns now, and which datacenter
-  they are in. Needs service:read and node:read. The exit code is 2 if the query
-  finds no healthy instance.
+  Runs a prepared query and prints the resulting instances and their datacenter.
+  Requires service:read and node:read. The exit code is 2 if the query finds no
+  healthy instances.
 
       $ rollcall query run payments`,
   flags: readFlags,

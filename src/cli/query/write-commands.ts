@@ -28,7 +28,7 @@ export const queryCreate: Command = {
 Usage: rollcall query create NAME [options]
 
   Creates a prepared query in one datacenter. To use it, callers look up
-  NAME.query.consul instead of the service. Needs query:write.
+  NAME.query.consul instead of the service. Requires query:write.
 
       $ rollcall query create payments -failover=dc2
       $ rollcall query create db-primary -service=db -tag=primary`,
@@ -65,10 +65,10 @@ export const queryUpdate: Command = {
   usage: `
 Usage: rollcall query update NAME [options]
 
-  Changes the settings that you pass, and keeps the others. An empty -failover
-  or -tag clears that list, and -file replaces all settings. The query keeps its
-  service and its token unless the file sets them. NAME can also be the query's
-  ID. Needs query:write.
+  Updates a prepared query. Settings you omit keep their values. An empty
+  -failover or -tag clears that list, and -file replaces all settings. The query
+  keeps its service and token unless the file sets them. NAME can also be the
+  query's ID. Requires query:write.
 
       $ rollcall query update payments -failover=dc2,dc3`,
   flags: [...clientFlags, ...serverFlags, ...queryFlags],
@@ -104,7 +104,7 @@ export const queryDelete: Command = {
 Usage: rollcall query delete NAME [options]
 
   Deletes a prepared query, so callers can no longer look it up. NAME can also
-  be the query's ID. Needs query:write.
+  be the query's ID. Requires query:write.
 
       $ rollcall query delete payments`,
   flags: [...clientFlags, ...serverFlags, confirmTargetFlag],

@@ -25,7 +25,7 @@ Usage: rollcall run -name=NAME -port=PORT [options] -- COMMAND [ARG...]
 
   With -config, the keys under a prefix become environment variables. When they
   change, the instances restart one at a time. The first instance that fails
-  returns to its previous settings and stops the rollout.
+  rolls back to its previous settings and stops the rollout.
 
       $ rollcall run -name=orders -port=8080 -check=/health \\
           -config=config/orders/ -- ./orders
@@ -34,18 +34,36 @@ Usage: rollcall run -name=NAME -port=PORT [options] -- COMMAND [ARG...]
   flags: [
     ...clientFlags,
     ...instanceFlags({ id: "NAME-PORT", check: "tcp" }),
-    flag("text", "config", "Key prefix of the app's settings. The db/url key becomes DB_URL.", {
-      value: "prefix",
-    }),
-    flag("text", "config-dir", "Write the settings as files in this directory instead.", {
-      value: "directory",
-    }),
-    flag("duration", "drain", "Wait between leaving discovery and stopping the app. Default: 5s."),
-    flag("duration", "settle", "How long new settings must stay healthy. Default: 10s."),
+    flag(
+      "text",
+      "config",
+      "Key prefix for the app's settings. For example, the db/url key becomes DB_URL.",
+      {
+        value: "prefix",
+      },
+    ),
+    flag(
+      "text",
+      "config-dir",
+      "Write the settings as files in this directory instead of setting environment variables.",
+      {
+        value: "directory",
+      },
+    ),
+    flag(
+      "duration",
+      "drain",
+      "How long to wait between leaving service discovery and stopping the app. Default: 5s.",
+    ),
+    flag(
+      "duration",
+      "settle",
+      "How long the app must stay healthy with new settings. Default: 10s.",
+    ),
     flag(
       "duration",
       "timeout",
-      "Time allowed to reach the agent, for the app to become healthy, and for it to stop before it is killed. Default: 30s.",
+      "How long to wait for the agent to respond, for the app to become healthy, and for it to stop before it is killed. Default: 30s.",
     ),
   ],
   run: runApp,

@@ -21,14 +21,13 @@ export const secureAddClient: Command = {
   usage: `
 Usage: rollcall secure add-client [options] NAME [DIRECTORY]
 
-  Creates a token that may write only the node NAME, and writes it to
-  nodes/NAME/node.hcl in the directory that "rollcall secure init" has written.
-  For the datacenter dc2, the file is dc2-nodes/NAME/node.hcl. If the command is
-  interrupted, run it again.
+  Creates a token with write access to only the named node, and saves it to
+  nodes/NAME/node.hcl in the directory created by "rollcall secure init". For an
+  additional datacenter such as dc2, the file is dc2-nodes/NAME/node.hcl. If the
+  command is interrupted, run it again.
 
-  It needs a token with acl:write, but not the authority. Unless
-  CONSUL_HTTP_ADDR is set, it connects with the settings of
-  operator/environment.sh.
+  Requires a token with acl:write, but not the CA files. Unless CONSUL_HTTP_ADDR
+  is set, the command connects using the settings in operator/environment.sh.
 
       $ rollcall secure add-client app-1
       $ rollcall secure add-client -datacenter=dc2 app-2`,

@@ -41,17 +41,18 @@ export const secureAddDatacenter: Command = {
   usage: `
 Usage: rollcall secure add-datacenter [options] NAME SERVER-ADDRESS...
 
-  Adds a datacenter to the directory that "rollcall secure init" has written.
-  The command writes the configuration and the certificates of the new servers
-  and of their clients, and creates their tokens in the running cluster, whose
-  datacenter becomes the primary one. The running agents need no change. If the
+  Adds a datacenter to the directory created by "rollcall secure init". The
+  command generates configuration and certificates for the new servers and their
+  clients, then creates their tokens in the running cluster, which becomes the
+  primary datacenter. You don't need to change any running agents. If the
   command is interrupted, run it again with the same arguments.
 
-  To correct an address before the servers run, delete the directories that the
-  command has written, and run it again. It then names the earlier tokens.
+  To correct an address before you start the servers, delete the generated
+  directories and run the command again. It will list the tokens left over from
+  the earlier run.
 
-  It needs the authority. Unless CONSUL_HTTP_ADDR is set, it connects with the
-  settings of operator/environment.sh.
+  Requires the CA files. Unless CONSUL_HTTP_ADDR is set, the command connects
+  using the settings in operator/environment.sh.
 
       $ rollcall secure add-datacenter dc2 10.2.0.1 10.2.0.2 10.2.0.3`,
   flags: [
@@ -60,10 +61,10 @@ Usage: rollcall secure add-datacenter [options] NAME SERVER-ADDRESS...
     flag(
       "text",
       "backups",
-      "Directory on the servers, or s3:// URL, for backups. Default: that of the primary datacenter.",
+      "Where to store backups: a directory on the servers or an s3:// URL. Default: same as the primary datacenter.",
       { value: "location" },
     ),
-    daysFlag("that of the first server"),
+    daysFlag("same as the first server's certificate"),
   ],
   async run(context) {
     const { args, platform, stdout } = context;

@@ -49,14 +49,15 @@ export const secureAddServer: Command = {
   usage: `
 Usage: rollcall secure add-server [options] ADDRESS [DIRECTORY]
 
-  Adds the files of one more server to the directory that "rollcall secure init"
-  has written, and creates its token in the running cluster. The server gets its
-  own certificate and tokens, and the other settings of the first server of its
-  datacenter. It joins the other servers, and never starts a cluster of its own.
-  The command changes no existing file. If it is interrupted, run it again.
+  Adds a new server's files to the directory created by "rollcall secure init"
+  and creates its token in the running cluster. The server has its own
+  certificate and tokens, and takes its other settings from the first server in
+  its datacenter. It joins the existing servers and never bootstraps a new
+  cluster. Existing files aren't modified. If the command is interrupted, run it
+  again.
 
-  It needs the authority. Unless CONSUL_HTTP_ADDR is set, it connects with the
-  settings of operator/environment.sh.
+  Requires the CA files. Unless CONSUL_HTTP_ADDR is set, the command connects
+  using the settings in operator/environment.sh.
 
       $ rollcall secure add-server 10.0.0.4
       $ rollcall secure add-server -datacenter=dc2 10.2.0.4`,
@@ -64,8 +65,8 @@ Usage: rollcall secure add-server [options] ADDRESS [DIRECTORY]
     ...connectionFlags,
     authorityFlag,
     datacenterFlag,
-    daysFlag("that of the first server"),
-    flag("text", "node", "Name of the server. Default: server-N, with the next number.", {
+    daysFlag("same as the first server's certificate"),
+    flag("text", "node", "Name of the server. Default: server-N, where N is the next number.", {
       value: "name",
     }),
   ],

@@ -27,13 +27,13 @@ export const secureAddService: Command = {
 Usage: rollcall secure add-service NAME [options]
 
   Creates a policy and a token for a service, and writes the token's secret to
-  NAME.token. The token may register the service, read its settings, and look up
-  other services and prepared queries. The command needs acl:write.
+  NAME.token. The token can register the service, read its settings, and look up
+  other services and prepared queries. Requires acl:write.
 
       $ rollcall secure add-service orders -config=config/orders/
 
-  It is safe to repeat: the token stays the same, and the policy changes only
-  for the flags that you pass. To replace the token without a restart:
+  The command is safe to rerun: the token stays the same, and the policy only
+  changes to reflect the flags you pass. To rotate the token without a restart:
 
       $ rollcall secure add-service orders -rotate`,
   flags: [
@@ -44,11 +44,13 @@ Usage: rollcall secure add-service NAME [options]
       "Limit lookups to these services and prepared queries, separated by commas. An empty value removes the limit. Default: no limit.",
       { value: "names" },
     ),
-    flag("text", "config", "Key prefix of the service's settings, as for rollcall run.", {
+    flag("text", "config", "Key prefix for the service's settings, as passed to rollcall run.", {
       value: "prefix",
     }),
-    flag("text", "output", "File for the token's secret. Default: NAME.token.", { value: "file" }),
-    flag("bool", "rotate", "Create a new token, and print the command that deletes the old one."),
+    flag("text", "output", "File to write the token's secret to. Default: NAME.token.", {
+      value: "file",
+    }),
+    flag("bool", "rotate", "Create a new token and print the command that deletes the old one."),
   ],
   acceptsLateFlags: true,
   async run(context) {

@@ -13,26 +13,26 @@ import { AUTHORITY_DAYS, canonicalAddress, DEFAULT_CONFIG_DIR } from "./cluster-
 export const authorityFlag = flag(
   "text",
   "authority",
-  "Directory with the certificate and key of the authority. Default: authority in the cluster's directory.",
+  `Directory containing the CA certificate and key. Default: the cluster's "authority" subdirectory.`,
   { value: "directory" },
 );
 
 export const directoryFlag = flag(
   "text",
   "directory",
-  "Directory that rollcall secure init has written. Default: secure, or else the directory whose environment.sh the shell has loaded.",
+  'Directory created by rollcall secure init. Default: "secure", falling back to the directory whose environment.sh you sourced.',
   { value: "directory" },
 );
 
 export const datacenterFlag = flag(
   "text",
   "datacenter",
-  "Datacenter of the new agent. Default: the primary datacenter.",
+  "Datacenter for the new agent. Default: the primary datacenter.",
   { value: "name" },
 );
 
 export const daysFlag = (byDefault: string): CommandFlag =>
-  flag("int", "days", `Number of days for which certificates are valid. Default: ${byDefault}.`);
+  flag("int", "days", `Certificate lifetime in days. Default: ${byDefault}.`);
 
 /**
  * Returns the value of `-days`, if it is given.

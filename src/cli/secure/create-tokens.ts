@@ -12,16 +12,16 @@ export const secureCreateTokens: Command = {
   usage: `
 Usage: rollcall secure create-tokens [options]
 
-  Creates the tokens whose secrets are in the files of the agents, in the
-  directory that "rollcall secure init" has written. Run it after the first
-  start of the servers, and after a restore. It waits for a leader, can be
-  repeated, and succeeds only if all tokens exist. It also deletes replaced
-  management tokens that a restore has brought back.
+  Creates the tokens referenced by the agents' files in the directory created by
+  "rollcall secure init". Run it after you first start the servers and after any
+  restore. It waits for a leader, is safe to rerun, and succeeds only if all
+  tokens exist. It also deletes any old management tokens that a restore brought
+  back.
 
-  A missing token that has existed before may have been revoked. The command
-  names such tokens and fails, unless you pass -recreate.
+  If a token used to exist and is now missing, it may have been revoked on
+  purpose. The command lists these tokens and fails unless you pass -recreate.
 
-  Unless CONSUL_HTTP_ADDR is set, the command connects with the settings of
+  Unless CONSUL_HTTP_ADDR is set, the command connects using the settings in
   operator/environment.sh.
 
       $ rollcall secure create-tokens`,
@@ -30,7 +30,7 @@ Usage: rollcall secure create-tokens [options]
     flag(
       "bool",
       "recreate",
-      "Also create tokens that have existed before, even revoked ones. Use it after a restore.",
+      "Recreate tokens that used to exist, including revoked ones. Use this after a restore.",
     ),
   ],
   async run(context) {

@@ -33,23 +33,23 @@ export const secureEnableAutoConfig: Command = {
   usage: `
 Usage: rollcall secure enable-auto-config [options]
 
-  Prepares a datacenter for machines that are created automatically. In the
-  directory that "rollcall secure init" has written, it creates auto-config,
-  with a key that signs JSON Web Tokens (JWTs), and with the configuration of
-  those machines. It adds the public key to the files of the servers. Then
-  "rollcall secure issue-jwt" prints the files of each new machine.
+  Prepares a datacenter for automatically provisioned machines. The command adds
+  an auto-config subdirectory to the directory created by "rollcall secure
+  init", containing the machines' configuration and a key for signing JSON Web
+  Tokens (JWTs). It also adds the public key to the servers' files. You can then
+  use "rollcall secure issue-jwt" to generate the files for each new machine.
 
-  The command needs neither the authority nor a running cluster. If you repeat
-  it, it keeps the key, and copies the current settings of the usual clients.
+  You don't need the CA files or a running cluster. Rerunning the command keeps
+  the key and copies the current settings from the regular clients.
 
       $ rollcall secure enable-auto-config
       $ rollcall secure enable-auto-config -datacenter=dc2`,
   flags: [
-    flag("text", "datacenter", "Datacenter of the machines. Default: the primary datacenter.", {
+    flag("text", "datacenter", "Datacenter for the machines. Default: the primary datacenter.", {
       value: "name",
     }),
     directoryFlag,
-    flag("bool", "new-key", "Replace the signing key. All earlier JWTs become invalid."),
+    flag("bool", "new-key", "Rotate the signing key, invalidating all previously issued JWTs."),
   ],
   async run(context) {
     const { args, flags, platform, stdout } = context;

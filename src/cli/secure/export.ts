@@ -26,18 +26,18 @@ export const secureExport: Command = {
   usage: `
 Usage: rollcall secure export [options] NAME
 
-  Prints the files of one machine, for "rollcall secure install". NAME is a
-  subdirectory of the directory that "rollcall secure init" has written, such as
-  server-1 or nodes/app-1. A client also gets the files that all clients of its
-  datacenter share. With server-1/tls or client/tls, only the certificates are
-  printed. The output contains secrets, but never the key of the authority.
+  Prints one machine's files for "rollcall secure install" to read. NAME is a
+  path within the directory created by "rollcall secure init", such as server-1
+  or nodes/app-1. A client's export includes the files shared by all clients in
+  its datacenter. To export only the certificates, use server-1/tls or
+  client/tls. The output contains secrets, but never the CA key.
 
       $ rollcall secure export server-1 | ssh 10.0.0.1 rollcall secure install`,
   flags: [
     flag(
       "bool",
       "bootstrap",
-      "Add a file that sets bootstrap_expect to the number of servers in the datacenter. Use it only after the loss of all its servers.",
+      "Add a file that sets bootstrap_expect to the number of servers in the datacenter. Use this only if you've lost all of them.",
     ),
     directoryFlag,
   ],

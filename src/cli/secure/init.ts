@@ -32,34 +32,34 @@ export const secureInit: Command = {
 Usage: rollcall secure init [options] SERVER-ADDRESS...
        rollcall secure init -existing [options]
 
-  Writes everything that a new cluster needs to encrypt and verify all
-  connections, and to require tokens: a certificate authority, a certificate
-  and a configuration file for each server and for the clients, a gossip
-  encryption key, and ACL tokens. The files also enable the web UI, backups, the
-  audit log and metrics. Pass the servers' IP addresses or host names; three or
-  five are usual. The command never replaces files.
+  Generates everything a new cluster needs to encrypt and verify all connections
+  and enforce ACLs: a certificate authority (CA), certificates and configuration
+  files for each server and for the clients, a gossip encryption key, and ACL
+  tokens. The configuration also enables the web UI, backups, the audit log and
+  metrics. Pass the IP addresses or hostnames of your servers, typically three
+  or five. Existing files are never overwritten.
 
       $ rollcall secure init 10.0.0.1 10.0.0.2 10.0.0.3
 
-  With -existing, it writes the files with which a running cluster begins to
-  encrypt all connections, in three steps without an outage. It reads the
-  servers, the datacenter and the domain from an agent. If the cluster already
-  uses TLS, it writes the files that replace the authority.
+  With -existing, the command generates files that enable encryption on a
+  running cluster in three steps, with no downtime. It reads the server list,
+  datacenter and domain from an agent. If the cluster already uses TLS, the
+  generated files rotate the CA instead.
 
       $ rollcall secure init -existing -http-addr=10.0.0.1:8500`,
   flags: [
     ...clientFlags,
-    flag("bool", "existing", "Encrypt the connections of a running cluster, step by step."),
+    flag("bool", "existing", "Enable encryption on a running cluster, step by step."),
     flag(
       "text",
       "backups",
-      "Directory on the servers, or s3:// URL, for backups. Default: backups in the data directory.",
+      "Where to store backups: a directory on the servers or an s3:// URL. Default: backups in the data directory.",
       { value: "location" },
     ),
     flag(
       "text",
       "config-dir",
-      `Directory of the configuration on each machine. Default: ${DEFAULT_CONFIG_DIR}.`,
+      `Configuration directory on each machine. Default: ${DEFAULT_CONFIG_DIR}.`,
       { value: "directory" },
     ),
     flag("text", "data-dir", "Data directory on each machine. Default: /var/lib/rollcall.", {
@@ -67,8 +67,8 @@ Usage: rollcall secure init [options] SERVER-ADDRESS...
     }),
     flag("text", "datacenter", "Name of the datacenter. Default: dc1.", { value: "name" }),
     daysFlag(String(CERTIFICATE_DAYS)),
-    flag("text", "domain", "DNS domain of the cluster. Default: consul.", { value: "domain" }),
-    flag("text", "output", "New or empty directory for the files. Default: secure.", {
+    flag("text", "domain", "The cluster's DNS domain. Default: consul.", { value: "domain" }),
+    flag("text", "output", "Output directory, which must be new or empty. Default: secure.", {
       value: "directory",
     }),
   ],

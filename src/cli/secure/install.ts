@@ -18,20 +18,20 @@ export const secureInstall: Command = {
   usage: `
 Usage: rollcall secure install [options]
 
-  Reads the output of "rollcall secure export" from standard input, and writes
-  its files into the configuration directory of this machine. Only root and the
-  group of the agent can read them. Run the command as root.
+  Reads the output of "rollcall secure export" from standard input and installs
+  the files in this machine's configuration directory, where only root and the
+  agent's group can read them. Run the command as root.
 
-  It replaces files with the same names, and deletes none. It refuses to replace
-  the files of another agent, and unless you pass -force, those of another
-  cluster or machine. It does not start or reload the agent.
+  Files with the same name are overwritten, but nothing is deleted. The command
+  refuses to overwrite another agent's files, and requires -force to overwrite
+  files from another cluster or machine. It doesn't start or reload the agent.
 
       $ rollcall secure export server-1 | ssh 10.0.0.1 rollcall secure install`,
   flags: [
     flag(
       "text",
       "config-dir",
-      "Directory that was passed to rollcall secure init. Required unless it is /etc/rollcall.d or /etc/consul.d.",
+      "Configuration directory that you passed to rollcall secure init. Required unless it is /etc/rollcall.d or /etc/consul.d.",
       { value: "directory" },
     ),
     flag(
@@ -42,10 +42,11 @@ Usage: rollcall secure install [options]
     flag(
       "text",
       "owner",
-      "User and group of the files. Default: root:rollcall, or root:consul in /etc/consul.d.",
+      "User and group that own the files. Default: root:rollcall, or root:consul in " +
+        "/etc/consul.d.",
       { value: "user:group" },
     ),
-    flag("text", "root", "Directory that stands for /, such as that of a machine image.", {
+    flag("text", "root", "Directory to treat as /, such as the root of a machine image.", {
       value: "directory",
     }),
   ],

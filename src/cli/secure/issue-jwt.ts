@@ -28,13 +28,13 @@ export const secureIssueJwt: Command = {
   usage: `
 Usage: rollcall secure issue-jwt [options] NAME
 
-  Signs a JSON Web Token (JWT) with which one client agent can join as the node
-  NAME, until the JWT expires. Prints it together with all other files of that
-  machine, for "rollcall secure install". The output never contains the signing
-  key, the gossip key or the key of a certificate.
+  Signs a JSON Web Token (JWT) that lets one client agent join under the given
+  node name until the JWT expires. The command prints the JWT and the machine's
+  other files for "rollcall secure install" to read. The output never contains
+  the signing key, the gossip key or a certificate's private key.
 
-  The command needs only the subdirectory that "rollcall secure
-  enable-auto-config" has written. It changes no file, and calls no agent.
+  You only need the subdirectory created by "rollcall secure
+  enable-auto-config". The command doesn't modify any files or contact an agent.
 
       $ rollcall secure issue-jwt web-1 | ssh 10.0.0.21 rollcall secure install`,
   flags: [

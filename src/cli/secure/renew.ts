@@ -18,17 +18,16 @@ export const secureRenew: Command = {
   usage: `
 Usage: rollcall secure renew [options] [DIRECTORY]
 
-  Replaces the certificates and keys of all datacenters, in the directory that
-  "rollcall secure init" has written. The new ones have the same names,
-  addresses and lifetime. The previous ones remain valid until they expire, so
-  you can install the files on one machine after the other. Agents use them
-  without a restart.
+  Rotates the certificates and keys for all datacenters in the directory created
+  by "rollcall secure init". The new certificates have the same names, addresses
+  and lifetime. The old ones remain valid until they expire, so you can install
+  the files one machine at a time. Agents pick them up without a restart.
 
-  The command writes nothing unless each ca.pem contains the authority.
+  Nothing is written unless every ca.pem contains the signing CA's certificate.
 
       $ rollcall secure renew
       $ rollcall secure renew -authority=/media/usb/authority`,
-  flags: [authorityFlag, daysFlag("that of the previous certificate"), directoryFlag],
+  flags: [authorityFlag, daysFlag("same as the previous certificate"), directoryFlag],
   async run(context) {
     const { args, platform, stdout } = context;
     checkArgumentCount(args, 1);

@@ -38,13 +38,13 @@ export const secureReplaceManagementToken: Command = {
   usage: `
 Usage: rollcall secure replace-management-token [options]
 
-  Creates a new token with all permissions, and writes its secret into
-  operator/environment.sh and into the files of the servers, in the directory
-  that "rollcall secure init" has written. Then it deletes the previous token.
-  If the command is interrupted, run it again.
+  Rotates the management token. The command creates a token with all
+  permissions, writes its secret to operator/environment.sh and the servers'
+  files in the directory created by "rollcall secure init", and then deletes the
+  old token. If it's interrupted, run it again.
 
-  Afterward, install the files on the servers. Otherwise, servers that have lost
-  their data accept the previous token again.
+  Afterward, install the files on the servers. Otherwise, servers that lose
+  their data will accept the old token again.
 
       $ rollcall secure replace-management-token`,
   flags: [
@@ -52,7 +52,7 @@ Usage: rollcall secure replace-management-token [options]
     flag(
       "text",
       "new-token-file",
-      "File with the secret of an existing management token, which becomes the new one. The previous token then does not have to work.",
+      "File containing the secret of an existing management token to use as the replacement. This works even if the old token is no longer valid.",
       { value: "file" },
     ),
   ],

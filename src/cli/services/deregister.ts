@@ -10,8 +10,8 @@ export const servicesDeregister: Command = {
   usage: `
 Usage: rollcall services deregister [options] [FILE...]
 
-  Deregisters services from the local agent: one by its ID, or all services in
-  the given configuration files.
+  Deregisters services from the local agent. Pass a single service's ID, or
+  configuration files to deregister every service they define.
 
       $ rollcall services deregister -id=web-1
       $ rollcall services deregister web.json db.hcl`,
@@ -19,7 +19,7 @@ Usage: rollcall services deregister [options] [FILE...]
     ...clientFlags,
     ...serverFlags,
     ...scopeFlags,
-    flag("text", "id", "ID of the service to deregister. Not allowed together with files."),
+    flag("text", "id", "ID of the service to deregister. Can't be combined with file arguments."),
   ],
   async run(context) {
     const { args, flags, stdout } = context;

@@ -33,19 +33,19 @@ export const servicesExport: Command = {
   usage: `
 Usage: rollcall services export [options] -name=<service> -consumer-peers=<peers>
 
-  Exports a service to peers: adds it to the config entry exported-services.
-  To end an export, edit that entry with "rollcall config".
+  Exports a service to peers by adding it to the exported-services config entry.
+  To stop exporting it, edit that entry with "rollcall config".
 
       $ rollcall services export -name=web -consumer-peers=west`,
   flags: [
     ...clientFlags,
     ...scopeFlags,
     flag("text", "name", "Name of the service, or * for all. Required."),
-    flag("text", "consumer-peers", "Names of the peers, separated by commas."),
+    flag("text", "consumer-peers", "Comma-separated list of peer names."),
     flag(
       "text",
       "consumer-partitions",
-      "Admin partitions (Consul Enterprise). They are stored, and have no effect.",
+      "Admin partitions (Consul Enterprise). These are stored but have no effect.",
     ),
   ],
   async run(context) {

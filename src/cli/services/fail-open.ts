@@ -18,9 +18,10 @@ export const servicesFailOpen: Command = {
   usage: `
 Usage: rollcall services fail-open [options] SERVICE
 
-  Overrules a wrong health check: while no instance of the service is healthy,
-  DNS returns the failing ones. Never use it for a check that selects the
-  primary of a database. It changes only Meta in the service's service-defaults.
+  Overrides a faulty health check: when a service has no healthy instances, DNS
+  returns the failing ones instead. Never use this with a check that selects a
+  database's primary. The command only changes Meta in the service's
+  service-defaults entry.
 
       $ rollcall services fail-open web
       $ rollcall services fail-open -disable web`,

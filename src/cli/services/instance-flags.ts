@@ -12,20 +12,20 @@ export function instanceFlags(
   defaults: Readonly<{ id: string; check: string }>,
 ): readonly CommandFlag[] {
   return [
-    flag("text", "address", "Address of the service. Default: the address of the node."),
+    flag("text", "address", "Address of the service. Default: the node's address."),
     flag(
       "text",
       "check",
-      `Health check: an HTTP path that must return 2xx, such as /health, or "tcp" to test that the port accepts connections. It connects to -address, or else to 127.0.0.1. Default: ${defaults.check}.`,
+      `Health check: an HTTP path that must return 2xx, such as /health, or "tcp" to test that the port accepts connections. The check connects to -address if set, or 127.0.0.1 otherwise. Default: ${defaults.check}.`,
     ),
-    flag("text", "id", `ID of the service, unique on the agent. Default: ${defaults.id}.`),
+    flag("text", "id", `Service ID, which must be unique on the agent. Default: ${defaults.id}.`),
     flag(
       "text",
       "name",
-      "Name by which clients look up the service, and which all its instances share.",
+      "Name that clients use to look up the service, shared by all of its instances.",
     ),
-    flag("int", "port", "Port on which this instance of the service listens."),
-    flag("list", "tag", "Tag of the service. May be repeated."),
+    flag("int", "port", "Port that this instance listens on."),
+    flag("list", "tag", "Tag to add to the service. May be repeated."),
     flag(
       "int",
       "weight",

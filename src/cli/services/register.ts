@@ -22,24 +22,28 @@ export const servicesRegister: Command = {
   usage: `
 Usage: rollcall services register [options] [FILE...]
 
-  Registers services with the local agent: those in configuration files (HCL or
-  JSON) or directories, or one service from flags. They stay registered until
-  "rollcall services deregister".
+  Registers services with the local agent. Pass configuration files (HCL or
+  JSON) or directories, or define a single service with flags. Services stay
+  registered until you run "rollcall services deregister".
 
       $ rollcall services register web.json db.hcl
       $ rollcall services register -name=web -port=80 -check=/health
 
   With -check, the agent probes the instance every 5 seconds, and lookups return
-  it once a probe succeeds. Without a check, it counts as healthy even if
-  nothing listens on its port.`,
+  it once a probe succeeds. Without a check, the instance is considered healthy
+  even if nothing is listening on its port.`,
   flags: [
     ...clientFlags,
     ...serverFlags,
     ...scopeFlags,
     ...instanceFlags({ id: "the name", check: "no check" }),
-    flag("text", "kind", "Kind of the service, such as connect-proxy. Default: a typical service."),
+    flag("text", "kind", "Kind of service, such as connect-proxy. Default: a regular service."),
     flag("pairs", "meta", "Metadata, as key=value. May be repeated."),
-    flag("text", "socket", "Unix socket of the service, instead of an address and port."),
+    flag(
+      "text",
+      "socket",
+      "Unix socket that the service listens on, instead of an address and port.",
+    ),
     flag("pairs", "tagged-address", "Additional address, as name=host:port. May be repeated."),
   ],
   async run(context) {

@@ -8,9 +8,9 @@ export const snapshotDecode: Command = {
   usage: `
 Usage: rollcall snapshot decode FILE
 
-  Prints the content of a snapshot file: one JSON object per line, with the type
-  and the data of a record. The output contains the secrets of ACL tokens. This
-  command does not need an agent.
+  Prints the contents of a snapshot file as one JSON object per line, each with
+  a record's type and data. The output includes ACL token secrets. You don't
+  need a running agent.
 
       $ rollcall snapshot decode backup.snap | jq 'select(.Type=="KVS")'`,
   flags: [],

@@ -16,16 +16,16 @@ export const snapshotInspect: Command = {
   usage: `
 Usage: rollcall snapshot inspect [options] FILE
 
-  Verifies the checksums of a snapshot file, and prints its metadata and how
-  much space each type of record uses. This command does not need an agent.
+  Verifies a snapshot file's checksums, then prints its metadata and how much
+  space each record type uses. You don't need a running agent.
 
       $ rollcall snapshot inspect backup.snap
       $ rollcall snapshot inspect -kvdetails -kvdepth=1 backup.snap`,
   flags: [
     flag("text", "format", "Output format: pretty or json. Default: pretty."),
-    flag("bool", "kvdetails", "Also print the space that keys use, by the start of their path."),
+    flag("bool", "kvdetails", "Include a breakdown of space used by key prefix."),
     flag("int", "kvdepth", "Number of path segments for -kvdetails. Default: 2."),
-    flag("text", "kvfilter", "Only keys with this prefix, for -kvdetails."),
+    flag("text", "kvfilter", "Limit -kvdetails to keys with this prefix."),
   ],
   async run(context) {
     const { flags } = context;

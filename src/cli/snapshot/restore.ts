@@ -11,10 +11,10 @@ export const snapshotRestore: Command = {
   usage: `
 Usage: rollcall snapshot restore [options] FILE
 
-  Replaces the state of the servers with that of a snapshot. The snapshot can
-  come from another cluster, or from Consul. The Raft configuration does not
-  change. If the leader fails before the command ends, run it again. Agents
-  register their services again within two minutes.
+  Restores a snapshot, replacing the servers' state. The snapshot can come from
+  another cluster or from Consul, and the Raft configuration stays the same. If
+  the leader fails before the command finishes, run it again. Agents re-register
+  their services within two minutes.
 
       $ rollcall snapshot restore backup.snap`,
   flags: [...clientFlags, ...serverFlags],

@@ -21,8 +21,8 @@ export const snapshotSave: Command = {
 Usage: rollcall snapshot save [options] FILE
 
   Saves a consistent snapshot of the servers' state. The file is written after
-  the checksums have been verified. Without a leader, use "-stale" to save the
-  state of any server.
+  the checksums have been verified. If there is no leader, use "-stale" to save
+  the state from any server.
 
       $ rollcall snapshot save backup.snap`,
   flags: [
@@ -31,7 +31,7 @@ Usage: rollcall snapshot save [options] FILE
     flag(
       "text",
       "append-filename",
-      "Parts to add to the name of the file, separated by commas: version of the leader, dc.",
+      "Comma-separated values to append to the filename: version (the leader's version), dc.",
       { value: "version,dc" },
     ),
   ],

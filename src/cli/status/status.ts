@@ -41,49 +41,54 @@ export const status: Command = {
   usage: `
 Usage: rollcall status [options]
 
-  Says whether the cluster is healthy: its servers, members, services, backups,
-  certificates, storage quota and disks. It names tokens in use that expire
-  soon. If the cluster has other datacenters or peers, it also names those that
-  are unreachable, and replication that fails.
+  Reports the health of the cluster's servers, members, services, backups,
+  certificates, storage quota and disks, and warns about active tokens that
+  expire soon. If you have other datacenters or peers, it also reports
+  unreachable ones and replication failures.
 
-  Each problem names its runbook. The command also works without a leader. Needs
-  operator:read, and node:read and service:read for all names. A topic that the
-  token may not see is "unknown".
+  Each problem links to a runbook, and the command works even without a leader.
+  Requires operator:read, plus node:read and service:read on all nodes and
+  services. Topics that your token can't read are reported as "unknown".
 
   The exit code is 0 for ok, 1 for a warning, 2 for a critical problem, and 3 if
   a topic is unknown and none is critical.
 
       $ rollcall status
 
-  If another program makes your backups, leave that topic out of the verdict:
+  If you use another tool for backups, exclude that topic from the overall
+  status:
 
       $ rollcall status -ignore=backups
 
-  To be told if a service has fewer than two healthy instances:
+  To report a problem when a service has fewer than two healthy instances:
 
       $ rollcall status -expect=shop=2`,
   flags: [
     ...clientFlags,
-    flag("bool", "all", "Print all problems. Default: the worst 5 of each topic."),
+    flag("bool", "all", "Print all problems. Default: the 5 worst per topic."),
     flag(
       "text",
       "datacenter",
-      "Datacenter to check. Default: the datacenter of the agent. Only its own agents know its members.",
+      "Datacenter to check. Default: the agent's datacenter. Members can only be checked from an agent in the same datacenter.",
       { value: "name" },
     ),
     flag(
       "list",
       "expect",
-      "The least number of healthy instances of a service, such as shop=2. Fewer are critical, also if the service does not exist. May be repeated.",
+      "Minimum number of healthy instances for a service, such as shop=2. The status is critical if there are fewer or the service doesn't exist. May be repeated.",
       { value: "service=count" },
     ),
-    flag("text", "format", "Output format: pretty (default) or json, which has all problems."),
+    flag("text", "format", "Output format: pretty (default) or json, which includes all problems."),
     flag(
       "list",
       "ignore",
-      "Topics that are printed, but do not count for the verdict and the exit code, such as backups,disks. May be repeated.",
+      "Topics to show but exclude from the overall status and exit code, such as backups,disks. May be repeated.",
     ),
-    flag("duration", "timeout", "Time after which a missing response is unknown. Default: 5s."),
+    flag(
+      "duration",
+      "timeout",
+      "How long to wait for a response before reporting unknown. Default: 5s.",
+    ),
   ],
   async run(context) {
     const { args, flags, stdout } = context;

@@ -11,9 +11,9 @@ export const tlsCaCreate: Command = {
   usage: `
 Usage: rollcall tls ca create [options]
 
-  Creates a certificate authority: its certificate, which all agents need, and
-  its private key. The key can sign certificates for servers, so do not copy it
-  to the machines of the agents.
+  Creates a certificate authority (CA), consisting of a certificate that all
+  agents need and a private key. The key can sign server certificates, so don't
+  copy it to machines that run agents.
 
       $ rollcall tls ca create
       ==> Saved consul-agent-ca.pem
@@ -22,22 +22,26 @@ Usage: rollcall tls ca create [options]
     flag(
       "list",
       "additional-name-constraint",
-      "Another domain for which the authority can sign, with -name-constraint. Can be repeated.",
+      "Additional domain that the CA can sign for. Used with -name-constraint. Can be repeated.",
       { value: "domain" },
     ),
     flag(
       "text",
       "cluster-id",
-      "ID of the cluster's service mesh. The certificate gets the URI spiffe://ID.DOMAIN.",
+      "ID of the cluster's service mesh. Adds spiffe://ID.DOMAIN to the certificate as a URI.",
       { value: "id" },
     ),
-    flag("text", "common-name", "Common name. Default: Consul Agent CA, with the serial number."),
-    flag("int", "days", "Number of days for which the authority is valid. Default: 1825."),
-    flag("text", "domain", "DNS domain of the cluster. Default: consul.", { value: "domain" }),
+    flag(
+      "text",
+      "common-name",
+      "Common name. Default: Consul Agent CA, followed by the serial number.",
+    ),
+    flag("int", "days", "CA lifetime in days. Default: 1825."),
+    flag("text", "domain", "The cluster's DNS domain. Default: consul.", { value: "domain" }),
     flag(
       "bool",
       "name-constraint",
-      "Limit the authority to names in -domain, localhost, and the domains of -additional-name-constraint.",
+      "Limit the CA to names in -domain, localhost, and any domains passed to -additional-name-constraint.",
     ),
   ],
   async run(context) {

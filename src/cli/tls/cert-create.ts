@@ -29,9 +29,8 @@ export const tlsCertCreate: Command = {
   usage: `
 Usage: rollcall tls cert create [options]
 
-  Creates a certificate and its private key, signed by the authority that
-  "rollcall tls ca create" has created. Existing files are never replaced: the
-  number in the name increases.
+  Creates a private key and a certificate signed by the CA from "rollcall tls ca
+  create". Files are numbered, so existing ones are never overwritten.
 
       $ rollcall tls cert create -client
       ==> Using consul-agent-ca.pem and consul-agent-ca-key.pem
@@ -41,30 +40,30 @@ Usage: rollcall tls cert create [options]
     flag(
       "list",
       "additional-dnsname",
-      "Another DNS name of the agent. localhost is always included. Can be repeated.",
+      "Additional DNS name for the agent. localhost is always included. Can be repeated.",
       { value: "name" },
     ),
     flag(
       "list",
       "additional-ipaddress",
-      "An IP address of the agent. 127.0.0.1 is always included. Can be repeated.",
+      "Additional IP address for the agent. 127.0.0.1 is always included. Can be repeated.",
       { value: "address" },
     ),
-    flag("text", "ca", "Certificate of the authority. Default: <domain>-agent-ca.pem.", {
+    flag("text", "ca", "CA certificate file. Default: <domain>-agent-ca.pem.", {
       value: "file",
     }),
-    flag("bool", "cli", "Create a certificate for commands that connect to an agent."),
+    flag("bool", "cli", "Create a certificate for CLI commands that connect to an agent."),
     flag("bool", "client", "Create a certificate for a client agent."),
-    flag("int", "days", "Number of days for which the certificate is valid. Default: 365."),
-    flag("text", "dc", "Datacenter of the agent. Default: dc1.", { value: "datacenter" }),
-    flag("text", "domain", "DNS domain of the cluster. Default: consul.", { value: "domain" }),
-    flag("text", "key", "Private key of the authority. Default: <domain>-agent-ca-key.pem.", {
+    flag("int", "days", "Certificate lifetime in days. Default: 365."),
+    flag("text", "dc", "The agent's datacenter. Default: dc1.", { value: "datacenter" }),
+    flag("text", "domain", "The cluster's DNS domain. Default: consul.", { value: "domain" }),
+    flag("text", "key", "CA private key file. Default: <domain>-agent-ca-key.pem.", {
       value: "file",
     }),
     flag(
       "text",
       "node",
-      "Name of the server, with -server. Adds the DNS name <node>.server.<datacenter>.<domain>, which mesh gateways need.",
+      "The server's node name. Used with -server. Adds <node>.server.<datacenter>.<domain> as a DNS name, which mesh gateways require.",
       { value: "name" },
     ),
     flag("bool", "server", "Create a certificate for a server."),

@@ -16,14 +16,14 @@ export const troubleshootPorts: Command = {
   usage: `
 Usage: rollcall troubleshoot ports [options]
 
-  Tells which TCP ports of a server accept connections from this machine. Gossip
-  also needs UDP on the ports 8301 and 8302, which this command does not check.
+  Checks which of a server's TCP ports accept connections from this machine.
+  Gossip also uses UDP ports 8301 and 8302, which this command doesn't check.
 
       $ rollcall troubleshoot ports -host=10.0.0.9
       $ rollcall troubleshoot ports -host=10.0.0.9 -ports=8300,8301`,
   flags: [
-    flag("text", "host", "Host name or address. Default: the host in CONSUL_HTTP_ADDR."),
-    flag("text", "ports", `Ports, separated by commas. Default: ${DEFAULT_PORTS}.`),
+    flag("text", "host", "Hostname or address. Default: the host in CONSUL_HTTP_ADDR."),
+    flag("text", "ports", `Comma-separated list of ports. Default: ${DEFAULT_PORTS}.`),
   ],
   async run(context) {
     const { flags, platform, stdout } = context;

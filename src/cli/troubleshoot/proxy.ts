@@ -29,10 +29,10 @@ export const troubleshootProxy: Command = {
   usage: `
 Usage: rollcall troubleshoot proxy [options]
 
-  Examines the Envoy on this machine: its certificates, rejected configuration,
-  and the listener, routes, clusters and endpoints of one upstream. "rollcall
-  troubleshoot upstreams" lists the upstreams. The exit code is 0 even if there
-  are problems.
+  Inspects the local Envoy proxy: its certificates, any rejected configuration,
+  and the listener, routes, clusters and endpoints for one upstream. Use
+  "rollcall troubleshoot upstreams" to list the upstreams. The exit code is 0
+  even if problems are found.
 
       $ rollcall troubleshoot proxy -upstream-envoy-id=db
       $ rollcall troubleshoot proxy -upstream-ip=240.0.0.1`,
@@ -46,7 +46,7 @@ Usage: rollcall troubleshoot proxy [options]
     flag(
       "text",
       "upstream-ip",
-      "Address of an upstream of a transparent proxy. Environment: UPSTREAM_IP.",
+      "Address of a transparent proxy's upstream. Environment: UPSTREAM_IP.",
     ),
   ],
   async run(context) {

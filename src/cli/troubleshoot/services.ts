@@ -17,27 +17,31 @@ export const troubleshootServices: Command = {
 Usage: rollcall troubleshoot <subcommand> [options]
 Usage: rollcall troubleshoot [options] SOURCE DESTINATION
 
-  Shows why one service cannot reach another. It checks registration,
-  sidecar, certificate, intention, route, instances and the problems that the
-  nodes report, and names the first step that fails. It sends no request. The
-  exit code is 0 if all steps pass, 2 if all or some requests can fail, and 3 if
-  a step cannot be checked.
+  Shows why one service can't reach another. It checks the registration,
+  sidecar, certificate, intention, route, instances and any node problems, then
+  reports the first step that fails. No traffic is sent to the services. The
+  exit code is 0 if all steps pass, 2 if some or all requests may fail, and 3 if
+  a step can't be checked.
 
       $ rollcall troubleshoot web api
 
   If neither service is in the mesh, or the destination is NAME.query.consul,
   it checks that a lookup returns a healthy instance.
 
-  If the source has the name of a subcommand, put -- before it.
+  If the source has the same name as a subcommand, put -- before it.
 
 Subcommands:
-    ports        Tells which TCP ports of a server accept connections
-    proxy        Tells whether an Envoy can reach an upstream
-    upstreams    Lists the upstreams of an Envoy`,
+    ports        Checks which of a server's TCP ports accept connections
+    proxy        Checks whether Envoy can reach an upstream
+    upstreams    Lists Envoy's upstreams`,
   flags: [
     ...clientFlags,
     ...serverFlags,
-    flag("text", "peer", "Peer of the destination. Default: that of the source's upstream."),
+    flag(
+      "text",
+      "peer",
+      "Peer that the destination belongs to. Default: the peer set in the source's upstream.",
+    ),
   ],
   async run(context) {
     const { args, flags, stdout, stderr } = context;

@@ -10,9 +10,9 @@ export const troubleshootUpstreams: Command = {
   usage: `
 Usage: rollcall troubleshoot upstreams [options]
 
-  Lists the upstreams of the Envoy on this machine: the IDs of explicit ones,
-  and the addresses that a transparent proxy forwards. "rollcall troubleshoot
-  proxy" examines one of them.`,
+  Lists the local Envoy proxy's upstreams: explicit upstreams by ID and
+  transparent proxy upstreams by address. Use "rollcall troubleshoot proxy" to
+  inspect one.`,
   flags: adminFlags,
   async run(context) {
     using admin = new EnvoyAdmin(context);

@@ -42,10 +42,10 @@ export const kvSync: Command = {
   usage: `
 Usage: rollcall kv sync [options] DIRECTORY PREFIX
 
-  Writes each file below DIRECTORY into the key with the same path under PREFIX.
-  Checks the syntax of JSON and YAML files, prints the plan, asks for a
-  confirmation, and applies all changes in one transaction. Ignores names that
-  begin with a dot. Fails if another client changes the keys meanwhile.
+  Syncs each file in DIRECTORY to the key with the same path under PREFIX,
+  ignoring names that begin with a dot. The command checks JSON and YAML syntax,
+  prints a plan, asks for confirmation and applies all changes in one
+  transaction. It fails if another client changes the keys in the meantime.
 
       + key   is created
       ~ key   is changed
@@ -54,37 +54,42 @@ Usage: rollcall kv sync [options] DIRECTORY PREFIX
       $ rollcall kv sync -dry-run -prune ./config config/
       $ rollcall kv sync -yes -prune ./config config/
 
-  With -wait, it then follows the services that read these keys through
-  "rollcall run", even if no key has changed. It exits with 1 if an instance
-  rejects the settings, another client changes them, the timeout passes, or no
-  instance is visible. The token also needs service:read and node:read.
+  With -wait, the command then follows the rollout to services that read these
+  keys through "rollcall run", even if no key changed. It exits with code 1 if
+  an instance rejects the settings, another client changes them, the timeout
+  expires or no instance is visible. This also requires service:read and
+  node:read.
 
   To create the directory from existing keys, use "rollcall kv export -dir".`,
   flags: [
     ...clientFlags,
     ...serverFlags.filter(({ name }) => name !== "stale"),
-    flag("bool", "batches", "Permit a change that needs several transactions, and is not atomic."),
+    flag(
+      "bool",
+      "batches",
+      "Allow a change that spans several transactions and is therefore not atomic.",
+    ),
     flag(
       "bool",
       "dry-run",
-      "Only print the plan. The exit code is 0 without differences, 2 with differences, and 1 after an error.",
+      "Print the plan without applying it. The exit code is 0 if nothing differs, 2 if there are differences and 1 on error.",
     ),
     flag("bool", "force", "Let -prune delete more than half of the keys."),
     flag("bool", "no-check", "Skip the syntax check for all files."),
-    flag("bool", "prune", "Delete the keys under PREFIX that have no file."),
+    flag("bool", "prune", "Delete the keys under PREFIX that have no matching file."),
     flag(
       "list",
       "skip-check",
-      "Skip the syntax check for the files that match, as in appsettings*.json or templates/*. Can be repeated.",
+      "Skip the syntax check for files matching this pattern, such as appsettings*.json or templates/*. Can be repeated.",
       { value: "pattern" },
     ),
     flag("duration", "timeout", "Time limit for -wait. Default: 10m."),
-    flag("bool", "values", "Print the changed lines of values even if the output is no terminal."),
+    flag("bool", "values", "Print a diff of each value even when the output isn't a terminal."),
     flag("bool", "wait", "Wait until every running instance is healthy with these settings."),
     flag("list", "yaml", "Also check files with this name as YAML. Can be repeated.", {
       value: "name",
     }),
-    flag("bool", "yes", "Skip the confirmation."),
+    flag("bool", "yes", "Skip the confirmation prompt."),
   ],
   run: runSync,
 };

@@ -18,13 +18,13 @@ export const migrateCompare: Command = {
   usage: `
 Usage: rollcall migrate compare [options] [FILE_OR_DIRECTORY...]
 
-  Sends the same reads to a running Consul agent and to a private Rollcall copy
-  of its data, and prints where the answers differ. It joins nothing, writes
-  nothing, and opens no port. The arguments are that agent's configuration
-  files. With ACLs, use a management token.
+  Sends the same read requests to a running Consul agent and to a private
+  Rollcall copy of its data, then shows where the responses differ. It doesn't
+  join the cluster, write any data or open any ports. Pass the agent's
+  configuration files as arguments. If ACLs are enabled, use a management token.
 
-  Exits with 0 if all differences are documented, with 2 if not, and with 1
-  after an error or if too little could be compared.
+  The exit code is 0 if all differences are documented, 2 if some aren't, and 1
+  on error or if there was too little to compare.
 
       $ rollcall migrate compare /etc/consul.d`,
   flags: [

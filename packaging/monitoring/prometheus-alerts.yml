@@ -183,7 +183,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "The clocks of {{ $value }} servers differ from the others by more than a minute; `rollcall members` names them"
-          runbook: docs/runbooks/hidden-failures.md#the-clock-of-a-server-is-wrong
+          runbook: docs/runbooks/hidden-failures.md#clock-skew
       - alert: RollcallRpcErrors
         expr: (sum by (instance) (rate(consul_client_rpc_failed[5m])) or vector(0)) > 1
         for: 5m

@@ -26,7 +26,7 @@ const HIDDEN = "The token may not see all members: it needs node:read for all no
 export const FAULT_RUNBOOKS: Record<Exclude<keyof MemberFaults, "services" | "denied">, string> = {
   conflicts: "docs/runbooks/hidden-failures.md#two-agents-have-the-same-name",
   unsynced: "docs/runbooks/hidden-failures.md#the-catalog-shows-a-broken-instance-as-healthy",
-  clocks: "docs/runbooks/hidden-failures.md#the-clock-of-a-server-is-wrong",
+  clocks: "docs/runbooks/hidden-failures.md#clock-skew",
   dns: "docs/runbooks/tokens.md#a-deleted-policy",
   indirect: "docs/runbooks/hidden-failures.md#some-requests-between-two-nodes-fail",
 };

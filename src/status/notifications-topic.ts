@@ -8,7 +8,7 @@ import { gone, problem, resolved, UNKNOWN, type Findings, type Problem } from ".
 
 const DELIVERY_RUNBOOK = "docs/operate/notifications.md#a-delivery-fails";
 const BLIND_RUNBOOK = "docs/operate/notifications.md#a-server-cannot-see-the-cluster";
-const NO_SENDER_RUNBOOK = "docs/operate/notifications.md#no-server-sends";
+const NO_SENDER_RUNBOOK = "docs/operate/notifications.md#no-server-is-sending";
 
 const [ALIVE, FAILED] = [1, 4];
 

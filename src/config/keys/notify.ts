@@ -7,7 +7,7 @@ export const NOTIFY_KEYS: readonly KeyRow[] = [
     "The webhooks to which the servers [send a message when something fails](../operate/notifications.md). Each is a block with a name of your choice. Only for servers.",
     { reloads: ["notify.receivers"] }),
   copied("notify.token", "text", "", "notify.token",
-    "The ACL token with which a server looks for problems. It needs [the policy of `rollcall status`](../operate/status.md#the-least-policy). Default: the agent's default token.",
+    "The ACL token with which a server looks for problems. It needs [the policy of `rollcall status`](../operate/status.md#least-privilege-policy). Default: the agent's default token.",
     { reloads: true }),
   copied("notify.ui_url", "text", "", "notify.uiUrl",
     "The address at which your team opens the web UI, such as `https://rollcall.example/ui/`. Messages then link to the service and its runbook.",

@@ -23,7 +23,7 @@ const GUIDES = {
   replaceToken: follow("docs/runbooks/tokens.md", "Replace the management token"),
   renew: follow("docs/runbooks/renew-certificates.md"),
   findBackup: follow("docs/runbooks/restore.md", "Find a backup"),
-  restore: follow("docs/runbooks/restore.md", "After the loss of all servers"),
+  restore: follow("docs/runbooks/restore.md", "After losing all servers"),
   verify: follow("docs/runbooks/restore.md", "Verify"),
 };
 

@@ -168,8 +168,8 @@ test.concurrent("the steps of docs/operate/notifications.md", { tags: SHELL_TAGS
       ),
     );
   const [register, deregister] = [
-    blocksIn("Try a failure").slice(0, -1),
-    blocksIn("Try a failure").slice(-1),
+    blocksIn("Simulate a failure").slice(0, -1),
+    blocksIn("Simulate a failure").slice(-1),
   ];
   using shell = new PageShell();
   shell.write("timing.hcl", TIMING);

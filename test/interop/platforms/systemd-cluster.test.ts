@@ -226,7 +226,7 @@ test("a cluster is installed, upgraded, maintained, restored elsewhere and unins
   await operator.createCluster(newServers);
   await machines.output(CLIENT, forwardDns);
   await operator.follow(
-    blocksOf(readGuide("runbooks/restore", "Restore into a cluster with other files")),
+    blocksOf(readGuide("runbooks/restore", "Restore into a different cluster")),
   );
   await operator.expectAllWrites();
   await operator.expectAddresses("consul.service.consul", newServers);

@@ -1,35 +1,35 @@
-# docs/deploy/kubernetes.md explains the installation.
+# See docs/deploy/kubernetes.md for installation steps.
 
-# The image of the release, in a registry that the cluster can reach. Default: rollcall:VERSION.
+# The Rollcall image, in a registry your cluster can reach. Defaults to rollcall:VERSION.
 image: ""
 imagePullSecrets: []
 
 datacenter: dc1
 domain: consul
 
-# An existing Secret with the certificates, tokens and gossip key. Default: the chart creates one at the first installation.
+# An existing Secret with the certificates, tokens and gossip key. If empty, the chart generates one on first install.
 existingSecret: ""
 
 servers:
   replicas: 3
   storage: 10Gi
-  # Default: the default class of the cluster.
+  # Defaults to the cluster's default storage class.
   storageClassName: ""
   # An agent derives its memory budget and storage quota from the memory limit.
   resources:
     requests: { cpu: 250m, memory: 1Gi }
     limits: { memory: 1Gi }
-  # Keys of docs/reference/configuration.md. They override those of the chart.
+  # Agent settings that override the chart's defaults. See docs/reference/configuration.md.
   config: {}
   podAnnotations: {}
   nodeSelector: {}
   tolerations: []
 
-# A client agent on each node. Pods reach the one of their own node at the Service NAME-client. Needs Kubernetes 1.30.
+# Runs a client agent on every node. Pods reach their local agent through the NAME-client Service. Requires Kubernetes 1.30 or later.
 clients:
   enabled: false
-  # A directory on each node for the data of its agent, such as /var/lib/rollcall-client. The namespace must allow privileged pods.
-  # Default: the data is in the pod, so each replacement of the pod deletes the services that are registered with its agent.
+  # A host directory for the agent's data, such as /var/lib/rollcall-client. The namespace must allow privileged pods.
+  # If empty, the agent loses its registered services whenever its pod is replaced.
   dataHostPath: ""
   resources:
     requests: { cpu: 50m, memory: 128Mi }
@@ -39,16 +39,16 @@ clients:
   nodeSelector: {}
   tolerations: []
 
-# Only the agents of this release reach the ports 8300 to 8302. The cluster's network plugin must enforce such policies.
+# Restricts ports 8300 to 8302 to this release's agents. Requires a network plugin that enforces NetworkPolicies.
 networkPolicy:
   enabled: true
-  # Further agents, such as those on machines or in other datacenters: `[{ ipBlock: { cidr: 10.1.0.0/16 } }]`.
+  # Additional agents to allow, such as those on VMs or in other datacenters: `[{ ipBlock: { cidr: 10.1.0.0/16 } }]`.
   agents: []
-  # The sources that reach HTTPS, gRPC and DNS, in the same format. Default: all.
+  # Sources allowed to reach HTTPS, gRPC and DNS, in the same format. If empty, all sources are allowed.
   callers: []
-  # IPv4 ranges that agents must not reach, such as the metadata service of a cloud: `[169.254.169.254/32]`.
+  # IPv4 ranges that agents must not reach, such as your cloud's metadata service: `[169.254.169.254/32]`.
   blockedRanges: []
 
 dns:
-  # A fixed address for the Service NAME-dns, to which CoreDNS can forward the domain.
+  # A fixed IP for the NAME-dns Service, so that CoreDNS has a stable address to forward to.
   clusterIP: ""

@@ -85,7 +85,7 @@ const CHECKLIST: Readonly<Record<string, Verdict | Record<"init" | "chart", Verd
     },
   }),
   "3. Enable [ACLs]": hasSettings({ acl: { enabled: true, defaultPolicy: "deny" } }),
-  "3. Give the anonymous and the default token few": grantsOnlyReadsAndNodes,
+  "3. Give the anonymous and default tokens minimal": grantsOnlyReadsAndNodes,
   "4. Allow only your agents": {
     init: "the firewall is not part of an agent's configuration",
     chart: (chart) => {
@@ -119,7 +119,7 @@ const CHECKLIST: Readonly<Record<string, Verdict | Record<"init" | "chart", Verd
     grantsOnlyReadsAndNodes(installation);
     for (const { acl } of installation.clients) expect(acl.tokens.initialManagement).toBe("");
   },
-  "5. Grant `service:write` and `node:write` for names": grantsOnlyReadsAndNodes,
+  "5. Grant `service:write` and `node:write` for exact names": grantsOnlyReadsAndNodes,
   "5. Give each agent a token for its own node": {
     init: ({ servers, clients, script }) => {
       expect(script.match(/-node-identity=.*/g)).toEqual(
@@ -141,12 +141,12 @@ const CHECKLIST: Readonly<Record<string, Verdict | Record<"init" | "chart", Verd
   "6. Keep `enable_script_checks` off": hasNoRemoteScripts,
   "6. Prefer `enable_local_script_checks`": hasNoRemoteScripts,
   "6. Scripts inherit": hasSettings({ enableLocalScriptChecks: false }),
-  "7. Block the access":
+  "7. Block agents":
     "the addresses depend on the cloud, and backups to S3 can need its metadata service",
   "7. On servers, list": ({ servers }) => {
     for (const { externalCheckTargets } of servers) expect(externalCheckTargets).toEqual([]);
   },
-  "8. Run the agent as a user of its own": {
+  "8. Run the agent as a dedicated user": {
     init: () => expect(UNIT).toContain("\nUser=rollcall\n"),
     chart: (chart) => {
       const pod = { spec: { template: { spec: { securityContext: { runAsNonRoot: true } } } } };
@@ -157,12 +157,12 @@ const CHECKLIST: Readonly<Record<string, Verdict | Record<"init" | "chart", Verd
       ]);
     },
   },
-  "8. Raise the limit of open files": {
+  "8. Raise the open file limit": {
     init: () => expect(UNIT).toContain("\nLimitNOFILE=65536\n"),
     chart: "the container runtime sets it",
   },
-  "9. Put no secrets into names": hasSettings({ services: [], checks: [], nodeMeta: {} }),
-  "9. Treat the IDs of sessions": "it concerns the programs that use the cluster",
+  "9. Keep secrets out of names": hasSettings({ services: [], checks: [], nodeMeta: {} }),
+  "9. Treat session and prepared query IDs": "it concerns the programs that use the cluster",
   "10. Set `MaxTokenTTL`": (installation) => {
     const methods = installation.script.match(/auth-method (create|\$action) .*/g) ?? [];
     expect(methods).toHaveLength(ofKind(installation, "DaemonSet").length);

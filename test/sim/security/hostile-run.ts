@@ -42,7 +42,7 @@ export interface HostileResult {
 export const DAMAGES = {
   "add members that do not exist": /^serf: EventMemberJoin: (?![sc]\d )/,
   "mark members as failed or left": /^serf: EventMember(Failed|Leave|Reap): [sc]\d /,
-  "change the tags of members": /^serf: EventMemberUpdate: [sc]\d /,
+  "change member tags": /^serf: EventMemberUpdate: [sc]\d /,
   "deregister nodes": /^deregistering member/,
   "add servers": /^adding raft peer/,
   "remove servers from the Raft configuration":

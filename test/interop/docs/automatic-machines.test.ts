@@ -32,7 +32,7 @@ test(
       ...follow("Remove a machine"),
       // The later commands of that guide add a usual client.
       ...addDatacenter.slice(0, 3),
-      ...follow("In a running or a secondary datacenter"),
+      ...follow("Set up a running or secondary datacenter"),
       ...[
         "ssh 10.2.0.21 curl localhost:8500/v1/catalog/services | grep consul",
         // No machine has a signing key.

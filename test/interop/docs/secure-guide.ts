@@ -19,7 +19,7 @@ interface GuideToken {
 const SLOT = "acl.tokens.";
 const IDENTITY = "-service-identity=";
 const MANAGEMENT = "10000000-0000-4000-8000-000000000000";
-/** As in docs/security/access-control.md, "Tokens of the agent". */
+/** As in docs/security/access-control.md, "Agent tokens". */
 const AGENT_ROW = [
   [`${SLOT}agent`],
   ['node_prefix "" { policy = "write" }', 'service_prefix "" { policy = "read" }'],

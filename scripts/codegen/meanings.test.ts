@@ -119,7 +119,7 @@ test.each(Object.entries({ jwt, kubernetes, oidc }))(
   (type, { settingNames }) => {
     const path = new URL("../../docs/reference/auth-method-settings.md", import.meta.url);
     const sections = readFileSync(path, "utf8").split("\n## ");
-    const section = sections.find((one) => one.startsWith(`The type \`${type}\``));
+    const section = sections.find((one) => one.startsWith(`The \`${type}\` type`));
     expect(new Set(section?.match(/(?<=^\| `)\w+/gm))).toEqual(settingNames);
   },
 );

@@ -60,25 +60,25 @@ export async function compatibilityReference(): Promise<string> {
 
 function differences(): string {
   const intro =
-    "Tests send the same requests to both programs, for each endpoint with each of its parameters, and for each field of Consul's newest Go client. The results differ only in the ways that this table lists. Its last column has the ID of the [finding](differences.md#findings) under which `rollcall migrate check` reports the difference.";
+    "These are the only differences found by comparing every endpoint and parameter, and every field in Consul's newest Go client. The last column gives the [finding](differences.md#findings) ID that `rollcall migrate check` reports.";
   return `## Differences from Consul 1.16.4\n\n${intro}\n\n${apiDifferences()}`;
 }
 
 const KEYS_NOTE =
-  "This table lists the keys that Consul added after 1.8, and the older keys that Rollcall does not support. Rollcall supports all other keys of Consul 1.8. [Configuration keys](../reference/configuration.md) describes them.";
+  "This table lists the keys that Consul added after 1.8, and the older keys that Rollcall does not support. All other Consul 1.8 keys are supported and described in [Configuration keys](../reference/configuration.md).";
 
 const ENTRIES_NOTE =
-  "The servers refuse a write with an unsupported kind or field. If Consul has written such an entry, the servers keep it and return it to readers. " +
-  "[The reference for Envoy](../reference/envoy-settings.md#not-supported) says what proxies do with it.";
+  "The servers reject writes with an unsupported kind or field. Entries already written by Consul are kept and remain readable. " +
+  "See [Envoy settings](../reference/envoy-settings.md#not-supported) for how proxies handle them.";
 
 const EXTENSIONS_NOTE =
-  "The servers refuse a config entry with an unsupported extension. [The reference for Envoy](../reference/envoy-settings.md#extensions) says what proxies do if Consul has stored such an entry. " +
-  "Without `builtin/otel-access-logging`, Envoy sends no access logs to an OpenTelemetry collector. Let it write them to a file or to its standard output with `AccessLogs` in `proxy-defaults`, and let the collector read them there.";
+  "The servers reject config entries with an unsupported extension. See [Envoy settings](../reference/envoy-settings.md#extensions) for how proxies handle entries already written by Consul. " +
+  "Without `builtin/otel-access-logging`, Envoy can't send access logs to an OpenTelemetry collector. Instead, use `AccessLogs` in `proxy-defaults` to write them to a file or standard output for the collector to read.";
 
 const AUTH_METHODS_NOTE =
-  "With an [auth method](../security/auth-methods.md), a program exchanges an identity that it already has for a token. " +
-  "**Tasks on Amazon ECS cannot log in**, because Consul's integration for ECS uses the type `aws-iam`. If your cluster has ACLs and runs such tasks, give them tokens in another way before you move it to Rollcall. " +
-  "[Finding servers that run on ECS](../deploy/cloud-auto-join.md) needs no login.";
+  "With an [auth method](../security/auth-methods.md), an app exchanges an existing identity for a token. " +
+  "**Tasks on Amazon ECS cannot log in**, because Consul's ECS integration uses `aws-iam`. If you run ECS tasks with ACLs, distribute their tokens another way before you migrate. " +
+  "[Discovering servers on ECS](../deploy/cloud-auto-join.md) doesn't require a login.";
 
 /** Returns why Rollcall does not have a feature, or undefined if it does. */
 type FaultOf = (name: string) => string | undefined;
@@ -143,14 +143,14 @@ function configEntryFault(path: string): string | undefined {
   const [kind = "", ...names] = path.split(".");
   const parts = [kind, ...names];
   if (parts.some((name, at) => unsupportedFeatureOf(name, parts[at - 1]) !== undefined)) {
-    return "the servers refuse a write with it, but keep an entry that Consul has written";
+    return "the servers reject writes that use it, but keep entries written by Consul";
   }
   let schema = isConfigEntryKind(kind) ? (OWN_ENTRIES[kind] as FieldSchema) : undefined;
   for (const name of names) {
     const items = schema?.items ?? (schema && valuesOf(schema));
     schema = (schema?.properties ?? items?.properties)?.[name];
   }
-  return schema === undefined ? "the servers refuse a write with it" : undefined;
+  return schema === undefined ? "the servers reject writes that use it" : undefined;
 }
 
 function extensionFault(name: string): string | undefined {
@@ -196,7 +196,7 @@ function keyVersions(): Versions {
 function keyFault(name: string): string | undefined {
   const rows = OWN_KEYS.filter(({ key }) => key === name || key.startsWith(`${name}.`));
   const [first] = rows;
-  if (first === undefined) return "the agent does not know this key, and does not start with it";
+  if (first === undefined) return "the agent doesn't recognize this key and won't start with it";
   return faultOfRow(rows.find((row) => faultOfRow(row) === undefined) ?? first);
 }
 

@@ -35,8 +35,8 @@ test("prints the steps for a cluster that can move, and sends only reads", async
 
     Good to know:
       * Autopilot keeps a failed voter until it has a replacement. To shrink the
-        cluster, use "leave" or "force-leave". A MinQuorum of 1 keeps the behavior
-        of Consul. [dead-voters]
+        cluster, use "leave" or "force-leave". To match Consul, set MinQuorum to 1.
+        [dead-voters]
           MinQuorum = 0
 
     Steps:
@@ -51,8 +51,8 @@ test("prints the steps for a cluster that can move, and sends only reads", async
 
     Not checked:
       * The configuration of agents. Pass the files of each kind of agent.
-      * The memory of the servers, whose storage quota must exceed 1 MB. Run the
-        check on the smallest server, with its configuration.
+      * Server memory. The storage quota must exceed 1 MB. Run the check on the
+        smallest server, with its configuration.
       * Differences that depend on clients, load or outages.
         docs/migrate/differences.md lists them.
 
@@ -117,13 +117,13 @@ test("says which sources it has not read", async () => {
   const tags = { "*": { build: "2.1.0:" } };
   const sources = async (changes: Parameters<typeof reportOf>[0]) =>
     (await reportOf(changes)).Unchecked.map(({ Text }) => /^[^.,]*/.exec(Text)?.[0]);
-  expect(await sources({})).toEqual(["The configuration of agents", "The memory of the servers"]);
-  expect(await sources(config(""))).toEqual(["The memory of the servers"]);
+  expect(await sources({})).toEqual(["The configuration of agents", "Server memory"]);
+  expect(await sources(config(""))).toEqual(["Server memory"]);
   const server = config("server = true");
   expect(await sources({ ...server, tags })).toEqual([]);
   // The answers of Rollcall, and of an earlier version of Consul.
   for (const gates of [ok([]), { status: 404, body: "" }]) {
-    expect(await sources({ ...server, tags, gates })).toEqual(["The feature gates"]);
+    expect(await sources({ ...server, tags, gates })).toEqual(["Feature gates"]);
   }
   const files = { ...server.files, "a.snap": SNAPSHOT.toString("latin1") };
   expect(await sources({ files, args: ["-snapshot=a.snap", "/etc/a.hcl"] })).toEqual([
@@ -164,8 +164,8 @@ describe("a snapshot file", () => {
   });
 
   test.each([
-    ["1.8.7", /HTTP API of Consul 1.16[^]*When the last server with Consul 1.8/],
-    ["1.22.0", /Only Consul 1.8 and 1.16 were tested/],
+    ["1.8.7", /Consul 1.16 HTTP API[^]*Once the last Consul 1.8 server/],
+    ["1.22.0", /Only Consul 1.8 and 1.16 have been tested/],
   ])("tells that a server runs Consul %s", async (version, advice) => {
     const server = record(0, {
       Node: "s4",
@@ -212,5 +212,5 @@ test("asks to wait while Consul takes no snapshot after a change of the servers"
 
 test("lists the certificates as not checked if a cluster has TLS and no files are given", async () => {
   const { stdout } = await check({ tags: { s1: { use_tls: "1" } } });
-  expect(stdout).toMatch(/Not checked:.*The TLS certificates/s);
+  expect(stdout).toMatch(/Not checked:.*TLS certificates/s);
 });

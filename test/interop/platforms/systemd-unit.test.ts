@@ -295,7 +295,10 @@ test(
     const readNodeId = "curl -s localhost:8500/v1/agent/self | jq -r .Config.NodeID";
     const nodeId = await shell(readNodeId);
 
-    const [, edit, restart = ""] = commandsOf("migrate/moving-from-consul", "The short way");
+    const [, edit, restart = ""] = commandsOf(
+      "migrate/moving-from-consul",
+      "Migration at a glance",
+    );
     // systemctl edits only at a terminal.
     const changeProgram = (to: string): Promise<string> =>
       shell(
@@ -322,7 +325,7 @@ test(
 
     await changeProgram("rollcall");
     await shell(restart);
-    for (const command of commandsOf("migrate/moving-from-consul", "Change to Rollcall's unit")) {
+    for (const command of commandsOf("migrate/moving-from-consul", "Switch to Rollcall's unit")) {
       await shell(command);
     }
     await shell("systemctl restart rollcall; systemctl reload rollcall");

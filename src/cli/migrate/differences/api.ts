@@ -6,96 +6,96 @@ import { BY_REQUESTS, EVERYWHERE, type Detection, type Rows } from "./row.ts";
 
 export const API = {
   "later-fields": {
-    text: "Rollcall accepts fields that Consul added after 1.16, such as `Ports` and `TemplatedPolicies`, and the agent token `dns`",
+    text: "Rollcall accepts fields that Consul added after 1.16, such as `Ports` and `TemplatedPolicies`, and the `dns` agent token",
     reason: "The newest version of Consul's Go client sends them",
     detectedBy: "later-records",
   },
   "own-features": {
-    text: "Rollcall has additional endpoints, parameters and gossip tags, and the header `X-Rollcall-Fence`. The page [HTTP API](../reference/http-api.md) describes them",
+    text: "Rollcall has additional endpoints, parameters and gossip tags, plus the `X-Rollcall-Fence` header. See [HTTP API](../reference/http-api.md)",
     reason: "They belong to features that Consul does not have",
     noDetector: BY_REQUESTS,
   },
   "lenient-requests": {
-    text: "Rollcall accepts a native service of the mesh without a port, and the `CheckID` field in a check registration. It also accepts an empty or default namespace or partition in more places than Consul",
-    reason: "Agents and clients that were written for Consul 1.8 must keep working",
+    text: "Rollcall accepts a mesh-native service without a port, and the `CheckID` field in a check registration. It also accepts an empty or default namespace or partition in more places than Consul",
+    reason: "Agents and clients written for Consul 1.8 must keep working",
     noDetector: BY_REQUESTS,
   },
   "refused-fields": {
-    text: "Rollcall refuses the [fields of config entries](#config-entries) that it does not pass to proxies",
+    text: "Rollcall rejects [config entry fields](#config-entries) that it does not pass to proxies",
     reason:
       "These fields are not implemented, and you should not rely on a setting that has no effect",
     detectedBy: "mesh-settings",
   },
   "federation-states": {
-    text: "A leader publishes the federation state of its datacenter only if the servers federate through mesh gateways",
+    text: "A leader publishes its datacenter's federation state only if the servers federate through mesh gateways",
     reason: "Nothing else uses federation states",
     noDetector: BY_REQUESTS,
   },
   "internal-endpoints": {
-    text: "Rollcall refuses requests to the endpoints below `/v1/internal/ui` for the topology of services and for gateways",
+    text: "Rollcall rejects requests to the service topology and gateway endpoints under `/v1/internal/ui`",
     reason: "Only Consul's own web UI uses them",
     noDetector: BY_REQUESTS,
   },
   "ignored-parameters": {
-    text: "Consul ignores some input that Rollcall either applies or refuses: several fields of services and checks in transactions, namespaces, and the parameters `dc`, `tag` and `peer` of some endpoints. [What Rollcall refuses](../migrate/refusals.md) lists each refusal",
-    reason: "A request must not do something other than what it says",
+    text: "Consul ignores some input that Rollcall either applies or rejects: several service and check fields in transactions, namespaces, and the `dc`, `tag` and `peer` parameters on some endpoints. See the [full list of rejected input](../migrate/refusals.md)",
+    reason: "A request must do what it says",
     noDetector: BY_REQUESTS,
   },
   "hidden-names": {
-    text: "A response does not reveal whether a record exists that the token may not read. Names in ACL rules match regardless of upper and lower case",
+    text: "Responses don't reveal the existence of records that the token can't read. Names in ACL rules are case-insensitive",
     reason: "See the [security model](../../SECURITY.md)",
     detectedBy: "acl-case",
   },
   "foreign-identities": {
     text: "`/v1/agent/connect/authorize` denies a client whose certificate belongs to another trust domain",
     reason:
-      "Consul compares only the name of the service, so a service of another cluster can pass as a local one",
+      "Consul compares only the service name, so a service from another cluster can pass as a local one",
     noDetector: BY_REQUESTS,
   },
   undocumented: {
-    text: "The virtual IP of a service appears only in the catalog, and not in `/v1/agent/service`. The services of an ingress gateway have no field `ServiceKind`. An empty `Failover.Targets` is `null` instead of `[]`. A token that does not expire has no field `ExpirationTime`",
+    text: "A service's virtual IP appears in the catalog but not in `/v1/agent/service`. Ingress gateway services have no `ServiceKind` field. An empty `Failover.Targets` is `null` instead of `[]`. Non-expiring tokens have no `ExpirationTime` field",
     reason: "Consul does not document these details",
     noDetector: BY_REQUESTS,
   },
   "query-headers": {
-    text: "The `X-Consul-Query-Backend` header is always `blocking-query`, and `use_streaming_backend` has no effect. Some responses have the headers of blocking queries, such as `X-Consul-Index`, although they lack them in Consul",
+    text: "The `X-Consul-Query-Backend` header is always `blocking-query`, and `use_streaming_backend` has no effect. Some responses include blocking query headers, such as `X-Consul-Index`, that Consul omits",
     reason:
-      "Rollcall's agents do not use Consul's streaming. They get changes through Rollcall's own [feeds](../deploy/sizing.md#large-services), also from other datacenters. If the servers that own a service run Consul, or a token may not read all nodes, they use blocking queries. Each change then sends the whole list of instances, except between two datacenters that run this version",
+      "Instead of Consul's streaming, agents receive changes through Rollcall's own [feeds](../deploy/sizing.md#large-services), even from other datacenters. If the servers that own a service run Consul, or a token can't read all nodes, agents fall back to blocking queries. Each change then sends the whole instance list, except between two datacenters that run this version",
     noDetector: BY_REQUESTS,
   },
   "agent-self": {
-    text: "The parts `DebugConfig`, `Stats` and `xDS` of `/v1/agent/self` have other contents",
-    reason: "These parts describe the internals of the program",
+    text: "The `DebugConfig`, `Stats` and `xDS` sections of `/v1/agent/self` have different contents",
+    reason: "These sections describe implementation details",
     noDetector: BY_REQUESTS,
   },
   "error-texts": {
-    text: "An invalid request can fail with another error text, or with another error status",
-    reason: "Clients do not depend on these texts",
+    text: "An invalid request can fail with a different error message or status",
+    reason: "Clients do not depend on these messages",
     noDetector: BY_REQUESTS,
   },
   faults: {
-    text: "Rollcall does not reproduce the bugs of Consul 1.16.4. For example, Consul can give a certificate to a caller without `service:write`, and shows the secret of the default token to a caller without a token. Its `merge-central-config` can return nodes without addresses",
-    reason: "Consul does not intend this behavior",
+    text: "Rollcall does not reproduce Consul 1.16.4's bugs. For example, Consul can issue a certificate to a caller without `service:write`, and shows the default token's secret to a caller without a token. Its `merge-central-config` can return nodes without addresses",
+    reason: "This behavior is unintended",
     noDetector: BY_REQUESTS,
   },
   "token-update": {
     text: "`acl token update` keeps a token's service and node identities, unless a flag replaces or removes them. Consul's command removes the identities that you don't repeat",
-    reason: "A new description must not cost an agent or a service its permissions",
-    noDetector: "The check does not know your scripts",
+    reason: "Changing a description must not strip an agent or service of its permissions",
+    noDetector: "The check can't see your scripts",
   },
   "refused-flags": {
-    text: "`login` refuses the flags that start with `-aws-`. The flag `-pprof-addr` of `connect proxy` has no effect",
+    text: "`login` rejects flags that start with `-aws-`, and `connect proxy` ignores `-pprof-addr`",
     reason: "AWS logins and Go's profiler are not implemented",
-    noDetector: "The check does not know your scripts",
+    noDetector: "The check can't see your scripts",
   },
   "command-output": {
-    text: "The help, the advice and the debug output of commands have other wording. The output of `config read`, and the configuration that `connect envoy` prints, have their fields in another order, and differ in empty or deprecated fields. `debug` writes files that only their owner can read, and does not start `hcdiag`",
-    reason: "A program that parses the output still gets the same values",
-    noDetector: "The check does not know your scripts",
+    text: "Command help, hints and debug output are worded differently. `config read` and `connect envoy` print fields in a different order, and differ in empty or deprecated fields. `debug` writes files that only their owner can read, and doesn't run `hcdiag`",
+    reason: "A tool that parses the output still gets the same values",
+    noDetector: "The check can't see your scripts",
   },
   "snapshot-sizes": {
-    text: "`snapshot inspect` shows other sizes. While no service uses the mesh, it also shows fewer records",
-    reason: "The sizes depend on how each program writes a snapshot",
+    text: "`snapshot inspect` shows different sizes. If no service uses the mesh, it also shows fewer records",
+    reason: "The sizes depend on how each implementation writes a snapshot",
     noDetector: EVERYWHERE,
   },
 } satisfies Rows<Detection & Readonly<Record<"text" | "reason", string>>>;

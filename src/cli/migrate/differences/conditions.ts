@@ -15,13 +15,13 @@ import type { Detection, Rows } from "./row.ts";
 export const CONDITIONS: Rows<Detection> = {
   version: {
     blocker: [
-      "Rollcall works only beside Consul 1.8 to 2.1.",
+      "Rollcall works only alongside Consul 1.8 to 2.1.",
       (facts) => [...versionsBetween(facts, "0.0.0", "1.8.0"), ...versionsBetween(facts, "2.2.0")],
     ],
   },
   "untested-version": {
     difference: [
-      "Only Consul 1.8 and 1.16 were tested. Try the move on a copy of the cluster first.",
+      "Only Consul 1.8 and 1.16 have been tested. Try the move on a copy of the cluster first.",
       (facts) => [
         ...versionsBetween(facts, "1.9.0", "1.16.0"),
         ...versionsBetween(facts, "1.17.0", "2.2.0"),
@@ -30,36 +30,39 @@ export const CONDITIONS: Rows<Detection> = {
   },
   "no-way-back": {
     difference: [
-      "Rollcall writes the records of Consul 1.16. To keep a way back, upgrade to Consul 1.16 first.",
+      "Rollcall writes records in the Consul 1.16 format. To be able to roll back, upgrade to Consul 1.16 first.",
       (facts) => versionsBetween(facts, "1.9.0", "1.16.0"),
     ],
   },
   "later-records": {
     difference: [
-      "Consul 1.16 cannot store these parts of your data, so a Rollcall leader does not add a server with that version. Remove these parts before you go back to Consul 1.16.",
+      "Consul 1.16 cannot store these parts of your data, so a Rollcall leader won't add servers running that version. Remove the data before you go back to Consul 1.16.",
       ({ snapshot }) => snapshot.laterRecords,
     ],
   },
   "api-after-1.8": {
     difference: [
-      "Rollcall offers the HTTP API of Consul 1.16, which lacks the endpoints for legacy ACL tokens. Test your applications with that API before you replace these agents.",
+      "Rollcall implements the Consul 1.16 HTTP API, which has no legacy ACL token endpoints. Test your apps against that API before you replace these agents.",
       (facts) => versionsBetween(facts, "1.8.0", "1.9.0"),
     ],
   },
   "way-back-to-1.8": {
     difference: [
-      "When the last server with Consul 1.8 has left, the cluster writes records that this version cannot read. After that, only a snapshot from before the move leads back to it.",
+      "Once the last Consul 1.8 server has left, the cluster writes records that 1.8 cannot read. After that, you can only roll back with a pre-migration snapshot.",
       (facts) => (runsConsul18(facts) ? versionsBetween(facts, "1.8.0", "1.9.0") : []),
     ],
   },
   "config-errors": {
     blocker: [
-      "An agent does not start with this configuration.",
+      "The agent won't start with this configuration.",
       ({ config }) => config?.errors ?? [NO_CONFIG],
     ],
   },
   "config-warnings": {
-    difference: ["An agent logs these warnings.", ({ config }) => config?.warnings ?? [NO_CONFIG]],
+    difference: [
+      "The agent will log these warnings.",
+      ({ config }) => config?.warnings ?? [NO_CONFIG],
+    ],
   },
   snapshot: {
     blocker: [
@@ -69,7 +72,7 @@ export const CONDITIONS: Rows<Detection> = {
   },
   "read-replicas": {
     blocker: [
-      "Consul lets these servers vote despite read_replica. Rollcall would not. Restart them without that setting, and add read replicas after the move.",
+      "Consul lets these servers vote despite read_replica, but Rollcall would not. Restart them without that setting, and add read replicas after the move.",
       agents((agent) => !agent.isRollcall && isReadReplica(agent)),
     ],
   },
@@ -84,7 +87,7 @@ export const CONDITIONS: Rows<Detection> = {
   },
   "servers-not-ready": {
     wait: [
-      "These servers are not healthy voters with all data.",
+      "These servers are not yet healthy, caught-up voters.",
       ofCluster((cluster) =>
         votingServers(cluster)
           .filter(({ role, isHealthy }) => !isHealthy || role === "nonvoter")
@@ -94,7 +97,7 @@ export const CONDITIONS: Rows<Detection> = {
   },
   "servers-missing": {
     wait: [
-      "A server is missing. A move without an outage needs three, and at least as many as bootstrap_expect.",
+      "A server is missing. Migrating without downtime requires three servers, and at least as many as bootstrap_expect.",
       ofCluster((cluster) => {
         const wanted = isSingleServer(cluster) ? 1 : Math.max(3, expectedServers(cluster));
         const { length } = votingServers(cluster);
@@ -104,7 +107,7 @@ export const CONDITIONS: Rows<Detection> = {
   },
   sessions: {
     difference: [
-      "The sessions of these servers end, and release their locks, if gossip marks the server as failed during its restart.",
+      "If gossip marks one of these servers as failed while it restarts, its sessions end and release their locks.",
       agents(
         ({ name, isServer, isRollcall }, { snapshot }) =>
           isServer && !isRollcall && snapshot.state.sessionsOfNode(name).length > 0,
@@ -113,7 +116,7 @@ export const CONDITIONS: Rows<Detection> = {
   },
   datacenters: {
     difference: [
-      "Other datacenters move separately, in any order. Check each of them before the first moves.",
+      "Migrate other datacenters separately, in any order. Check all of them before you start.",
       ofCluster(({ otherDatacenters }) => otherDatacenters),
     ],
   },

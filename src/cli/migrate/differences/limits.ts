@@ -70,7 +70,7 @@ const oversizedRecords = oncePer((state: ReadView) => {
 
 const unwritable = (limit: LimitName): Detection => ({
   blocker: [
-    `These records exceed the limit ${limit}, so nobody could write them again. Make them smaller.`,
+    `These records exceed the ${limit} limit, so they couldn't be written again. Make them smaller.`,
     ({ snapshot }) =>
       oversizedRecords(snapshot.state).flatMap((one) => (one.limit === limit ? one.name : [])),
   ],
@@ -94,7 +94,7 @@ function* usages({ snapshot, cluster, config }: Facts): Iterable<[string, Storag
     yield ["this configuration on this machine", { SizeBytes, QuotaBytes }];
   } else if (cluster === undefined || unknown.length > 0) {
     yield {
-      unread: `The memory of the servers, whose storage quota must exceed ${Math.ceil(SizeBytes / DATA_SHARE / MB)} MB. Run the check on the smallest server, with its configuration.`,
+      unread: `Server memory. The storage quota must exceed ${Math.ceil(SizeBytes / DATA_SHARE / MB)} MB. Run the check on the smallest server, with its configuration.`,
     };
   }
 }
@@ -130,7 +130,7 @@ const countJsonValues = (config: Readonly<Record<string, unknown>>): number =>
 export const LIMIT_ROWS: Readonly<Record<LimitName, Detection>> = {
   request_size: {
     blocker: [
-      "The values of these keys exceed the limit request_size, so nobody could write them again. Make them smaller.",
+      "These keys' values exceed the request_size limit, so they couldn't be written again. Make them smaller.",
       ({ snapshot }) =>
         snapshot.state
           .keysUnder("")
@@ -146,7 +146,7 @@ export const LIMIT_ROWS: Readonly<Record<LimitName, Detection>> = {
   name_length: {
     ...unwritable("name_length"),
     difference: [
-      "These keys exceed the limit name_length. They can be read and deleted, but not written.",
+      "These keys exceed the name_length limit. They can be read and deleted, but not written.",
       ({ snapshot }) =>
         snapshot.state
           .keysUnder("")
@@ -158,7 +158,7 @@ export const LIMIT_ROWS: Readonly<Record<LimitName, Detection>> = {
   top_recordings: { noDetector: BY_REQUESTS },
   reply_size: {
     difference: [
-      "All records of these types together exceed the limit reply_size. Clients must read them in parts.",
+      "Combined, the records of these types exceed the reply_size limit. Clients must read them in batches.",
       ({ snapshot }) =>
         [...snapshot.bytes].flatMap(([type, size]) => (size > LIMITS.reply_size.value ? type : [])),
     ],
@@ -166,7 +166,7 @@ export const LIMIT_ROWS: Readonly<Record<LimitName, Detection>> = {
   filter_work: { noDetector: BY_REQUESTS },
   acl_rules_size: {
     blocker: [
-      "The policies of these tokens exceed the limit acl_rules_size, so their requests would fail. Use fewer or shorter policies.",
+      "These tokens' policies exceed the acl_rules_size limit, so their requests would fail. Use fewer or shorter policies.",
       ({ snapshot: { state } }) => {
         const datacenter = state.nodes()[0]?.Datacenter ?? "";
         return state.acl
@@ -178,7 +178,7 @@ export const LIMIT_ROWS: Readonly<Record<LimitName, Detection>> = {
   },
   query_template_size: {
     blocker: [
-      "These templates of prepared queries exceed a limit, so their lookups would fail. Make them smaller.",
+      "These prepared query templates exceed a limit, so their lookups would fail. Make them smaller.",
       ({ snapshot }) =>
         snapshot.state
           .preparedQueries()
@@ -188,20 +188,20 @@ export const LIMIT_ROWS: Readonly<Record<LimitName, Detection>> = {
   },
   storage: {
     blocker: [
-      "The state fills the storage quota of these servers. As the leader, they would refuse writes. Delete data, add memory, or raise limits.storage_max_bytes.",
+      "The data fills these servers' storage quota, so they would reject writes if elected leader. Delete data, add memory, or raise limits.storage_max_bytes.",
       quotas(isFull),
     ],
     difference: [
-      "The state nearly fills the storage quota of these servers. At 90 %, the leader refuses new keys.",
+      "The data nearly fills these servers' storage quota. At 90%, the leader rejects new keys.",
       quotas((usage) => isNearlyFull(usage) && !isFull(usage)),
     ],
   },
   memory_requests: { noDetector: BY_LOAD },
   memory_replies: { noDetector: BY_LOAD },
   memory_mesh: {
-    noDetector: "It depends on the memory of each agent, which the cluster does not know",
+    noDetector: "It depends on each agent's memory, which the cluster doesn't track",
   },
-  memory_local: { noDetector: "An agent keeps all registrations that it has at the move" },
+  memory_local: { noDetector: "An agent keeps all its existing registrations" },
   memory_raft: { noDetector: BY_LOAD },
   http_connections: { noDetector: "Consul has the same limit" },
   open_files: { noDetector: BY_LOAD },
@@ -229,7 +229,7 @@ export const LIMIT_ROWS: Readonly<Record<LimitName, Detection>> = {
   peering_message_size: { noDetector: "Consul has the same limit" },
   envoy_json_values: {
     blocker: [
-      "The envoy_*_json settings of these records exceed the limit envoy_json_values, so they would be invalid. Make them smaller.",
+      "The envoy_*_json settings in these records exceed the envoy_json_values limit, so they would be invalid. Make them smaller.",
       all(
         withConfig((config) => countJsonValues(config) > LIMITS.envoy_json_values.value),
         proxies(
@@ -244,7 +244,7 @@ export const LIMIT_ROWS: Readonly<Record<LimitName, Detection>> = {
   },
   intention_rules_size: {
     blocker: [
-      "The intentions for these services exceed the limit intention_rules_size, so Envoy would deny some sources. Use fewer sources or permissions.",
+      "The intentions for these services exceed the intention_rules_size limit, so Envoy would deny some sources. Use fewer sources or permissions.",
       (facts) =>
         entries("service-intentions", ({ Name }) =>
           hasTooManyRules({
@@ -256,7 +256,7 @@ export const LIMIT_ROWS: Readonly<Record<LimitName, Detection>> = {
   pending_certificates: { noDetector: BY_LOAD },
   certificate_request_size: {
     blocker: [
-      "The hosts of these gateways exceed the limit certificate_request_size, so they would get no certificate. Use wildcards, or several gateways.",
+      "These gateways' hosts exceed the certificate_request_size limit, so they wouldn't get a certificate. Use wildcards or several gateways.",
       entries("ingress-gateway", ({ TLS, Listeners }) => {
         const hosts = (Listeners ?? [])
           .filter((listener) => TLS.Enabled || listener.TLS?.Enabled)
@@ -269,7 +269,7 @@ export const LIMIT_ROWS: Readonly<Record<LimitName, Detection>> = {
   },
   repeated_mesh_records: {
     blocker: [
-      "Each listener with the service * gets a copy of all services, and for these gateways the copies exceed the limit repeated_mesh_records. List the services by name instead.",
+      "Each listener with the * service gets a copy of all services, and for these gateways the copies exceed the repeated_mesh_records limit. List the services by name instead.",
       (facts) => {
         const count = serviceCount(facts);
         return entries("ingress-gateway", ({ Listeners }) => {
@@ -282,7 +282,7 @@ export const LIMIT_ROWS: Readonly<Record<LimitName, Detection>> = {
   },
   merged_settings_size: {
     difference: [
-      "The size of proxy-defaults, multiplied by the number of proxies, exceeds the limit merged_settings_size. Reads with ?merge-central-config can fail.",
+      "The size of proxy-defaults, multiplied by the number of proxies, exceeds the merged_settings_size limit. Reads with ?merge-central-config can fail.",
       (facts) =>
         entries(
           "proxy-defaults",
@@ -294,7 +294,7 @@ export const LIMIT_ROWS: Readonly<Record<LimitName, Detection>> = {
   },
   discovery_chain_size: {
     blocker: [
-      "The discovery chains of these services exceed the limit discovery_chain_size, so their callers would get no routes. Use fewer routes, subsets or splitters.",
+      "These services' discovery chains exceed the discovery_chain_size limit, so their callers would get no routes. Use fewer routes, subsets or splitters.",
       (facts) =>
         (["service-router", "service-splitter", "service-resolver"] as const)
           .flatMap((kind) => entriesOf(facts, kind).map(({ Name }) => Name))

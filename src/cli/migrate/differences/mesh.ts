@@ -42,28 +42,28 @@ const refusedEntries = ({ snapshot }: Facts): string[] =>
 
 export const SERVICE_MESH = {
   envoy: {
-    subject: "The supported versions of Envoy",
-    consul: "Each release supports the versions of Envoy that were current when it appeared",
+    subject: "Supported Envoy versions",
+    consul: "Each release supports the Envoy versions that were current at the time",
     rollcall:
-      "Rollcall supports [the current versions](../mesh/envoy.md), and gives them [a slightly different configuration](../migrate/envoy-differences.md)",
-    reason: "Older versions of Envoy get no security fixes",
+      "Rollcall supports [the current versions](../mesh/envoy.md) and gives them [a slightly different configuration](../migrate/envoy-differences.md)",
+    reason: "Older Envoy versions no longer receive security fixes",
     difference: [
-      "Rollcall is tested with Envoy 1.36 to 1.40. Upgrade each older Envoy together with the agent on its node.",
+      "Rollcall is tested with Envoy 1.36 to 1.40. Upgrade older versions when you migrate each node's agent.",
       proxiesOfConsul,
     ],
   },
   "intention-case": {
-    subject: "Sources of intentions whose names differ only in case, such as `web` and `WEB`",
-    consul: "The names stand for different services",
-    rollcall: "The names stand for the same service",
+    subject: "Intention sources whose names differ only in case, such as `web` and `WEB`",
+    consul: "The names refer to different services",
+    rollcall: "The names refer to the same service",
     reason:
-      "A token for `web` can also get a certificate for `WEB`, and must not bypass an intention that denies `web` with that certificate",
+      "A token for `web` can also get a certificate for `WEB`, which must not let it bypass an intention that denies `web`",
     allows: [
-      "Intentions ignore the case of names, so these connections can become allowed. Correct or delete the intention.",
+      "Intentions are case-insensitive, so these connections may now be allowed. Fix or delete the intention.",
       ({ snapshot }) => intentionChanges(snapshot.state).gained,
     ],
     difference: [
-      "Intentions ignore the case of names, so these connections can become denied. Correct or delete the intention.",
+      "Intentions are case-insensitive, so these connections may now be denied. Fix or delete the intention.",
       ({ snapshot }) => intentionChanges(snapshot.state).lost,
     ],
   },
@@ -72,7 +72,7 @@ export const SERVICE_MESH = {
     consul:
       "The requirement does not apply to TCP services, to `intention check` and `/v1/agent/connect/authorize`, or if the default policy allows connections",
     rollcall:
-      "The source [always needs the JWT](../reference/envoy-settings.md#require-a-jwt). Where it cannot send one, as over TCP, it is denied",
+      "The source [always needs the JWT](../reference/envoy-settings.md#require-a-jwt). Where it cannot send one, such as over TCP, it is denied",
     reason: "An operator who requires a JWT expects no access without one",
     difference: [
       "These intentions also require a JWT where Consul does not: for TCP, for the built-in proxy, and if the default policy allows connections.",
@@ -83,22 +83,22 @@ export const SERVICE_MESH = {
     subject: "Setting Envoy extensions, `envoy_*_json` or log files for a proxy",
     consul: "The token needs `service:write`",
     rollcall:
-      "To add or change such a setting, the token [needs `mesh:write`](../reference/mesh-permissions.md)",
-    reason: "These settings can make a proxy run programs and write files",
+      "To add or change these settings, the token [needs `mesh:write`](../reference/mesh-permissions.md)",
+    reason: "These settings can make a proxy run code and write files",
     difference: [
-      "These settings keep working, but with ACLs only mesh:write can add or change them. Give that permission to the tokens that register these proxies or write these entries, because an agent that has left the cluster must register its proxies again.",
+      "These settings keep working, but with ACLs you need mesh:write to add or change them. Grant that permission to the tokens that register these proxies or write these entries, because an agent that has left the cluster must register its proxies again.",
       privilegedRecords,
     ],
   },
   "regular-expressions": {
-    subject: "A config entry has a regular expression that Envoy refuses",
+    subject: "A config entry has a regular expression that Envoy rejects",
     consul:
-      "The servers store the entry. Envoy then refuses all later updates of its intentions or routes",
+      "The servers store the entry. Envoy then rejects all later updates to its intentions or routes",
     rollcall:
-      "The servers refuse the entry. If such an entry is already stored, proxies deny the source, or skip the route, that has the expression",
+      "The servers reject the entry. If it's already stored, proxies deny the affected source or skip the affected route",
     reason: "One faulty entry must not block all other changes",
     blocker: [
-      "Envoy refuses these expressions. Rollcall denies their sources, and skips their routes. Correct them.",
+      "Envoy rejects these expressions, so Rollcall denies their sources and skips their routes. Fix the expressions.",
       ({ snapshot }) =>
         snapshot.state.configEntries.stored().flatMap((entry) => {
           const error = validatePatternsOfEntry(entry);
@@ -108,12 +108,12 @@ export const SERVICE_MESH = {
   },
   "own-trust-domain": {
     subject:
-      "A peered cluster claims the trust domain of this cluster, or presents a certificate with the URIs of several clusters",
+      "A peered cluster claims this cluster's trust domain, or presents a certificate with the URIs of several clusters",
     consul: "The peer can act as a local service",
-    rollcall: "The connections of the peer are denied",
-    reason: "A peer must not be able to pose as a local service",
+    rollcall: "The peer's connections are denied",
+    reason: "A peer must not be able to impersonate a local service",
     difference: [
-      "These peers have the trust domain of this cluster, so their connections are denied.",
+      "These peers use this cluster's trust domain, so their connections are denied.",
       ({ snapshot: { state } }) =>
         state.peerings
           .trustBundles()
@@ -122,19 +122,19 @@ export const SERVICE_MESH = {
     ],
   },
   "own-extensions": {
-    subject: "`EnvoyExtensions` in the registration of a proxy",
+    subject: "`EnvoyExtensions` in a proxy's registration",
     consul: "The extensions in config entries replace them",
     rollcall: "They apply after the extensions in config entries",
     reason: "Otherwise, the proxy could run without an extension that it requires",
     difference: [
-      "The extensions in the registrations of these proxies start to apply.",
+      "The extensions in these proxies' registrations will take effect.",
       proxies(({ Proxy }) => Proxy.EnvoyExtensions?.length),
     ],
   },
   "global-protocol": {
     subject:
       "You change `proxy-defaults` while a router or splitter depends on the protocol in that entry",
-    consul: "Consul 1.16.4 refuses the change, because it wrongly assumes the protocol TCP",
+    consul: "Consul 1.16.4 rejects the change because it wrongly assumes TCP",
     rollcall: "The change is accepted if the leader runs Rollcall",
     reason: "The change is valid",
     noDetector: BY_LATER_WRITES,
@@ -142,72 +142,71 @@ export const SERVICE_MESH = {
   "refused-entries": {
     subject: "Config entries with [unsafe values](../migrate/refusals.md#config-entries)",
     consul: "The servers accept them",
-    rollcall: "The servers refuse them",
+    rollcall: "The servers reject them",
     reason:
       "Ignoring these values would grant access, lose data, or make the entry apply to other records",
     difference: [
-      "These config entries stay stored, but Rollcall refuses them if you write them again unchanged.",
+      "These config entries are kept, but Rollcall rejects them if you write them again unchanged.",
       refusedEntries,
     ],
   },
   "intentions-with-1.8": {
-    subject: "Intentions, while a server of Consul 1.8 is in the cluster",
+    subject: "Intentions while a Consul 1.8 server is in the cluster",
     consul: "You can read intentions, but not change them",
     rollcall:
-      "You [can change them](../reference/config-entries.md#together-with-servers-of-consul-18)",
-    reason: "You may have to change an intention during a move",
+      "You [can change them](../reference/config-entries.md#clusters-with-consul-18-servers)",
+    reason: "You may have to change an intention during a migration",
     noDetector: BY_LATER_WRITES,
   },
   "vault-credentials": {
-    subject: "You configure a new login to Vault for the CA through the API",
-    consul: "The login can use any file and any cloud identity of the servers",
+    subject: "You configure a new Vault login for the CA through the API",
+    consul: "The login can use any file or cloud identity on the servers",
     rollcall:
-      "The login can use only the files and cloud identities that `connect.ca_config` in the servers' configuration names",
-    reason: "A token with `operator:write` must not be able to read the files of the servers",
+      "The login can use only the files and cloud identities listed in the servers' `connect.ca_config`",
+    reason: "A token with `operator:write` must not be able to read files on the servers",
     difference: [
-      "This login to Vault keeps working. To change it or its address, name its files or its cloud in connect.ca_config of the servers.",
+      "This Vault login keeps working. To change it or its address, specify its files or cloud in the servers' connect.ca_config.",
       (facts) => vaultLoginsOf(facts, /^(approle|aws|azure|gcp|jwt|kubernetes)$/),
     ],
   },
   "ca-private-key": {
-    subject: "The private key of the CA in the response of `/v1/connect/ca/configuration`",
+    subject: "The CA's private key in `/v1/connect/ca/configuration`",
     consul: "The response contains the key",
-    rollcall: "The response has `<hidden>` in its place",
+    rollcall: "The response shows `<hidden>` instead",
     reason: "The key is a secret",
     difference: [
-      "The API no longer returns this setting of the CA. Keep your own copy.",
+      "The API no longer returns this CA setting. Keep your own copy.",
       ({ snapshot }) =>
         snapshot.state.ca.configuration()?.Config?.["PrivateKey"] ? ["PrivateKey"] : [],
     ],
   },
   "ca-defaults": {
-    subject: "A configuration of the CA without `IntermediateCertTTL`",
+    subject: "A CA configuration without `IntermediateCertTTL`",
     consul: "The next leader adds the default value to the stored configuration",
     rollcall: "The stored configuration stays as you wrote it, and the same default applies",
     reason: "An election must not change a setting",
-    noDetector: "A Consul leader has stored the default already",
+    noDetector: "A Consul leader has already stored the default",
   },
   "ca-key-type": {
-    subject: "A change of `PrivateKeyType` or `PrivateKeyBits` of the CA",
+    subject: "Changing the CA's `PrivateKeyType` or `PrivateKeyBits`",
     consul: "Consul 1.8 applies the change only when it next creates a root certificate",
-    rollcall: "The change replaces the root certificate at once",
+    rollcall: "The change rotates the root certificate immediately",
     reason: "Later versions of Consul do the same",
     noDetector: BY_LATER_WRITES,
   },
   "certificate-requests": {
-    subject: "A request for a certificate contains the name of a server, or contains no URI",
-    consul:
-      "A request with the name of a server is signed. A request without a URI crashes the server",
-    rollcall: "The servers refuse both requests",
-    reason: "A service must not be able to pose as a server",
+    subject: "A certificate request contains a server's name or has no URI",
+    consul: "A request with a server's name is signed. A request without a URI crashes the server",
+    rollcall: "The servers reject both requests",
+    reason: "A service must not be able to impersonate a server",
     noDetector: BY_REQUESTS,
   },
   "denied-connections": {
     subject: "A TCP connection that intentions deny",
     consul:
-      "Envoy closes the connection when the client sends its first byte, and counts it in the statistic `connect_authz.rbac.denied`",
+      "Envoy closes the connection when the client sends its first byte, and counts it in `connect_authz.rbac.denied`",
     rollcall:
-      "The TLS handshake fails, and Envoy counts that in the listener's statistic `ssl.fail_verify_san`. The client's proxy sees a failed connection",
+      "The TLS handshake fails, and Envoy counts that in the listener's `ssl.fail_verify_san` statistic. The client's proxy sees a failed connection",
     reason:
       "Some services send data before the client does, and a denied client must not receive that data",
     detectedBy: "envoy",

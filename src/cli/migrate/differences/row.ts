@@ -37,8 +37,8 @@ export type Difference = Detection &
 /** Rows by their ID, which is that of their findings. */
 export type Rows<Row = Difference> = Readonly<Record<string, Row>>;
 
-export const BY_REQUESTS = "It depends on the requests that your programs send";
-export const BY_LATER_WRITES = "It affects only writes after the move";
+export const BY_REQUESTS = "It depends on the requests your apps send";
+export const BY_LATER_WRITES = "It only affects writes after the migration";
 export const BY_OUTAGES = "It appears only during an outage";
 export const BY_LOAD = "It depends on the load";
 export const EVERYWHERE = "It applies to every cluster";

@@ -355,7 +355,7 @@ const CASES: readonly (readonly [Given, ...findings: string[]])[] = [
   [
     config("auto_encrypt { tls = true }"),
     "difference server-certificates: auto_encrypt.tls",
-    "difference agent-certificates: the certificate of the agent",
+    "difference agent-certificates: the agent's certificate",
   ],
   [
     config(
@@ -364,7 +364,7 @@ const CASES: readonly (readonly [Given, ...findings: string[]])[] = [
     expect.stringMatching(/^blocker config-errors: VerifyOutgoing/) as string,
     "blocker auto-config-names: a b",
     "difference server-certificates: auto_config.enabled",
-    "difference agent-certificates: the certificate of the agent",
+    "difference agent-certificates: the agent's certificate",
   ],
 
   // HTTP, DNS and agents.

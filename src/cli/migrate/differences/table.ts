@@ -21,7 +21,7 @@ export const SECTIONS: Readonly<Record<string, Rows>> = {
   "Access control": ACCESS_CONTROL,
   "HTTP API": HTTP_API,
   DNS,
-  "Names in two spellings": SPELLINGS,
+  "Names that differ only in case": SPELLINGS,
   "Service mesh": SERVICE_MESH,
   TLS,
   Agents: AGENTS,

@@ -1,7 +1,7 @@
 /** Differences in metrics and logs. test/interop/consul-1.16/emissions/ finds them. */
 import type { Rows } from "./row.ts";
 
-const BY_DASHBOARDS = "The check does not know your dashboards and alerts";
+const BY_DASHBOARDS = "The check can't see your dashboards and alerts";
 
 export const TELEMETRY = {
   metrics: {
@@ -26,16 +26,16 @@ export const TELEMETRY = {
     consul:
       "The agent also logs the internal steps of startup, shutdown and Raft replication. It has more debug and trace messages, such as `rpc_server_call`",
     rollcall:
-      "Requests, checks, membership and leadership have Consul's messages. Search for `entering leader state` instead of `election won`, `failed to heartbeat to` instead of `failed to contact`, `EventMember` instead of `Handled event for server in area`, `No known Consul servers` instead of `No servers available`, and `Join cluster failed` instead of `couldn't join`. `rollcall top` shows RPC calls",
+      "Requests, checks, membership and leadership use Consul's messages. Search for `entering leader state` instead of `election won`, `failed to heartbeat to` instead of `failed to contact`, `EventMember` instead of `Handled event for server in area`, `No known Consul servers` instead of `No servers available`, and `Join cluster failed` instead of `couldn't join`. `rollcall top` shows RPC calls",
     reason: "The other messages describe Consul's internals, or repeat another line",
     noDetector: BY_DASHBOARDS,
   },
   "log-levels": {
     subject: "Errors and warnings in the log",
     consul:
-      "Each failed Raft request and each failed RPC call is an error. A service tag that DNS can't serve gets a debug message",
+      "Each failed Raft request and each failed RPC call is logged as an error. A service tag that DNS can't serve produces a debug message",
     rollcall:
-      "These errors repeat at most once a minute, and `RPC failed to server` appears only if the server is at fault. The tag gets a warning",
+      "These errors repeat at most once a minute, and `RPC failed to server` appears only if the server is at fault. The tag produces a warning",
     reason: "Repeated errors must not hide other problems",
     noDetector: BY_DASHBOARDS,
   },
@@ -46,7 +46,7 @@ export const TELEMETRY = {
     rollcall:
       "The modules are `agent`, `agent.server.connect` and `agent.server.autopilot`, and those fields are missing. Every DNS query has `name`, `type` and `class` as text, and a `client` without a port. Some lines have extra fields. URLs and DNS names have `<hidden>` in place of a session or prepared query ID",
     reason:
-      "A line names the component that wrote it, and all DNS queries share one format. Those IDs are secrets",
+      "Each line identifies the component that wrote it, and all DNS queries share one format. Those IDs are secrets",
     noDetector: BY_DASHBOARDS,
   },
 } satisfies Rows;

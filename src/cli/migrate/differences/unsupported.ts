@@ -52,9 +52,9 @@ const isSkipped = ({ config }: Facts, type: number): boolean =>
 
 export const NOT_IMPLEMENTED: Rows = {
   enterprise: {
-    subject: "Namespaces, partitions, segments and other features of Consul Enterprise",
-    consul: "Consul Enterprise has them",
-    rollcall: "Rollcall does not have them",
+    subject: "Namespaces, partitions, segments and other Consul Enterprise features",
+    consul: "Consul Enterprise supports them",
+    rollcall: "Rollcall does not support them",
     reason: NOT_BUILT,
     blocker: [
       "Rollcall does not replace Consul Enterprise.",
@@ -68,19 +68,18 @@ export const NOT_IMPLEMENTED: Rows = {
     ],
   },
   "unknown-records": {
-    subject: "Types of records and of Raft commands that Consul added after 1.16",
+    subject: "Record types and Raft commands that Consul added after 1.16",
     consul: "Later versions store them in snapshots and in the Raft log",
-    rollcall:
-      "A server refuses to load them, unless its setting `skip_record_types` tells it to drop them",
+    rollcall: "Servers refuse to load them unless `skip_record_types` is set to drop them",
     reason: "An unknown record might restrict access, so dropping it could grant access",
     blocker: [
-      "A later version of Consul wrote these records, and Rollcall cannot load them. If they restrict nothing, add their types to skip_record_types of each server, and pass that configuration.",
+      "A later version of Consul wrote these records, and Rollcall cannot load them. If they don't restrict access, add their types to skip_record_types on each server and pass that configuration.",
       (facts) => unknownTypes(facts, (type) => isLaterRecordType(type) && !isSkipped(facts, type)),
     ],
   },
   "unknown-entries": {
-    subject: "Kinds of config entries that Rollcall does not know",
-    consul: "The version that added the kind applies such an entry",
+    subject: "Config entry kinds that Rollcall doesn't recognize",
+    consul: "The version that added the kind applies the entry",
     rollcall: "The servers store the entry, but it has no effect",
     reason: NOT_BUILT,
     blocker: [
@@ -89,7 +88,7 @@ export const NOT_IMPLEMENTED: Rows = {
     ],
   },
   "unknown-fields": {
-    subject: "Fields of other records that Rollcall does not know",
+    subject: "Unrecognized fields in other records",
     consul: "The version that added the field applies it",
     rollcall: "The servers store the field, but it has no effect",
     reason: NOT_BUILT,
@@ -98,17 +97,17 @@ export const NOT_IMPLEMENTED: Rows = {
       ({ snapshot }) => [...snapshot.unknownFields].filter(isOfAcls),
     ],
     difference: [
-      "These fields of a later version are stored, but have no effect.",
+      "These fields from a later version are stored but have no effect.",
       ({ snapshot }) => [...snapshot.unknownFields].filter((field) => !isOfAcls(field)),
     ],
   },
   policies: {
-    subject: "ACL policies with rules that Consul 1.16 refuses",
-    consul: "Other versions of Consul accept and apply such rules",
-    rollcall: "Rollcall refuses the rules, as Consul 1.16 does",
+    subject: "ACL policies with rules that Consul 1.16 rejects",
+    consul: "Other versions of Consul accept and apply these rules",
+    rollcall: "Rollcall rejects the rules, as Consul 1.16 does",
     reason: "An unknown rule might deny something, so skipping it could grant access",
     blocker: [
-      "Rollcall refuses the rules of these ACL policies. Change them.",
+      "Rollcall rejects the rules in these ACL policies. Change them.",
       ({ snapshot }) =>
         snapshot.state.acl.policies().flatMap(({ Name, Rules, Syntax }) => {
           try {
@@ -121,23 +120,23 @@ export const NOT_IMPLEMENTED: Rows = {
     ],
   },
   resources: {
-    subject: "The resource API, which the commands `consul resource …` use",
-    consul: "Consul has it as an experiment",
-    rollcall: "Rollcall does not have it",
+    subject: "The resource API behind the `consul resource …` commands",
+    consul: "It is an experimental feature",
+    rollcall: "Rollcall does not support it",
     reason: NOT_BUILT,
     blocker: [
-      "Consul's experimental API of resources is not implemented.",
+      "Consul's experimental resource API is not implemented.",
       ({ snapshot }) => counted(snapshot.counts.get("Resource"), "resource"),
     ],
   },
   "mesh-settings": {
     subject:
-      "Envoy extensions for Wasm and Lambda, and [other mesh settings](../reference/envoy-settings.md#not-supported)",
+      "Wasm and Lambda Envoy extensions, and [other mesh settings](../reference/envoy-settings.md#not-supported)",
     consul: "Consul applies them",
     rollcall: "Rollcall does not support them",
     reason: NOT_BUILT,
     blocker: [
-      "These settings of the service mesh are not implemented. Remove them.",
+      "These service mesh settings are not implemented. Remove them.",
       ({ snapshot }) => [
         ...snapshot.state.configEntries.stored().flatMap((entry) => {
           const part =
@@ -153,12 +152,12 @@ export const NOT_IMPLEMENTED: Rows = {
   },
   "ca-provider": {
     subject:
-      "The certificate authority (CA) that signs the [certificates of services](../mesh/service-certificates.md)",
+      "The certificate authority (CA) that signs [service certificates](../mesh/service-certificates.md)",
     consul: "The CA can be the built-in one, Vault, or AWS Private CA",
     rollcall: "The CA can be the built-in one, [Vault or OpenBao](../mesh/vault-ca.md)",
     reason: "AWS Private CA is not implemented",
     blocker: [
-      'Only the built-in CA and Vault are implemented. Change to one of them with "consul connect ca set-config".',
+      'Only the built-in CA and Vault are implemented. Switch to one of them with "consul connect ca set-config".',
       (facts) =>
         ["consul", "vault"].includes(caProviderOf(facts))
           ? []
@@ -166,8 +165,8 @@ export const NOT_IMPLEMENTED: Rows = {
     ],
   },
   "vault-login": {
-    subject: "Vault's auth method for AliCloud",
-    consul: "The CA of the service mesh can log in to Vault with it",
+    subject: "Vault's AliCloud auth method",
+    consul: "The mesh CA can use it to log in to Vault",
     rollcall: "The CA needs a token or another auth method",
     reason: NOT_BUILT,
     blocker: [
@@ -176,19 +175,19 @@ export const NOT_IMPLEMENTED: Rows = {
     ],
   },
   "vault-with-1.8": {
-    subject: "Vault as the CA, while the cluster still has agents of Consul 1.8",
+    subject: "Vault as the CA, while the cluster still has Consul 1.8 agents",
     consul: "Consul supports that combination",
-    rollcall: "Rollcall can miss a change that Consul 1.8 makes to the settings of the CA",
+    rollcall: "Rollcall can miss a change that Consul 1.8 makes to the CA's settings",
     reason: NOT_BUILT,
     blocker: [
-      "With Vault as the CA, Rollcall can miss changes of its settings that these versions make. Upgrade to Consul 1.16 first.",
+      "With Vault as the CA, Rollcall can miss CA configuration changes made by these versions. Upgrade to Consul 1.16 first.",
       (facts) => (caProviderOf(facts) === "vault" ? versionsBetween(facts, "1.8.0", "1.9.0") : []),
     ],
   },
   "auth-methods": {
     subject: "Auth methods of type `aws-iam`",
-    consul: "Programs can log in with an identity of AWS",
-    rollcall: "Such a login fails",
+    consul: "Apps can log in with an AWS identity",
+    rollcall: "These logins fail",
     reason: NOT_BUILT,
     blocker: [
       "Logins with these auth methods would fail: their type is not implemented.",
@@ -207,31 +206,31 @@ export const NOT_IMPLEMENTED: Rows = {
  */
 export const LATER_VERSIONS: Rows = {
   "feature-gates": {
-    subject: "Feature gates, which Consul 2.1 has",
-    consul: "Operators use them to switch on experimental features",
+    subject: "Consul 2.1 feature gates",
+    consul: "Operators use them to enable experimental features",
     rollcall:
-      "Rollcall has none. Its servers report the version Consul 1.16.4, so the first Rollcall server switches these features off for the whole cluster",
+      "Rollcall has none. Its servers report their version as Consul 1.16.4, so the first Rollcall server turns these features off for the whole cluster",
     reason: "Consul does not document how it stores the gates",
     blocker: [
-      'The first Rollcall server switches these features off. Disable them with "consul operator feature set".',
+      'The first Rollcall server turns these features off. Disable them with "consul operator feature set".',
       since(
         "2.1.0",
         ofCluster(
           ({ enabledGates }) =>
             enabledGates ?? [
-              { unread: "The feature gates. Send the check to an agent that runs Consul 2.1." },
+              { unread: "Feature gates. Run the check against a Consul 2.1 agent." },
             ],
         ),
       ),
     ],
   },
   "api-gateway-dns": {
-    subject: "DNS names below `api-gateway.consul`",
+    subject: "DNS names under `api-gateway.consul`",
     consul: "DNS resolves these names",
-    rollcall: "DNS answers NXDOMAIN (no such name)",
+    rollcall: "DNS returns NXDOMAIN (no such name)",
     reason: NOT_BUILT,
     difference: [
-      "Rollcall does not resolve *.api-gateway.consul. Let clients use NAME.service.consul of these gateways.",
+      "Rollcall does not resolve *.api-gateway.consul. Have clients use NAME.service.consul for these gateways.",
       since(
         "2.0.0",
         entries("api-gateway", () => true),
@@ -240,22 +239,22 @@ export const LATER_VERSIONS: Rows = {
   },
   nftables: {
     subject: "The firewall rules that `connect redirect-traffic` creates",
-    consul: "The command uses nftables since Consul 2.1",
+    consul: "The command uses nftables as of Consul 2.1",
     rollcall: "The command uses iptables",
     reason: "Consul 1.16 uses iptables too",
     difference: [
-      'The command "connect redirect-traffic" needs iptables, and keeps the nftables rules of Consul. Remove those before you run it for these proxies.',
+      'The "connect redirect-traffic" command needs iptables and does not remove nftables rules left by Consul. Remove them before you run it for these proxies.',
       since("2.1.0", transparentProxies),
     ],
   },
   "oidc-logout": {
-    subject: "`logout` after a login with OpenID Connect",
-    consul: "The command deletes the token, and also ends the session at the identity provider",
+    subject: "`logout` after an OpenID Connect login",
+    consul: "The command deletes the token and ends the session at the identity provider",
     rollcall:
-      "The command only deletes the token. The servers refuse the settings of an auth method that configure a logout at the provider",
+      "The command only deletes the token. The servers reject auth method settings for provider logout",
     reason: NOT_BUILT,
     difference: [
-      "A logout does not end the session at the provider of these auth methods.",
+      "With these auth methods, logging out doesn't end the session at the provider.",
       since("2.0.0", ({ snapshot }) =>
         snapshot.state.acl.authMethods().flatMap(({ Name, Type }) => (Type === "oidc" ? Name : [])),
       ),

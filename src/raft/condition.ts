@@ -43,5 +43,5 @@ export function conditionOf(causes: ConditionCauses): Condition {
   if (stall !== undefined) return { kind: "stalled", reason: stall, hasState };
   if (!hasLeader) return { kind: "behind", reason: "it has no leader", hasState };
   if (hasState && !isOld) return CURRENT;
-  return { kind: "behind", reason: "it has not applied the log of the leader", hasState };
+  return { kind: "behind", reason: "it has not applied the leader's log", hasState };
 }

@@ -20,12 +20,12 @@ const ACLS: ACLReplicationStatus = {
   LastError: NEVER,
   LastErrorMessage: "denied",
 };
-const FAILS = "critical: dc2 cannot copy ACLs from dc1: denied.";
+const FAILS = "critical: dc2 cannot replicate ACLs from dc1: denied.";
 
 test.for<[Partial<ACLReplicationStatus>, string]>([
   [{ Enabled: false }, "none"],
-  [{ LastError: EARLY }, "ok: dc2 copies ACLs from dc1"],
-  [{ LastSuccess: NEVER }, "unknown: dc2 has not copied ACLs from dc1 yet"],
+  [{ LastError: EARLY }, "ok: dc2 replicates ACLs from dc1"],
+  [{ LastSuccess: NEVER }, "unknown: dc2 has not replicated ACLs from dc1 yet"],
   [{ LastSuccess: EARLY, LastError: LATE }, `${FAILS} Last success: ${EARLY}`],
   [{ LastError: LATE }, `${FAILS} Last success: ${LATE}`],
   [{ LastSuccess: NEVER, LastError: LATE }, `${FAILS} No success since its leader was elected`],
@@ -49,12 +49,15 @@ const INTENTIONS: KvReplicationState = {
 };
 
 test.for<[Partial<KvReplicationState>, string]>([
-  [{ Lag: "900ms" }, "ok: dc2 copies intentions from dc1"],
-  [{ Lag: "3s", LastError: "No cluster leader" }, "ok: dc2 copies intentions from dc1"],
-  [{ Lag: "1h0m0s" }, `warning: dc2 is behind with intentions from dc1. Last success: ${EARLY}`],
+  [{ Lag: "900ms" }, "ok: dc2 replicates intentions from dc1"],
+  [{ Lag: "3s", LastError: "No cluster leader" }, "ok: dc2 replicates intentions from dc1"],
+  [
+    { Lag: "1h0m0s" },
+    `warning: dc2 is behind on replicating intentions from dc1. Last success: ${EARLY}`,
+  ],
   [
     { Lag: "59m59.5s", Index: 0, LastError: "denied" },
-    `warning: dc2 cannot copy intentions from dc1: denied. No success since ${EARLY}`,
+    `warning: dc2 cannot replicate intentions from dc1: denied. No success since ${EARLY}`,
   ],
   [{ LastError: "Connect must be enabled in order to use this endpoint" }, "none"],
 ])("a replication with %j is %s", ([fields, expected]) => {

@@ -58,16 +58,19 @@ export function aclReplicationVerdict(
   // times do not show a recovery.
   if (errorMs > 0 && (errorMs >= successMs || lacksTokens)) {
     // Consul 1.8 does not report the message.
-    const reason = status.LastErrorMessage || "see the log of its leader";
+    const reason = status.LastErrorMessage || "see its leader's log";
     const last =
       successMs > 0 && !lacksTokens
         ? `Last success: ${timeText(successMs)}`
         : "No success since its leader was elected";
-    return { level: "critical", text: `${datacenter} cannot copy ${subject}: ${reason}. ${last}` };
+    return {
+      level: "critical",
+      text: `${datacenter} cannot replicate ${subject}: ${reason}. ${last}`,
+    };
   }
   return status.Running && successMs > 0
-    ? { level: "ok", text: `${datacenter} copies ${subject}` }
-    : { level: "unknown", text: `${datacenter} has not copied ${subject} yet` };
+    ? { level: "ok", text: `${datacenter} replicates ${subject}` }
+    : { level: "unknown", text: `${datacenter} has not replicated ${subject} yet` };
 }
 
 /** The lag from which a replication counts as behind. */
@@ -83,17 +86,19 @@ export function replicationVerdict(
   nowWallMs: number,
 ): LinkVerdict | undefined {
   if (LastError.includes("Connect must be enabled")) return undefined;
-  const subject = `${Type === "keys" ? `the keys "${Prefix}"` : Type} from ${From}`;
+  const subject = `${Type === "keys" ? `keys under "${Prefix}"` : Type} from ${From}`;
   const lagMs = durationMsOf(Lag);
   // An election in the source datacenter interrupts a working replication for a few seconds.
   if (lagMs < LAG_MAX_MS && (LastError === "" || Index > 0)) {
-    return { level: "ok", text: `${datacenter} copies ${subject}` };
+    return { level: "ok", text: `${datacenter} replicates ${subject}` };
   }
 
   // Without an index, the lag can count from the election of the leader instead of a success.
   const last = `${Index > 0 ? "Last success:" : "No success since"} ${timeText(nowWallMs - lagMs)}`;
   const failure =
-    LastError === "" ? `is behind with ${subject}` : `cannot copy ${subject}: ${LastError}`;
+    LastError === ""
+      ? `is behind on replicating ${subject}`
+      : `cannot replicate ${subject}: ${LastError}`;
   return { level: "warning", text: `${datacenter} ${failure}. ${last}` };
 }
 

@@ -26,15 +26,15 @@ function instance(text: string): Instance {
 test.each([
   [
     "a critical zone=1 x=2, b critical zone=1, c passing zone=2 x=2",
-    "Both failing instances have zone=1. No healthy one has it.",
+    "Both failing instances have zone=1. No healthy instance does.",
   ],
   [
     "a critical v2, b warning v2, c critical v2, d passing v1",
-    "All 3 failing instances have the tag v2. No healthy one has it.",
+    "All 3 failing instances have the v2 tag. No healthy instance does.",
   ],
   [
     "a critical v1, a critical v2, b passing v1",
-    "Both failing instances are on node a. No healthy one is on it.",
+    "Both failing instances are on node a. No healthy instance is.",
   ],
   ["a critical v2, b passing v1", ""],
   ["a critical v2, b critical v2", ""],
@@ -69,6 +69,6 @@ test("says that an instance without a check of its own is only assumed to run", 
     const record = { ...one.record, Checks: [{ CheckID: "c", ServiceID, Status: "passing" }] };
     return instanceOf(record as unknown as CheckServiceNode);
   };
-  expect(uncheckedText([withCheckOf("")])).toMatch(/^1 instance has no health check/);
+  expect(uncheckedText([withCheckOf("")])).toMatch(/^1 instance has no service-level health check/);
   expect(uncheckedText([withCheckOf(one.id)])).toBe("");
 });

@@ -96,7 +96,7 @@ export function uncheckedText(instances: readonly Instance[]): string {
   ).length;
   if (count === 0) return "";
   const subject = count === 1 ? "1 instance has" : `${count} instances have`;
-  return `${subject} no health check of the service itself, so it is unknown whether the program runs.`;
+  return `${subject} no service-level health check, so there is no way to tell whether the app is running.`;
 }
 
 /** Orders instances by their status, worst first, and then by node. */
@@ -164,7 +164,7 @@ function traitsOf({ record: { Node, Service }, node }: Instance): Set<string> {
     Object.entries(meta ?? {}).map(([name, value]) => `${name}=${value}`);
   return new Set([
     `node ${node}`,
-    ...(Service.Tags ?? []).map((tag) => `the tag ${tag}`),
+    ...(Service.Tags ?? []).map((tag) => `the ${tag} tag`),
     ...pairs(Service.Meta),
     ...pairs(Node.Meta),
     `port ${Service.Port ?? 0}`,
@@ -177,8 +177,8 @@ export function commonTraitText(instances: readonly Instance[]): string {
   const failing = instances.filter(isFailing);
   const subject =
     failing.length === 2 ? "Both failing instances" : `All ${failing.length} failing instances`;
-  const [verb, healthy] = trait.startsWith("node ") ? ["are on", "is on it"] : ["have", "has it"];
-  return `${subject} ${verb} ${trait}. No healthy one ${healthy}.`;
+  const [verb, healthy] = trait.startsWith("node ") ? ["are on", "is"] : ["have", "does"];
+  return `${subject} ${verb} ${trait}. No healthy instance ${healthy}.`;
 }
 
 const membershipOf = ({ record: { Checks } }: Instance) =>

@@ -110,7 +110,7 @@ export function judgeReplication(facts: Facts): Findings | undefined {
   const working = judged.filter(({ all }) => all.every(isOk)).map(({ datacenter }) => datacenter);
   const sentences = [
     ...naming(
-      "Works in",
+      "Working in",
       working.filter((one) => !reportsOnlyAcls(one)),
     ),
     ...naming("Only ACLs are checked in", working.filter(reportsOnlyAcls)),

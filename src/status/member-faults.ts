@@ -36,12 +36,12 @@ export const NO_FAULTS: MemberFaults = {
 
 const SYNC_ERRORS: Readonly<Record<string, string>> = {
   "certificate-expired": "its certificate has expired",
-  "tls-failed": "TLS with the servers fails",
-  "no-server": "it reaches no server",
-  "no-leader": "it reaches no leader",
+  "tls-failed": "TLS connections to the servers are failing",
+  "no-server": "it cannot reach any server",
+  "no-leader": "it cannot reach a leader",
   "token-denied": "a token is denied",
-  "storage-full": "the storage is full",
-  "rate-limited": "a rate limit refuses it",
+  "storage-full": "storage is full",
+  "rate-limited": "it is being rate limited",
 };
 
 /** The reason in `dns` if the token has not worked since the start of the agent. */
@@ -86,7 +86,7 @@ export function memberFaultsOf(members: readonly Pick<Member, "Name" | "Tags">[]
 export function faultsForService(faults: MemberFaults, service: string): MemberFaults {
   const own = [...faults.denied]
     .filter(([, names]) => names.some((name) => name.toLowerCase() === service.toLowerCase()))
-    .map(([node]) => [node, `the token of ${service} is denied`] as const);
+    .map(([node]) => [node, `the token for ${service} is denied`] as const);
   return { ...faults, unsynced: new Map([...faults.unsynced, ...own]) };
 }
 
@@ -125,7 +125,7 @@ export function unsyncedTexts({ unsynced }: MemberFaults, nodes: readonly string
   }
   return [...byReason].map(
     ([reason, names]) =>
-      `The checks of ${[...names].join(", ")} may be outdated. The agent cannot update the catalog: ${reason}.`,
+      `Checks on ${[...names].join(", ")} may be outdated. The agent cannot update the catalog: ${reason}.`,
   );
 }
 
@@ -144,7 +144,7 @@ export function conflictTexts({ conflicts }: MemberFaults, node: string): string
   const address = conflicts.get(node);
   if (address === undefined) return [];
   return [
-    `The agent at ${address} also has the name ${node}. Only one of the two can update the catalog: give the newer one another node_name.`,
+    `The agent at ${address} is also named ${node}. Only one of the two can update the catalog: give the newer one a different node_name.`,
   ];
 }
 
@@ -152,7 +152,7 @@ export function conflictTexts({ conflicts }: MemberFaults, node: string): string
 export function clockTexts({ clocks }: MemberFaults, node: string): string[] {
   if (!clocks.has(node)) return [];
   return [
-    `The clock of ${node} is ${clocks.get(node)}, so tokens expire and certificates begin at the wrong time. Synchronize the clocks, for example with NTP.`,
+    `The clock on ${node} is ${clocks.get(node)}, so tokens expire and certificates become valid at the wrong time. Synchronize the clocks, for example with NTP.`,
   ];
 }
 
@@ -161,7 +161,7 @@ export function dnsTexts({ dns }: MemberFaults, node: string): string[] {
   if (!dns.has(node)) return [];
   const advice =
     dns.get(node) === DNS_NEVER_WORKED
-      ? "Set acl.tokens.dns to a token with the templated policy builtin/dns."
-      : "Look in Changes for a policy or a token that was deleted or changed.";
-  return [`The DNS of ${node} finds no service, because ${dns.get(node)}. ${advice}`];
+      ? "Set acl.tokens.dns to a token with the builtin/dns templated policy."
+      : "Check the Changes page for a deleted or modified policy or token.";
+  return [`DNS on ${node} cannot resolve any services because ${dns.get(node)}. ${advice}`];
 }

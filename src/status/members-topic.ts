@@ -22,7 +22,7 @@ import {
 import { isMaintenanceCheck, reasonOf } from "./status.ts";
 
 const [ALIVE, FAILED] = [1, 4];
-const HIDDEN = "The token may not see all members: it needs node:read for all nodes";
+const HIDDEN = "The token cannot see all members: it needs node:read for all nodes";
 export const FAULT_RUNBOOKS: Record<Exclude<keyof MemberFaults, "services" | "denied">, string> = {
   conflicts: "docs/runbooks/hidden-failures.md#two-agents-have-the-same-name",
   unsynced: "docs/runbooks/hidden-failures.md#the-catalog-shows-a-broken-instance-as-healthy",
@@ -60,7 +60,7 @@ function outcomeOfCheck({ value, isPartial }: Facts["catalog"], name: string): O
   if (value === undefined || isPartial) return UNKNOWN;
   const status = value.Nodes?.find(({ Node }) => Node === name)?.Status;
   if (status === undefined) return gone(`${name} is no longer in the catalog`);
-  return status === "passing" ? resolved(`${name} passes its checks`) : UNKNOWN;
+  return status === "passing" ? resolved(`${name} is passing its checks`) : UNKNOWN;
 }
 
 export function judgeMembers({ members, catalog }: Facts): Findings {

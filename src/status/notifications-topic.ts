@@ -48,11 +48,13 @@ export function judgeNotifications({ reports, members }: Facts): Findings | unde
       if (id.startsWith("notifications:standby/")) {
         const hasReport = all.find(({ Name }) => Name === name)?.Error === "";
         if (sender.BlindReason) return UNKNOWN;
-        return hasReport ? resolved(`${name} sees the cluster`) : gone(`${name} gives no report`);
+        return hasReport
+          ? resolved(`${name} can see the cluster`)
+          : gone(`${name} is not reporting`);
       }
       if (name === "") return undefined;
       return receivers.some(({ Name }) => Name === name)
-        ? resolved(`${name} accepts messages`)
+        ? resolved(`${name} is accepting messages`)
         : gone(`${name} is no longer a receiver`);
     },
   };
@@ -61,9 +63,9 @@ export function judgeNotifications({ reports, members }: Facts): Findings | unde
 function judgeWithoutSender(servers: readonly ServerReport[]): Findings {
   const outcomeOf = () => UNKNOWN;
   if (servers.length > 0 && servers.every(({ IsNotifierStarting }) => IsNotifierStarting)) {
-    return { Summary: "A server begins to send 30 s after its start", Problems: [], outcomeOf };
+    return { Summary: "A server starts sending 30 s after startup", Problems: [], outcomeOf };
   }
-  const text = "No server reports that it sends, so failures may cause no message";
+  const text = "No server appears to be sending notifications, so failures may go unreported";
   const Problems = [problem("notifications:no-sender", "warning", text, NO_SENDER_RUNBOOK)];
   return { Summary: "", Problems, outcomeOf };
 }
@@ -71,7 +73,7 @@ function judgeWithoutSender(servers: readonly ServerReport[]): Findings {
 /** Returns the problem of a blind sender, or else those of the other blind servers. */
 function judgeSight(sender: ServerReport, servers: readonly ServerReport[]): Problem[] {
   if (sender.BlindReason) {
-    const text = `${sender.Name} cannot see the cluster, so failures may cause no message: ${sender.BlindReason}`;
+    const text = `${sender.Name} cannot see the cluster, so failures may go unreported: ${sender.BlindReason}`;
     return [problem("notifications:blind", "warning", text, BLIND_RUNBOOK)];
   }
   return servers

@@ -299,7 +299,7 @@ async function readDatacenter(
 function withoutLocalFacts(facts: Facts): Facts {
   const { remoteDatacenter, reports } = facts;
   if (remoteDatacenter === undefined) return facts;
-  const local = { error: `Only an agent of ${remoteDatacenter} knows this` };
+  const local = { error: `Only an agent in ${remoteDatacenter} can report this` };
   // An agent of Consul, which has no reports, ignores the datacenter of a request for peerings.
   const isConsul = reports.error !== undefined && reports.httpStatus === 404;
   return { ...facts, members: local, peerings: isConsul ? local : facts.peerings };
@@ -338,7 +338,7 @@ function toFact<T>({ status, body, headers }: FactResponse, parse: (body: string
     return { value: parse(body), isPartial };
   }
   const permission = /lacks permission '(.*?)'/.exec(body)?.[1];
-  const denial = permission && `The token may not see this: it needs ${permission}`;
+  const denial = permission && `The token cannot see this: it needs ${permission}`;
   const text = status === 404 ? "The agent is too old to report this" : body.trim();
   return {
     error: denial ?? (text || `The agent responded with status ${status}`),

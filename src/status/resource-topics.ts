@@ -13,8 +13,8 @@ export function judgeBackups(facts: Facts): Findings {
   if (backup.error !== undefined) return unread("backups", backup.error);
   const { Location, Healthy, LastError } = backup.value;
   if (Location === "") {
-    if (isTrial(facts)) return { Summary: "Temporary data needs no backups", Problems: [] };
-    const text = "The leader makes no scheduled backups";
+    if (isTrial(facts)) return { Summary: "Not needed for temporary data", Problems: [] };
+    const text = "No backups are scheduled on the leader";
     return {
       Summary: "",
       Problems: [problem("backups:none", "warning", text, "docs/operate/backups.md")],
@@ -38,8 +38,8 @@ export function judgeQuota({ storage }: Facts): Findings {
   const runbook = "docs/runbooks/full-cluster.md";
   const full =
     share >= REFUSED_SHARE
-      ? problem("quota:full", "critical", "The servers refuse new keys", runbook)
-      : problem("quota:full", "warning", "The servers refuse new keys from 90% on", runbook);
+      ? problem("quota:full", "critical", "The servers are rejecting new keys", runbook)
+      : problem("quota:full", "warning", "The servers start rejecting new keys at 90%", runbook);
   return { Summary: text, Problems: isNearlyFull ? [full] : [] };
 }
 
@@ -60,10 +60,10 @@ function judgeReports(
   const errors = new Map(reports.map(({ Name, Error }) => [Name, Error]));
   for (const { Name, Condition } of serversOf(facts)) {
     if (Condition === "unreachable") errors.delete(Name);
-    else if (!errors.has(Name)) errors.set(Name, "the other servers do not know it");
+    else if (!errors.has(Name)) errors.set(Name, "it is unknown to the other servers");
   }
   const missing = [...errors].flatMap(([name, why]) =>
-    why === "" ? [] : unknown(`${topic}:unknown/${name}`, `${name} gave no report: ${why}`),
+    why === "" ? [] : unknown(`${topic}:unknown/${name}`, `${name} did not report: ${why}`),
   );
   const { Summary, Problems } = judge(reports.filter(({ Error }) => Error === ""));
   // A server that is down gives no report, but its disk is still full when it returns.
@@ -92,13 +92,9 @@ const DAY_S = 86_400;
 const CERTIFICATES = {
   agent: ["certificate", 14, "docs/runbooks/renew-certificates.md"],
   "agent-ca": ["authority", 30, "docs/runbooks/replace-agent-ca.md"],
-  "mesh-root": [
-    "root certificate of the mesh",
-    30,
-    "docs/runbooks/replace-mesh-ca.md#replace-the-root",
-  ],
+  "mesh-root": ["mesh root certificate", 30, "docs/runbooks/replace-mesh-ca.md#replace-the-root"],
   "mesh-signing": [
-    "signing certificate of the mesh",
+    "mesh signing certificate",
     4,
     "docs/runbooks/replace-mesh-ca.md#the-signing-certificate-expires",
   ],
@@ -112,7 +108,7 @@ function judgeExpiries(reports: readonly ServerReport[]): Findings {
       const [noun, warningDays, runbook] = CERTIFICATES[Kind as keyof typeof CERTIFICATES];
       const days = Math.floor(SecondsLeft / DAY_S);
       const when = ["within a day", "in 1 day"][days] ?? `in ${days} days`;
-      const subject = `The ${noun}${Kind === "agent" ? ` of ${Name}` : Subject && ` ${Subject}`}`;
+      const subject = `The ${noun}${Kind === "agent" ? ` for ${Name}` : Subject && ` ${Subject}`}`;
       const level = days < 2 ? "critical" : days < warningDays ? "warning" : "ok";
       const id = `certificates:${Kind}/${Kind === "agent" ? Name : Subject}`;
       return problem(
@@ -127,7 +123,7 @@ function judgeExpiries(reports: readonly ServerReport[]): Findings {
     ({ ID }, at) => expiries.findIndex((one) => one.ID === ID) === at,
   );
   return {
-    Summary: distinct[0]?.Text ?? "The servers use no certificates",
+    Summary: distinct[0]?.Text ?? "The servers do not use certificates",
     Problems: distinct.filter(({ Status }) => Status !== "ok"),
   };
 }
@@ -160,7 +156,7 @@ function judgeFreeSpace(reports: readonly ServerReport[]): Findings {
     return problem(
       `disks/${Name}`,
       DiskFreeBytes < neededBytes / 4 ? "critical" : "warning",
-      `${Name} has ${sizeText(DiskFreeBytes)} free in ${DataDir}, and should have ${sizeText(neededBytes)}`,
+      `${Name} has ${sizeText(DiskFreeBytes)} free in ${DataDir} but should have ${sizeText(neededBytes)}`,
       "docs/runbooks/server-conditions.md#a-disk-is-nearly-full",
     );
   });

@@ -9,16 +9,16 @@ const faultsOf = (rules: string): readonly string[] =>
 test.each([
   [
     'node "a" { policy = "READ" }\nkey "b" {\n  policy = "reed"\n}',
-    '3 refused: "reed" is not a valid value of policy. Use "read", "list", "write" or "deny".',
+    '3 refused: "reed" is not a valid value for policy. Use "read", "list", "write" or "deny".',
   ],
-  ['{\n"operator": "list"}', '2 refused: "list" is not a valid value of operator.'],
+  ['{\n"operator": "list"}', '2 refused: "list" is not a valid value for operator.'],
   [
     '{"node": [{"a": [{\n"policy": "list"}]}]}',
-    '2 refused: "list" is not a valid value of policy.',
+    '2 refused: "list" is not a valid value for policy.',
   ],
   [
     'service "a" { policy = "read"\n intentions = "all" }',
-    '2 refused: "all" is not a valid value of intentions.',
+    '2 refused: "all" is not a valid value for intentions.',
   ],
   ['/* a\n*/ key "a" { policy = read }', "2 refused: Set policy to"],
   ["\nacl { }", "2 refused: Set acl to"],
@@ -64,14 +64,14 @@ test.each([
 });
 
 test.each([
-  ['acl = "deny"\nacl = "read"', '1 ignored: "deny" has no effect, because "read" in line 2'],
+  ['acl = "deny"\nacl = "read"', '1 ignored: "deny" has no effect because "read" on line 2'],
   [
     'key "a" { policy = "deny"\npolicy = "read" }',
-    '1 ignored: "deny" has no effect, because "read" in line 2',
+    '1 ignored: "deny" has no effect because "read" on line 2',
   ],
   [
     'key "a" { policy = "write" }\nkey "a" { policy = "read" }',
-    '2 ignored: "read" has no effect, because "write" in line 1',
+    '2 ignored: "read" has no effect because "write" on line 1',
   ],
 ])("names the overridden level in %j", (rules, start) => {
   expect(faultsOf(rules)).toEqual([`${start} overrides it.`]);

@@ -51,7 +51,7 @@ function faultOfLevel(
     return refusal(field, `Set ${field.text} to ${valid}, with the quotes.`);
   }
   if (valid.includes(`"${wordOf(value)}"`)) return undefined;
-  return refusal(value, `"${value.text}" is not a valid value of ${field.text}. Use ${valid}.`);
+  return refusal(value, `"${value.text}" is not a valid value for ${field.text}. Use ${valid}.`);
 }
 
 const isUnset = (value: Token | undefined): boolean =>
@@ -97,7 +97,7 @@ function faultOf({ keys, value }: Setting, complete: ReadonlySet<Token>): RuleFa
 
   const fields = kind.startsWith("service") ? ["policy", "intentions"] : ["policy"];
   if (!fields.includes(wordOf(field))) {
-    const text = `${field.text} is not a field of ${resource.text}, and has no effect.`;
+    const text = `${field.text} is not a field of ${resource.text}, so it has no effect.`;
     return warning(field, text + suggestion(field, fields));
   }
   if (wordOf(field) === "intentions" && isUnset(value)) return undefined;
@@ -145,7 +145,7 @@ function findOverridden(settings: readonly Setting[]): readonly RuleFault[] {
     .map(([loser, { text, line }]) =>
       warning(
         loser,
-        `"${loser.text}" has no effect, because "${text}" in line ${line} overrides it.`,
+        `"${loser.text}" has no effect because "${text}" on line ${line} overrides it.`,
       ),
     );
 }

@@ -100,7 +100,7 @@ function judgeOutsiders({ health, members }: Facts): Problem[] {
       problem(
         `servers/${Name}`,
         "warning",
-        `${Name} runs, but is not in the Raft configuration`,
+        `${Name} is running but is not in the Raft configuration`,
         "docs/runbooks/servers.md#a-server-is-outside-raft",
       ),
     );
@@ -128,7 +128,7 @@ function judgeOwnCluster(facts: Facts): Findings {
       ),
     );
   if (health.value !== undefined) {
-    const text = "The cluster stops if one server fails";
+    const text = "Losing one server would cause an outage";
     const single = problem(
       "servers:too-few",
       "warning",
@@ -153,7 +153,8 @@ function judgeOwnCluster(facts: Facts): Findings {
   if (!hasNoLeader) {
     return { Summary: "", Problems: [unknown("servers:unknown", health.error), ...faults] };
   }
-  const text = leader.error === undefined ? "Writes fail" : "This agent reaches no server";
+  const text =
+    leader.error === undefined ? "Writes are failing" : "This agent cannot reach any server";
   return {
     Summary: servers === undefined ? "No leader" : noLeaderTitle(servers),
     Problems: [

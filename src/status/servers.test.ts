@@ -28,7 +28,9 @@ test("without a leader, says how many servers are needed", () => {
   ];
   const servers = serverMembers(members, "dc1");
   expect(servers.map(({ name }) => name)).toEqual(["s1", "s2", "s3"]);
-  expect(noLeaderTitle(servers)).toBe("No leader: 1 of 3 servers is reachable, 2 are needed");
+  expect(noLeaderTitle(servers)).toBe(
+    "No leader: 1 of 3 servers is reachable, but quorum requires 2",
+  );
   expect(noLeaderTitle(servers.map((one) => ({ ...one, isReachable: true })))).toBe(
     "No leader, although gossip reaches 3 of 3 servers",
   );

@@ -44,11 +44,11 @@ export const serverMembers = (members: readonly Member[], dc: string): readonly 
 export function noLeaderTitle(servers: readonly ServerMember[]): string {
   const reachable = servers.filter(({ isReachable }) => isReachable).length;
   const quorum = Math.floor(servers.length / 2) + 1;
-  if (servers.length === 0) return "No leader: this agent knows no server";
+  if (servers.length === 0) return "No leader: this agent has no known servers";
   // Gossip reaches a quorum, so the title names no cause. An election may be running, but Raft uses
   // another port than gossip, and a server can be unable to vote.
   if (reachable >= quorum) {
     return `No leader, although gossip reaches ${reachable} of ${count(servers.length)}`;
   }
-  return `No leader: ${reachable} of ${count(servers.length)} ${reachable === 1 ? "is" : "are"} reachable, ${quorum} are needed`;
+  return `No leader: ${reachable} of ${count(servers.length)} ${reachable === 1 ? "is" : "are"} reachable, but quorum requires ${quorum}`;
 }

@@ -65,7 +65,7 @@ test("an unreachable node is one line, which names the services that have no oth
     healthy: ["db passing 1/1"],
   });
   expect(overview.nodes.map(effectText)).toEqual([
-    "No instance is left of cache. Affects api, cache",
+    "No instances left for cache. Affects api, cache",
   ]);
   expect(overview.all.get("cache")?.reason).toBe("Node a is unreachable");
   expect(overviewTitle(overview)).toBe("2 services need attention");

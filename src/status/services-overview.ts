@@ -172,7 +172,7 @@ const NAMES_MAX = 3;
 export function effectText({ reason, services, down }: NodeProblem): string {
   const named = (names: readonly string[]): string =>
     names.length <= NAMES_MAX ? names.join(", ") : `${names.length} services`;
-  const lost = `No instance is left of ${named(down)}`;
+  const lost = `No instances left for ${named(down)}`;
   return [
     reason.replace(/\.$/, ""),
     down.length === 0 ? "" : lost,

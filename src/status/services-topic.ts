@@ -86,7 +86,7 @@ function sidecarHealth(catalog: CatalogSummary, name: string): ServiceHealth | u
 
 const countText = (name: string, health: ServiceHealth | undefined): string =>
   health === undefined
-    ? `${name}: no instance is registered`
+    ? `${name}: no instances are registered`
     : `${name}: ${health.passing} of ${health.total} healthy`;
 
 const serviceProblem = (Service: string, level: Level, text: string, runbook: string): Problem => ({
@@ -106,7 +106,7 @@ function judgeService(health: ServiceHealth): Problem[] {
   const { name, status, counts, passing, total } = health;
   // This comes first, because the sidecar of an instance in maintenance mode may be stopped.
   if (counts.maintenance === total) {
-    const text = `${name}: all instances are in maintenance mode, so clients get none`;
+    const text = `${name}: all instances are in maintenance mode, so lookups return nothing`;
     return [serviceProblem(name, "warning", text, MISSING_RUNBOOK)];
   }
   if (status === "maintenance") return [];
@@ -140,7 +140,7 @@ function judgeLosses({ reports }: Facts): Problem[] {
   return [...new Map(losses.map(({ Name, SecondsAgo }) => [Name, SecondsAgo]))].map(
     ([name, agoS]) => {
       const when = agoS < 60 ? "less than a minute" : `${Math.floor(agoS / 60)} min`;
-      const text = `${name}: lost its last instance ${when} ago, and is still looked up`;
+      const text = `${name}: lost its last instance ${when} ago but is still being looked up`;
       return serviceProblem(name, "critical", text, runbook);
     },
   );
@@ -157,7 +157,7 @@ function judgeDeniedTokens({ members }: Facts): Problem[] {
 /** Returns the reasons why the catalog may not show the true state of all services. */
 function doubtsOf({ catalog, leader, members }: Facts): Problem[] {
   const hidden =
-    "The token may not see all services: it needs service:read and node:read for all names";
+    "The token cannot see all services: it needs service:read and node:read for all names";
   const faults = faultsOf(members);
   const unsynced = unsyncedTexts(faults, [...faults.unsynced.keys()]).join(" ");
   return [

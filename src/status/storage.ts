@@ -17,7 +17,7 @@ export function backupVerdict(status: BackupStatus) {
   const newest = Newest === "" ? "There is no backup yet." : `The newest backup is ${age} old.`;
   const isFailing = LastError !== "" || (!Healthy && Newest !== "");
   const delay = predatesRestore(status)
-    ? "It lacks the restored data."
+    ? "It does not include the restored data."
     : "The next one is overdue.";
   const failure = LastError === "" ? delay : "The last attempt failed.";
   return { isFailing, text: isFailing ? `${newest} ${failure}` : newest };
@@ -43,6 +43,6 @@ const NEARLY_FULL = 0.8;
  */
 export function quotaVerdict({ SizeBytes, QuotaBytes }: StorageUsage) {
   const share = SizeBytes / QuotaBytes;
-  const text = `${sizeText(SizeBytes)} of ${sizeText(QuotaBytes)} are in use (${Math.floor(100 * share)}%).`;
+  const text = `${sizeText(SizeBytes)} of ${sizeText(QuotaBytes)} used (${Math.floor(100 * share)}%).`;
   return { share, isNearlyFull: share >= NEARLY_FULL, text };
 }

@@ -26,7 +26,7 @@ export function judgeTokens({ reports }: Facts): Findings {
     Problems: tokens.toSorted(worstFirst).map(problemOf),
     isOmitted: tokens.length === 0,
     outcomeOf: (name) =>
-      name === "" ? undefined : gone("The expiring token is no longer in use, or was deleted"),
+      name === "" ? undefined : gone("The expiring token is no longer in use or was deleted"),
   };
 }
 
@@ -52,8 +52,8 @@ function problemOf(token: ExpiringToken): Problem {
   const expiry = SecondsLeft < 0 ? "has expired" : `expires ${when}`;
   const text =
     AccessorID === ""
-      ? `A token in use ${expiry}. Its name needs acl:read`
-      : `The token ${AccessorID}${Description && ` (${Description})`} ${expiry}${SecondsLeft < 0 ? ", and was used within the last hour" : ""}`;
+      ? `A token in use ${expiry}. You need acl:read to see which one`
+      : `Token ${AccessorID}${Description && ` (${Description})`} ${expiry}${SecondsLeft < 0 ? " but was used within the last hour" : ""}`;
   const runbook = "docs/runbooks/tokens.md#a-token-expires";
   return problem(
     `tokens/${CreateIndex}`,

@@ -56,17 +56,18 @@ const besideCrashed = (DataDir: string) => ({
 });
 
 const Receivers = [{ Name: "ops", Host: "", Error: "", FailureCount: 0 }];
-const NO_SENDER = "warning No server reports that it sends, so failures may cause no message";
+const NO_SENDER =
+  "warning No server appears to be sending notifications, so failures may go unreported";
 
 test.for<[topic: string, expected: string, facts: Partial<Facts>]>([
   ["Certificates", "ok", expiry("agent", 14)],
-  ["Certificates", "warning The certificate of s1 expires in 13 days", expiry("agent", 13.9)],
-  ["Certificates", "critical The certificate of s1 expires in 1 day", expiry("agent", 1)],
-  ["Certificates", "critical The certificate of s1 has expired", expiry("agent", -1)],
+  ["Certificates", "warning The certificate for s1 expires in 13 days", expiry("agent", 13.9)],
+  ["Certificates", "critical The certificate for s1 expires in 1 day", expiry("agent", 1)],
+  ["Certificates", "critical The certificate for s1 has expired", expiry("agent", -1)],
   ["Certificates", "ok", expiry("mesh-signing", 4)],
   [
     "Certificates",
-    "unknown s1 gave no report: it runs Consul",
+    "unknown s1 did not report: it runs Consul",
     report({ Error: "it runs Consul" }),
   ],
   [
@@ -76,18 +77,18 @@ test.for<[topic: string, expected: string, facts: Partial<Facts>]>([
   ],
   [
     "Disks",
-    "critical s1 has 700 MB free in /d, and should have 3 GB",
+    "critical s1 has 700 MB free in /d but should have 3 GB",
     report({ DataDir: "/d", DiskFreeBytes: 7e8, StateSizeBytes: 1e9 }),
   ],
   ["Services", "ok", service({ Maintenance: 1, Passing: 1 })],
   [
     "Services",
-    "warning shop: all instances are in maintenance mode, so clients get none",
+    "warning shop: all instances are in maintenance mode, so lookups return nothing",
     service({ Maintenance: 2 }),
   ],
   ["Quota", "ok", quota(79)],
-  ["Quota", "warning The servers refuse new keys from 90% on", quota(80)],
-  ["Quota", "critical The servers refuse new keys", quota(90)],
+  ["Quota", "warning The servers start rejecting new keys at 90%", quota(80)],
+  ["Quota", "critical The servers are rejecting new keys", quota(90)],
   ["Backups", "warning /b has no recent backup", backup({})],
   [
     "Backups",
@@ -95,22 +96,22 @@ test.for<[topic: string, expected: string, facts: Partial<Facts>]>([
     backup({ Index: 5, RestoredIndex: 6 }),
   ],
   ["Backups", "warning disk full", backup({ LastError: "disk full" })],
-  ["Backups", "warning The leader makes no scheduled backups", backup({ Location: "" })],
+  ["Backups", "warning No backups are scheduled on the leader", backup({ Location: "" })],
   ["Backups", "ok", { ...backup({ Location: "" }), ...report({ DataDir: DEMO_DIRECTORY }) }],
   ["Backups", "ok", besideCrashed(DEMO_DIRECTORY)],
-  ["Backups", "warning The leader makes no scheduled backups", besideCrashed("")],
+  ["Backups", "warning No backups are scheduled on the leader", besideCrashed("")],
   ["Backups", "warning disk full", { ...backup({ LastError: "disk full" }), ...report({}) }],
   ...[{ Error: "it runs Consul" }, { DataDir: "/srv/rollcall-demo-shop/server-1" }].map(
     (fields): [string, string, Partial<Facts>] => [
       "Backups",
-      "warning The leader makes no scheduled backups",
+      "warning No backups are scheduled on the leader",
       { ...backup({ Location: "" }), ...report(fields) },
     ],
   ),
   ["Disks", "ok", report({ DataDir: DEMO_DIRECTORY, DiskFreeBytes: 5e8 })],
   [
     "Disks",
-    `critical s1 has 10 MB free in ${DEMO_DIRECTORY}, and should have 100 MB`,
+    `critical s1 has 10 MB free in ${DEMO_DIRECTORY} but should have 100 MB`,
     report({ DataDir: DEMO_DIRECTORY, DiskFreeBytes: 1e7 }),
   ],
   [
@@ -172,7 +173,7 @@ test.for<[counts: object, least: object, expected: string]>([
   [
     { Passing: 1 },
     { cart: 1 },
-    "services/cart critical cart: no instance is registered, 1 expected",
+    "services/cart critical cart: no instances are registered, 1 expected",
   ],
 ])("judges the instances %o with the expectation %o", ([counts, least, expected]) => {
   const problems = judge(service(counts), least).topics.find(
@@ -211,17 +212,17 @@ const senders = (...all: Partial<ServerReport>[]) => ({
 test.for<[id: string, expected: string, facts: Partial<Facts>]>([
   ["services/shop", "open", service({ Critical: 1 })],
   ["services/shop", "resolved shop: 2 of 2 healthy", service({ Passing: 2 })],
-  ["services/cart", "gone cart: no instance is registered", service({ Passing: 2 })],
+  ["services/cart", "gone cart: no instances are registered", service({ Passing: 2 })],
   ["services/shop", "unknown", { ...service({ Passing: 2 }), leader: fact("") }],
   ["services/shop", "unknown", {}],
   ["services:no-leader", "resolved ", service({ Critical: 1 })],
   ["backups:failed", "resolved ", backup({ Location: "" })],
   ["notifications:blind", "open", senders({ BlindReason: "x" })],
   ["notifications:blind", "resolved ", senders({ BlindReason: "x" }, {})],
-  ["notifications:standby/s1", "resolved s1 sees the cluster", senders({})],
-  ["notifications:standby/s2", "gone s2 gives no report", senders({})],
+  ["notifications:standby/s1", "resolved s1 can see the cluster", senders({})],
+  ["notifications:standby/s2", "gone s2 is not reporting", senders({})],
   ["notifications:standby/s2", "unknown", senders({ BlindReason: "x" })],
-  ["notifications/ops", "resolved ops accepts messages", senders({})],
+  ["notifications/ops", "resolved ops is accepting messages", senders({})],
   ["notifications/team", "gone team is no longer a receiver", senders({})],
   [
     "notifications:no-sender",
@@ -235,7 +236,11 @@ test.for<[id: string, expected: string, facts: Partial<Facts>]>([
   ["disks/a", "gone a is no longer a server", report({})],
   ["disks/s1", "resolved Disks: The servers keep their data in memory", report({})],
   ["certificates:agent/a", "gone a is no longer a server", report({})],
-  ["certificates:agent-ca/a", "resolved Certificates: The servers use no certificates", report({})],
+  [
+    "certificates:agent-ca/a",
+    "resolved Certificates: The servers do not use certificates",
+    report({}),
+  ],
   ["peers/west", "unknown", {}],
   ["peers/west", "gone west is no longer listed", { peerings: fact([]) }],
   [
@@ -268,6 +273,6 @@ test("tokens that were replicated at the same index do not hide the worst of the
   const Servers = ["s1", "s2"].map((Name) => ({ Name, Error: "", DataDir: "", ExpiringTokens }));
   const topic = judge({ reports: fact({ Servers }) }).topics.find(({ Name }) => Name === "Tokens");
   expect(topic?.Problems.map(({ Status, Text }) => `${Status} ${Text}`)).toEqual([
-    "critical The token b expires in 12 hours",
+    "critical Token b expires in 12 hours",
   ]);
 });

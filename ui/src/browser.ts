@@ -57,7 +57,7 @@ export async function fetchText(url: string, secret: string, limitMs: number) {
     return { status: response.status, headers: response.headers, body: await response.text() };
   } catch (error) {
     if (late.aborted) return undefined;
-    throw new Error("The agent does not respond", { cause: error });
+    throw new Error("The agent is not responding", { cause: error });
   }
 }
 

@@ -94,8 +94,8 @@ test("writes each state of a problem, and names a runbook once", () => {
   );
   expect(weComText({ ...message, openCount: 2 }).split("\n")).toEqual([
     "Rollcall dc1: 2 open problems (from s1)",
-    "CRITICAL a, for 4 h",
-    "CRITICAL b, for 1 min",
+    "CRITICAL a, open for 4 h",
+    "CRITICAL b, open for 1 min",
     "See a-runbook",
     "WARNING c, no longer critical after 4 min",
     "GONE d, after 1 min",

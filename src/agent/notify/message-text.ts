@@ -103,7 +103,7 @@ function lineText(line: Line): string {
     case "new":
       return start;
     case "open":
-      return `${start}, for ${age}`;
+      return `${start}, open for ${age}`;
     case "lowered":
       return `${start}, no longer critical after ${age}`;
     case "gone":

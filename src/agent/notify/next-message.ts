@@ -180,7 +180,11 @@ function describeOutcome(
         const name = topic.charAt(0).toUpperCase() + topic.slice(1);
         return { state: "resolved", level: "ok", text: `${name}: ${VISIBLE_AGAIN}` };
       }
-      return { state: outcome.kind, level: "ok", text: outcome.text || `No longer true: ${text}` };
+      return {
+        state: outcome.kind,
+        level: "ok",
+        text: outcome.text || `No longer applies: ${text}`,
+      };
     case "unknown":
       throw new Error(`the problem ${id} has ended, although its outcome is unknown`);
   }

@@ -269,7 +269,7 @@ describe("failures and abuse", () => {
     await server.pass(21);
     await server.write("PUT catalog/deregister", { Node: "a" });
     expect(await server.pass(66)).toEqual([
-      "Rollcall dc1: no open problems (from s1)\nGONE shop: no instance is registered, after 1 min",
+      "Rollcall dc1: no open problems (from s1)\nGONE shop: no instances are registered, after 1 min",
     ]);
   });
 
@@ -289,7 +289,7 @@ describe("failures and abuse", () => {
 
   test("a service that `expect` names is critical without any instance", async () => {
     await using server = await startServer(`${OPS} expect = { shop = 2 }`);
-    expect(server.first.join()).toContain("CRITICAL shop: no instance is registered, 2 expected");
+    expect(server.first.join()).toContain("CRITICAL shop: no instances are registered, 2 expected");
   });
 
   test("maintenance mode is critical only if `expect` is missed", async () => {
@@ -360,7 +360,7 @@ describe("failures and abuse", () => {
       Policies: [{ Name: "s" }, { Name: "deny" }],
     });
     const texts = (await server.pass(150)).join("\n");
-    expect(texts).toContain("UNKNOWN Services: The token may not see all services");
+    expect(texts).toContain("UNKNOWN Services: The token cannot see all services");
     expect(texts).not.toMatch(/RESOLVED|GONE/);
   });
 

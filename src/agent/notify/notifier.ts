@@ -116,7 +116,7 @@ export class Notifier implements Disposable {
     const atMs = Math.round(platform.clock.now() / POLL_MS) * POLL_MS;
     this.#announce();
     if (role.follow(server, atMs)) {
-      logger.info(`This server ${role.isSender ? "now" : "no longer"} sends the notifications`);
+      logger.info(`This server ${role.isSender ? "now" : "no longer"} sends notifications`);
       for (const one of [...this.#receivers, this.#heartbeat]) one?.reset();
     }
     const mustRead = role.isSender || role.readiness === "blind" || server.isAnyBlind;
@@ -128,7 +128,7 @@ export class Notifier implements Disposable {
     } catch (error) {
       // This is a bug. It makes this server blind, so another one takes over.
       const stack = error instanceof Error ? error.stack : undefined;
-      logger.error("Failed to look for problems", { error: messageOf(error), stack });
+      logger.error("Failed to check for problems", { error: messageOf(error), stack });
       this.#noteReading(messageOf(error), atMs);
     } finally {
       this.#isReading = false;
@@ -156,8 +156,10 @@ export class Notifier implements Disposable {
   #noteReading(reason: string, atMs: number): void {
     const { logger } = this.#options;
     const wasBlind = this.#role.blindReason !== "";
-    if (reason !== "" && !wasBlind) logger.warn("This server cannot look for problems", { reason });
-    if (reason === "" && wasBlind) logger.info("This server can look for problems again");
+    if (reason !== "" && !wasBlind) {
+      logger.warn("This server cannot check for problems", { reason });
+    }
+    if (reason === "" && wasBlind) logger.info("This server can check for problems again");
     this.#role.noteReading(reason, atMs);
     this.#announce();
   }

@@ -33,13 +33,13 @@ function validateReceiver({ url, format, headers, ignoredTopics }: ReceiverConfi
   const isValid = ([name, values]: [string, readonly string[]]): boolean =>
     isToken(name) && values.every((value) => /^[\t\u0020-\u007e]*$/.test(value));
   if (!Object.entries(headers).every(isValid)) {
-    errors.push("header has a name or a value with a character that HTTP does not allow");
+    errors.push("header name or value contains a character that HTTP does not allow");
   }
 
   const topics = TOPIC_NAMES.map((name) => name.toLowerCase());
   const areKnown = ignoredTopics.every((topic) => topics.includes(topic));
   if (!areKnown || topics.every((topic) => ignoredTopics.includes(topic))) {
-    errors.push(`ignore takes some, but not all, of ${topics.join(", ")}`);
+    errors.push(`ignore accepts some, but not all, of ${topics.join(", ")}`);
   }
   return errors;
 }

@@ -91,7 +91,9 @@ function errorOfResponse(statusCode: number, inBody: string | undefined): string
   if (statusCode >= 300 && statusCode < 400) return `${status}: redirects are not followed`;
   if (inBody) return `${status}: ${inBody}`;
   if (statusCode < 200 || statusCode >= 300) return status;
-  return inBody === undefined ? "" : `${status}, but the response does not fit the format`;
+  return inBody === undefined
+    ? ""
+    : `${status}, but the response does not match the configured format`;
 }
 
 /** Hides the parts of the URL and of the headers that a receiver has repeated in its error. */

@@ -433,10 +433,10 @@ test(
       /^partial: c1 gets no direct answer from c2/,
     );
     expect(await askDuring(dc.links.cut([hostOf("c1")], [hostOf("c3")]), 1)).toBe(
-      "passed: No agent of web or api reports a problem.",
+      "passed: No agent hosting web or api reports a problem.",
     );
     expect(await askDuring(dc.links.partition([hostOf("c2")], [hostOf("s1")], 8300), 4)).toMatch(
-      /^unknown: The checks of c2 may be outdated.*no-server/,
+      /^unknown: Checks on c2 may be outdated.*no-server/,
     );
   },
 );

@@ -221,7 +221,7 @@ test.each([
   ],
   [
     '{"service":{"db":{"policy":"write","intention":"deny"}}}',
-    "line 1 of the rules: intention is not a field of service, and has no effect. Did you mean intentions?",
+    "line 1 of the rules: intention is not a field of service, so it has no effect. Did you mean intentions?",
   ],
   [
     'key "secret/*" { policy = "deny" }',

@@ -88,7 +88,7 @@ describe("a running demo", { tags: "ci" }, () => {
     demo.press("1", "2", "3", "4");
     await demo.waitFor("costs $18.00 again");
     await demo.pass(3000);
-    expect(await demo.command("status")).toMatch(/^Status: ok.*Replication +ok +Works in dc2/s);
+    expect(await demo.command("status")).toMatch(/^Status: ok.*Replication +ok +Working in dc2/s);
     expect(demo.screen()).toContain(" 0 failed.");
     expect(demo.screen()).not.toMatch(/.{81}|Failed:/);
 

@@ -89,7 +89,7 @@ test("names an unreachable datacenter, and does not wait for it", SLOW, async ()
   const { world, askPrimary } = federation;
   const healthy = await askPrimary();
   expect(healthy.text).toContain(
-    "Datacenters   ok        2 of 2 available\nReplication   ok        Works in dc2\n",
+    "Datacenters   ok        2 of 2 available\nReplication   ok        Working in dc2\n",
   );
   expect(healthy.exitCode).toBe(0);
 
@@ -118,7 +118,7 @@ test(
     await using federation = await startFederation();
     const { text, exitCode } = await federation.askPrimary("-datacenter=dc2");
     expect(text).toMatch(/^Status: ok \(ignoring Servers, Members, /);
-    expect(text).toContain("Members       unknown\n  - Only an agent of dc2 knows this\n");
+    expect(text).toContain("Members       unknown\n  - Only an agent in dc2 can report this\n");
     expect(text).toMatch(/Condition\nb +10\.0\.2\.1 +leader +current\n$/);
     expect(exitCode).toBe(0);
 
@@ -138,7 +138,7 @@ test("reports in both datacenters that the replication token was deleted", SLOW,
   for (const ask of [federation.askSecondary, federation.askPrimary]) {
     const { text, exitCode } = await ask();
     expect(text).toMatch(
-      new RegExp(`- dc2 cannot copy ACLs from dc1: .*ACL not found. Last success: ${TIME}\n`),
+      new RegExp(`- dc2 cannot replicate ACLs from dc1: .*ACL not found. Last success: ${TIME}\n`),
     );
     expect(exitCode).toBe(2);
   }
@@ -146,8 +146,10 @@ test("reports in both datacenters that the replication token was deleted", SLOW,
   // The other replications notice the deletion when their blocking queries end.
   await world.clock.run(370_000);
   const { text } = await federation.askSecondary();
-  for (const subject of ["config entries", "intentions", 'the keys "config/"']) {
-    expect(text).toMatch(new RegExp(`dc2 cannot copy ${subject} from dc1: .*success: ${TIME}\n`));
+  for (const subject of ["config entries", "intentions", 'keys under "config/"']) {
+    expect(text).toMatch(
+      new RegExp(`dc2 cannot replicate ${subject} from dc1: .*success: ${TIME}\n`),
+    );
   }
 
   const { SecretID, policyId } = replication;
@@ -166,7 +168,7 @@ test("a copied policy does not hide that the tokens cannot be copied", SLOW, asy
   for (const Name of ["a", "b", "c"]) {
     await send("PUT", "acl/policy", { Name });
     await world.clock.run(1000);
-    expect((await federation.askSecondary()).text).toContain("dc2 cannot copy ACLs from dc1");
+    expect((await federation.askSecondary()).text).toContain("dc2 cannot replicate ACLs from dc1");
   }
 });
 

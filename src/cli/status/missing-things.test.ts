@@ -82,7 +82,7 @@ test(
     await clock.run(100);
     await watch();
     expect(await leader.problems("Services")).toBe(
-      `${LOST} less than a minute ago, and is still looked up`,
+      `${LOST} less than a minute ago but is still being looked up`,
     );
 
     await clock.run(125_000);
@@ -90,7 +90,7 @@ test(
     clock.jumpWall(HOUR_MS);
     expect(await leader.problems("Services")).toBe("");
     expect(await leader.problems("Services", "-expect=payments=1,consul=3")).toBe(
-      "services/payments critical payments: no instance is registered, 1 expected",
+      "services/payments critical payments: no instances are registered, 1 expected",
     );
   },
 );
@@ -222,10 +222,10 @@ test("reports a token in use before it expires, and names it only with acl:read"
   expect(await problemsAfter(22.5, short)).toBe("");
   expect(await problemsAfter(2137)).toBe("");
   expect(await problemsAfter(1)).toContain(
-    `warning The token ${token.AccessorID} (deploys) expires in 9 days`,
+    `warning Token ${token.AccessorID} (deploys) expires in 9 days`,
   );
   expect(await problems("Tokens", `-token=${least.SecretID}`)).toMatch(
-    /^tokens\/\d+ warning A token in use expires in 9 days. Its name needs acl:read$/,
+    /^tokens\/\d+ warning A token in use expires in 9 days. You need acl:read to see which one$/,
   );
   expect((await get(least.SecretID, "operator/reports")).body).not.toContain("deploys");
   expect(await problemsAfter(2, least)).toBe("");
@@ -248,9 +248,9 @@ test("reports an expired token until an hour after its last use", async () => {
   const before = await problemsAfter(2399.7, true);
   const expired = before.replace(
     "expires within 2 hours",
-    "has expired, and was used within the last hour",
+    "has expired but was used within the last hour",
   );
-  expect(expired).toMatch(/^tokens\/\d+ critical The token .* \(deploys\) has expired/);
+  expect(expired).toMatch(/^tokens\/\d+ critical Token .* \(deploys\) has expired/);
   expect(await problemsAfter(0.5, false)).toBe(expired);
   expect(await problemsAfter(5, true)).toBe(expired);
   expect(await problemsAfter(0.9, false)).toBe(expired);
@@ -307,7 +307,7 @@ test("reports a server that runs outside the Raft configuration", { tags: "ci" }
   await clock.until(leader.send({ method: "DELETE", path }, leader.host));
   await clock.run(2500);
   expect(await problems("Servers")).toContain(
-    `${follower?.name} runs, but is not in the Raft configuration`,
+    `${follower?.name} is running but is not in the Raft configuration`,
   );
   await clock.run(120_000);
   expect(await problems("Servers")).toBe("");

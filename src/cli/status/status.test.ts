@@ -56,8 +56,8 @@ test("follows a cluster from health to the loss of all servers", { tags: "ci" },
     Members       ok        4 alive, 0 failed
     Services      ok        The only service is healthy
     Backups       ok        The newest backup is 30 s old.
-    Certificates  ok        The servers use no certificates
-    Quota         ok        16.2 kB of 1.07 GB are in use (0%).
+    Certificates  ok        The servers do not use certificates
+    Quota         ok        16.2 kB of 1.07 GB used (0%).
     Disks         ok        s2 has the least free space: 50 GB
 
     Server  Address   Role    Condition
@@ -76,7 +76,7 @@ test("follows a cluster from health to the loss of all servers", { tags: "ci" },
   expect(degraded.text).toContain("  - shop: 1 of 2 healthy. ready: 503?[2J\n");
   expect(degraded.text).toMatch(
     new RegExp(
-      `${second.name} has \\d+ MB free in /data, and should have 1 GB\n.*#a-disk-is-nearly-full`,
+      `${second.name} has \\d+ MB free in /data but should have 1 GB\n.*#a-disk-is-nearly-full`,
     ),
   );
   expect(degraded.exitCode).toBe(1);
@@ -98,8 +98,8 @@ test("follows a cluster from health to the loss of all servers", { tags: "ci" },
   expect(leaderless.text).toMatchInlineSnapshot(`
     "Status: critical
 
-    Servers       critical  No leader: 1 of 3 servers is reachable, 2 are needed
-      - Writes fail
+    Servers       critical  No leader: 1 of 3 servers is reachable, but quorum requires 2
+      - Writes are failing
         See docs/runbooks/loss-of-quorum.md
       - s1 is unreachable
       - s2 is unreachable
@@ -116,12 +116,12 @@ test("follows a cluster from health to the loss of all servers", { tags: "ci" },
     Backups       unknown
       - Without a leader, the current state is unknown
         See docs/operate/status.md#a-topic-is-unknown
-    Certificates  ok        The servers use no certificates
+    Certificates  ok        The servers do not use certificates
     Quota         unknown
       - Without a leader, the current state is unknown
         See docs/operate/status.md#a-topic-is-unknown
     Disks         warning   s3 has the least free space: 899 MB
-      - s3 has 899 MB free in /data, and should have 1 GB
+      - s3 has 899 MB free in /data but should have 1 GB
         See docs/runbooks/server-conditions.md#a-disk-is-nearly-full
 
     Server  Address   Role     Condition
@@ -136,7 +136,9 @@ test("follows a cluster from health to the loss of all servers", { tags: "ci" },
   await clock.until(Promise.resolve(second[Symbol.asyncDispose]()));
   await pass(30);
   const down = await runStatus(client);
-  expect(down.text).toContain("critical  No leader: 0 of 3 servers are reachable, 2 are needed");
+  expect(down.text).toContain(
+    "critical  No leader: 0 of 3 servers are reachable, but quorum requires 2",
+  );
   expect(down.exitCode).toBe(2);
   expect(down.elapsedMs).toBeLessThanOrEqual(5000);
 });
@@ -190,7 +192,7 @@ test("ignored topics are printed, but do not decide the exit code", async () => 
   await clock.until(new Promise<void>((resolve) => clock.after(30_000, resolve)));
   expect((await runStatus(agent, "-ignore=backups")).exitCode).toBe(1);
   const { text, exitCode } = await runStatus(agent, "-ignore=backups,Servers");
-  expect(text).toMatch(/^Status: ok \(ignoring Servers, Backups\)\n.*no scheduled backups/s);
+  expect(text).toMatch(/^Status: ok \(ignoring Servers, Backups\)\n.*No backups are scheduled/s);
   expect(exitCode).toBe(0);
 });
 
@@ -318,7 +320,9 @@ async function checkRandomPolicies(count: number): Promise<void> {
       ...nodes.filter((name) => !node.mayRead(name)),
       ...hiddenPairs.flatMap(([n, s]) => [s, outputOf(n, s)]),
       ...(node.mayRead("host-b1") ? [] : ["fan of the node"]),
-      ...(operator === "deny" ? ["in use", "tolerates", "expires", "in memory", "scheduled"] : []),
+      ...(operator === "deny"
+        ? ["in use", " used (", "tolerates", "expires", "in memory", "scheduled"]
+        : []),
       ...(operator === "deny" && !node.mayRead("n1") ? ['"n1"', "127.0.0.1"] : []),
     ];
     expect(

@@ -37,7 +37,7 @@ export function failedUnlessHidden(
   const missing = lists.findLast((list) => list.missing !== "")?.missing;
   return missing === undefined
     ? failed(text, advice)
-    : unknown(`As far as the token may read: ${text}`, `Use a token with ${missing}.`);
+    : unknown(`Based on what the token can read: ${text}`, `Use a token with ${missing}.`);
 }
 
 /** Names a target, such as `subset v2 of api in dc2`. */

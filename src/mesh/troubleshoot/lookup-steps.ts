@@ -26,7 +26,7 @@ import { isCritical, readSenders } from "./request-path.ts";
 import { checkSourceRegistration, REGISTER_ADVICE, type StepContext } from "./source-steps.ts";
 
 const REPAIR_ADVICE =
-  "Repair the cause, or end the maintenance. Lookups return an instance again when its checks pass.";
+  "Fix the cause or end maintenance. Lookups return an instance again once its checks pass.";
 
 export interface LookupSteps {
   /** Whether it is certain that the requests bypass the mesh. */
@@ -81,7 +81,7 @@ function describeBypass(
 ): Finding {
   if (proxies.some(({ nodes }) => nodes.length > 0)) {
     return unknown(
-      `${source} is in the mesh, but only the lookup of a prepared query is examined.`,
+      `${source} is in the mesh, but for a prepared query, only the lookup is checked.`,
       "To check sidecars and intentions, use the query's service as the destination.",
     );
   }
@@ -90,7 +90,7 @@ function describeBypass(
   const hidden = proxies.find(({ missing }) => missing !== "");
   return hidden === undefined
     ? passed(`Not needed: ${text}`)
-    : unknown(`As far as the token may read: ${text}`, `Use a token with ${hidden.missing}.`);
+    : unknown(`Based on what the token can read: ${text}`, `Use a token with ${hidden.missing}.`);
 }
 
 async function lookUpService(context: StepContext): Promise<Lookup> {
@@ -109,7 +109,7 @@ async function lookUpService(context: StepContext): Promise<Lookup> {
   const failing = peer === "" ? await readFailOpen(reads, destination) : [];
   if (failing.length > 0) {
     const health = partial(
-      `Lookups fail open, and return failing instances: ${fault}`,
+      `Lookups fail open and return failing instances: ${fault}`,
       REPAIR_ADVICE,
     );
     return { registration, health, receivers: receivers(failing) };
@@ -129,7 +129,7 @@ async function lookUpService(context: StepContext): Promise<Lookup> {
   const absence =
     peer === ""
       ? `${destination} is not registered.`
-      : `${peer} exports no instance of ${destination}.`;
+      : `${peer} exports no instances of ${destination}.`;
   return {
     registration:
       all.nodes.length > 0 ? registration : failedUnlessHidden([all], absence, REGISTER_ADVICE),
@@ -142,7 +142,7 @@ async function lookUpQuery({ reads, destination }: StepContext, query: QueryName
   const answer = await runQuery(reads, query);
   if (answer === undefined) {
     const absence = failed(
-      `No prepared query is named ${query.name} in ${query.datacenter || reads.datacenter}.`,
+      `There is no prepared query named ${query.name} in ${query.datacenter || reads.datacenter}.`,
       "Check the name. A query exists only in the datacenter where it was created.",
     );
     return { registration: absence, health: absence, receivers: undefined };

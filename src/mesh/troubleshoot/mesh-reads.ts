@@ -76,11 +76,11 @@ export class MeshReads {
       const [, permission, name = ""] = /lacks permission '(\S+)'( on "[^"]*")?/.exec(text) ?? [];
       const needs = permission === undefined ? "more permissions" : `\`${permission}\`${name}`;
       return new UnreadableError(
-        unknown("The token may not read all that this step needs.", `Use a token with ${needs}.`),
+        unknown("The token cannot read everything this step needs.", `Use a token with ${needs}.`),
       );
     }
     if (datacenter === this.datacenter) return error;
-    const advice = `Check with ${COMMANDS.listDatacenters()} that ${datacenter} exists, and that its servers are alive.`;
+    const advice = `Run ${COMMANDS.listDatacenters()} to confirm that ${datacenter} exists and its servers are alive.`;
     return new UnreadableError(unknown(`Datacenter ${datacenter} cannot be read: ${text}`, advice));
   }
 

@@ -17,8 +17,8 @@ import { isExcluded, readEndpoints, readSenders } from "./request-path.ts";
 import type { StepContext } from "./source-steps.ts";
 import type { TargetCheck } from "./target-steps.ts";
 
-const LIST_ADVICE = `${COMMANDS.listMembers()} lists the problems of all agents.`;
-const UNTESTED_ADVICE = "No request was sent, so a firewall can still block the port.";
+const LIST_ADVICE = `${COMMANDS.listMembers()} lists every agent's problems.`;
+const UNTESTED_ADVICE = "No request was sent, so a firewall could still be blocking the port.";
 
 /**
  * Reports an agent whose clock is wrong, because a leader with a wrong clock issues certificates
@@ -27,8 +27,8 @@ const UNTESTED_ADVICE = "No request was sent, so a firewall can still block the 
 export function checkClocks({ memberTags }: StepContext): Finding | undefined {
   for (const [name, { [CLOCK_TAG]: offset }] of memberTags ?? []) {
     if (offset === undefined) continue;
-    const text = `Certificates of proxies may be invalid, because ${name} reports that its ${describeClockTag(offset)}.`;
-    return unknown(text, "Synchronize the clocks of the servers, for example with NTP.");
+    const text = `Proxy certificates may be invalid because ${name} reports that its ${describeClockTag(offset)}.`;
+    return unknown(text, "Synchronize the servers' clocks, for example with NTP.");
   }
   return undefined;
 }
@@ -57,13 +57,13 @@ export function checkNodesBetween(
   ends: readonly [senders: Instances, receivers: Instances] | undefined,
 ): Finding {
   if (memberTags === undefined || ends === undefined) {
-    const text = `The network to ${name} is assumed to work: this agent gets reports only from its own datacenter.`;
+    const text = `The network to ${name} is assumed to work: this agent only receives reports from its own datacenter.`;
     return passed(text, UNTESTED_ADVICE);
   }
 
   const hidden = ends.find(({ nodes, missing }) => nodes.length === 0 && missing !== "");
   if (hidden !== undefined) {
-    const text = `The token may not read the nodes of ${source} or ${name}.`;
+    const text = `The token cannot read the nodes running ${source} or ${name}.`;
     return unknown(text, `Use a token with ${hidden.missing}.`);
   }
 
@@ -91,16 +91,18 @@ export function checkNodesBetween(
 
     const syncError = syncErrorFor(tags[SYNC_ERROR_TAG], services);
     const texts = [
-      unnamedCount > 0 && `${node} gets no direct answer from nodes that it does not name.`,
+      unnamedCount > 0 && `${node} gets no direct answer from some unlisted nodes.`,
       syncError !== "" &&
-        `The checks of ${node} may be outdated, because its agent cannot update the catalog: ${syncError}.`,
+        `Checks on ${node} may be outdated because its agent cannot update the catalog: ${syncError}.`,
       CONFLICT_TAG in tags &&
-        `The agent at ${tags[CONFLICT_TAG]} also has the name ${node}, so the catalog lacks the services of one of them.`,
+        `The agent at ${tags[CONFLICT_TAG]} is also named ${node}, so one agent's services are missing from the catalog.`,
     ];
     for (const text of texts) if (text) doubts.push(unknown(text, LIST_ADVICE));
   }
 
-  const scope = ends.some(({ missing }) => missing !== "") ? ", as far as the token may read" : "";
-  const text = `No agent of ${source} or ${name} reports a problem${scope}.`;
+  const scope = ends.some(({ missing }) => missing !== "")
+    ? ", based on what the token can read"
+    : "";
+  const text = `No agent hosting ${source} or ${name} reports a problem${scope}.`;
   return doubts[0] ?? passed(text, UNTESTED_ADVICE);
 }

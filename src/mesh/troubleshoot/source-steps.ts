@@ -45,14 +45,14 @@ export interface StepContext extends Question {
   readonly memberTags: ReadonlyMap<string, Readonly<Record<string, string>>> | undefined;
 }
 
-export const REGISTER_ADVICE = `Check the name with ${COMMANDS.listServices()}. If it is right, the log of the service's agent says why it is missing.`;
+export const REGISTER_ADVICE = `Check the name with ${COMMANDS.listServices()}. If it is correct, check the log of the agent that should register the service.`;
 
 export async function checkSourceRegistration({ reads, source }: StepContext): Promise<Finding> {
   const instances = await reads.instances({ Service: source });
   const kind = instances.nodes[0]?.Service.Kind ?? "";
   if (["connect-proxy", "mesh-gateway", "terminating-gateway"].includes(kind)) {
-    const text = `${source} is a ${kind}, which only forwards the requests of services.`;
-    return failed(text, "Name the service that sends the requests.");
+    const text = `${source} is a ${kind}, which only forwards requests from other services.`;
+    return failed(text, "Specify the service that sends the requests.");
   }
   const count = instances.nodes.length || (await readSenders(reads, source)).nodes.length;
   return count > 0
@@ -73,7 +73,7 @@ export async function checkSourceProxies({ reads, source }: StepContext): Promis
     return failedUnlessHidden([senders], `${source} has no sidecar.`, advice);
   }
   if (nodes.every(({ Service }) => Service.Connect.Native)) {
-    return passed(`${source} is native to the mesh, and needs no sidecar.`);
+    return passed(`${source} is mesh-native and does not need a sidecar.`);
   }
   const stopped = nodes.filter((one) => ownChecks(one).some(isCritical));
   const finding = describeProxies(source, senders);
@@ -100,24 +100,24 @@ export function describeProxies(
   const [first] = nodes;
   const isSidecar = first?.Service.Kind === "connect-proxy";
   const subject = (count: number): string =>
-    `${count} of ${total} ${isSidecar ? "sidecars" : "gateways"} of ${name}`;
+    `${count} of ${total} ${isSidecar ? "sidecars" : "gateways"} for ${name}`;
   const running = nodes.filter((one) => !ownChecks(one).some(isCritical));
   const check = first && ownChecks(first).find(isCritical);
   if (running.length === 0 && first && check) {
-    const start = isSidecar ? `, as with ${COMMANDS.startSidecar(first.Service.ID)}` : "";
+    const start = isSidecar ? `, for example with ${COMMANDS.startSidecar(first.Service.ID)}` : "";
     const text = `${subject(nodes.length)} ${nodes.length === 1 ? "is" : "are"} down. ${checkText(check)}`;
     return failedUnlessHidden(
       [proxies],
       text,
-      `Start the proxy on ${first.Node.Node}${start}. If it runs, read its log.`,
+      `Start the proxy on ${first.Node.Node}${start}. If it is already running, check its log.`,
     );
   }
   const checked = running.filter((one) => ownChecks(one).length > 0).length;
   return checked > 0
     ? passed(`${subject(checked)} ${checked === 1 ? "is" : "are"} running.`)
     : unknown(
-        `No health check tells whether a proxy of ${name} is running.`,
-        "The proxy needs a TCP check of its port, and a live agent that runs the check.",
+        `No health check shows whether a proxy for ${name} is running.`,
+        "The proxy needs a TCP check on its port and a live agent to run it.",
       );
 }
 
@@ -126,9 +126,9 @@ export async function checkAuthority({ reads, nowMs, destination }: StepContext)
   const active = await reads.activeRoot();
   if (active === undefined) {
     const advice =
-      "Set `connect { enabled = true }` on all servers. If it is set, the log of the leader has the reason.";
+      "Set `connect { enabled = true }` on all servers. If it is already set, check the leader's log.";
     return failed(
-      `${datacenter} has no certificate authority, so proxies get no certificates.`,
+      `${datacenter} has no certificate authority, so proxies cannot get certificates.`,
       advice,
     );
   }
@@ -141,12 +141,12 @@ export async function checkAuthority({ reads, nowMs, destination }: StepContext)
   const endMs = Math.min(...[root, signing ?? root].map(({ validTo }) => parseValidity(validTo)));
   const day = formatTime(timeAt(endMs)).slice(0, 10);
   if (endMs <= nowMs) {
-    const advice = `The log of the leader says why it is not renewed. ${COMMANDS.readAuthority()} shows its settings, in which a new key replaces the root.`;
-    return failed(`The certificate authority of ${datacenter} expired on ${day}.`, advice);
+    const advice = `Check the leader's log to see why it was not renewed. ${COMMANDS.readAuthority()} shows the CA configuration; setting a new key there rotates the root.`;
+    return failed(`The certificate authority in ${datacenter} expired on ${day}.`, advice);
   }
   return passed(
-    `The certificate authority of ${datacenter} is valid until ${day}.`,
-    `Only a proxy knows its own certificate: ${COMMANDS.examineProxy(destination)} examines that of an Envoy.`,
+    `The certificate authority in ${datacenter} is valid until ${day}.`,
+    `Only the proxy itself has its certificate. For Envoy, run ${COMMANDS.examineProxy(destination)} to inspect it.`,
   );
 }
 
@@ -156,14 +156,14 @@ export async function checkSourceRoute(context: StepContext): Promise<Finding> {
   const kind = senders.nodes[0]?.Service.Kind;
   if (kind === undefined) return failedUnlessHidden([senders], `${source} has no sidecar.`, "");
   if (kind.endsWith("-gateway") && peer !== "") {
-    const advice = `Write a \`service-resolver\` that redirects a local name to ${destination} at ${peer}, and ask for that name.`;
-    return failed("A gateway routes only to local names.", advice);
+    const advice = `Write a \`service-resolver\` that redirects a local name to ${destination} at ${peer}, then use that name.`;
+    return failed("A gateway can only route to local names.", advice);
   }
   if (kind === "ingress-gateway") return checkIngress(context);
   if (kind === "api-gateway") return checkApiGateway(context);
 
   const sidecars = await readSidecars(reads, source);
-  if (sidecars.length === 0) return passed(`${source} finds its upstreams itself.`);
+  if (sidecars.length === 0) return passed(`${source} discovers its own upstreams.`);
   const lacking = sidecars.filter(
     (one) => one.Proxy.Mode !== "transparent" && !upstreamOf(one, context),
   );
@@ -171,33 +171,33 @@ export async function checkSourceRoute(context: StepContext): Promise<Finding> {
     const upstream = sidecars.map((one) => upstreamOf(one, context)).find(Boolean);
     if (upstream === undefined) {
       return passed(
-        `The transparent proxy of ${source} forwards requests for the virtual IP of ${destination}.`,
+        `The transparent proxy for ${source} forwards requests sent to the virtual IP of ${destination}.`,
       );
     }
     const address =
       upstream.LocalBindSocketPath ||
       `${upstream.LocalBindAddress || "127.0.0.1"}:${upstream.LocalBindPort}`;
     return passed(
-      `${source} must send its requests to ${address}, the upstream ${destination} of its sidecar.`,
+      `${source} must send its requests to ${address}, its sidecar's upstream for ${destination}.`,
     );
   }
 
   const ofPeer = peer === "" ? "" : `, \`destination_peer = "${peer}"\``;
-  const advice = `Add an upstream with \`destination_name = "${destination}"\`${ofPeer} and a \`local_bind_port\` to the sidecar of ${source}.`;
+  const advice = `Add an upstream with \`destination_name = "${destination}"\`${ofPeer} and a \`local_bind_port\` to the ${source} sidecar.`;
   if (lacking.some(({ Proxy }) => Proxy.Upstreams?.some((one) => !isService(one)))) {
     return unknown(
-      `${source} has no upstream ${destination}, but one of its prepared queries may lead there.`,
+      `${source} has no upstream for ${destination}, but one of its prepared queries may lead there.`,
       advice,
     );
   }
   return lacking.length < sidecars.length
     ? partial(
-        `${lacking.length} of ${sidecars.length} sidecars of ${source} lack the upstream ${destination}.`,
+        `${lacking.length} of ${sidecars.length} sidecars for ${source} ${lacking.length === 1 ? "has" : "have"} no upstream for ${destination}.`,
         advice,
       )
     : failedUnlessHidden(
         [senders],
-        `${source} has no upstream ${destination}, and its proxy is not transparent.`,
+        `${source} has no upstream for ${destination}, and its proxy is not transparent.`,
         advice,
       );
 }
@@ -214,8 +214,8 @@ async function checkIngress({ reads, source, destination }: StepContext): Promis
   // may only be hidden. This read throws in that case, and the step reports the missing permission
   // instead of a missing listener.
   await reads.entry("service-defaults", destination);
-  const advice = `Add it to a listener with its protocol in the config entry \`ingress-gateway\` of ${source}.`;
-  return failed(`No listener of ${source} has the service ${destination}.`, advice);
+  const advice = `Add it to a listener with a matching protocol in the \`ingress-gateway\` config entry for ${source}.`;
+  return failed(`No listener on ${source} includes ${destination}.`, advice);
 }
 
 async function checkApiGateway({ reads, source, destination }: StepContext): Promise<Finding> {
@@ -224,7 +224,7 @@ async function checkApiGateway({ reads, source, destination }: StepContext): Pro
   if (gateway === undefined || bound === undefined) {
     return failed(
       `${source} has no listeners.`,
-      `Write a config entry \`api-gateway\` with the name ${source}.`,
+      `Write an \`api-gateway\` config entry named ${source}.`,
     );
   }
   const references = [
@@ -244,6 +244,6 @@ async function checkApiGateway({ reads, source, destination }: StepContext): Pro
     return passed(`${source} has a route from port ${found.Port} to ${destination}.`);
   }
   const advice =
-    "Write an `http-route` or a `tcp-route`. If one exists, its `Status` or that of the gateway says why it is not used.";
-  return failed(`No listener of ${source} has a route to ${destination}.`, advice);
+    "Write an `http-route` or a `tcp-route`. If one exists, check its `Status` and the gateway's to see why it is not used.";
+  return failed(`No listener on ${source} has a route to ${destination}.`, advice);
 }

@@ -49,17 +49,17 @@ export const checkRegistration: TargetCheck = async (context, { target }) => {
     return passed(`${name} is registered.`);
   }
   if (await reads.destinationGateways(target)) {
-    return passed(`${name} is a destination outside of the catalog.`);
+    return passed(`${name} is a destination outside the catalog.`);
   }
   if (target.Peer === "") {
     return failedUnlessHidden([instances], `${name} is not registered.`, REGISTER_ADVICE);
   }
-  const advice = `In the cluster of ${target.Peer}, register it and add it to the config entry \`exported-services\`.`;
+  const advice = `In the ${target.Peer} cluster, register it and add it to the \`exported-services\` config entry.`;
   return (
     (await findPeeringFault(context, target.Peer)) ??
     failedUnlessHidden(
       [instances],
-      `${target.Peer} exports no instance of ${target.Service}.`,
+      `${target.Peer} exports no instances of ${target.Service}.`,
       advice,
     )
   );
@@ -73,15 +73,15 @@ async function findPeeringFault(
   if (Peering === undefined) {
     return failed(
       `There is no peering with ${Name}.`,
-      `${COMMANDS.listPeers()} shows the names of the peers.`,
+      `${COMMANDS.listPeers()} lists the peer names.`,
     );
   }
   const [state] =
     Object.entries(PEERING_STATE).find(([, number]) => number === Peering.State) ?? [];
   if (state === "active") return undefined;
-  const advice = `Check ${COMMANDS.readPeer(Name)} and the log of the leader, in both clusters.`;
+  const advice = `Check ${COMMANDS.readPeer(Name)} and the leader's log in both clusters.`;
   return failed(
-    `The peering with ${Name} is not active, but ${state ?? "in an unknown state"}.`,
+    `The peering with ${Name} is not active: it is ${state ?? "in an unknown state"}.`,
     advice,
   );
 }
@@ -90,9 +90,9 @@ export const checkProxies: TargetCheck = async (context, { target }) => {
   const { reads } = context;
   const name = serviceName(context, target);
   if (target.Peer !== "") {
-    return unknown(`Only ${target.Peer} knows the sidecars of ${target.Service}.`);
+    return unknown(`Only ${target.Peer} can see the sidecars for ${target.Service}.`);
   }
-  if (target.External) return passed(`${name} has an external SNI, and needs no sidecar.`);
+  if (target.External) return passed(`${name} has an external SNI and does not need a sidecar.`);
   const registered = await reads.proxies(target);
   const proxies =
     registered.nodes.length > 0
@@ -104,7 +104,7 @@ export const checkProxies: TargetCheck = async (context, { target }) => {
     return failedUnlessHidden([proxies], `${name} has no sidecar.`, advice);
   }
   return proxies.nodes.some(({ Service }) => Service.Connect.Native)
-    ? passed(`${name} is native to the mesh, and needs no sidecar.`)
+    ? passed(`${name} is mesh-native and does not need a sidecar.`)
     : describeProxies(name, proxies);
 };
 
@@ -114,8 +114,8 @@ export const checkTrust: TargetCheck = async (context, { target: { Peer: Name } 
   return Bundle?.RootPEMs.length
     ? passed(`${Name} has sent its root certificates.`)
     : failed(
-        `${Name} has sent no root certificates.`,
-        `Enable the mesh on the servers of ${Name}.`,
+        `${Name} has not sent any root certificates.`,
+        `Enable the mesh on the servers in ${Name}.`,
       );
 };
 
@@ -126,14 +126,14 @@ export const checkTrust: TargetCheck = async (context, { target: { Peer: Name } 
 export const checkIntention: TargetCheck = async (context, { target }) => {
   const { reads, source, destination } = context;
   if (target.Peer !== "") {
-    const advice = `There, ${target.Service} needs a source with \`Name = "${source}"\` and the \`Peer\` name of this cluster.`;
+    const advice = `In that cluster, ${target.Service} needs a source with \`Name = "${source}"\` and this cluster's \`Peer\` name.`;
     return unknown(
-      `The intentions of ${target.Peer} decide, and only that cluster has them.`,
+      `Access depends on the intentions in ${target.Peer}, which only that cluster can see.`,
       advice,
     );
   }
   if (target.External) {
-    return unknown(`${target.Service} is outside of the mesh, and decides itself.`);
+    return unknown(`${target.Service} is outside the mesh and handles its own authorization.`);
   }
   const finding = await decide(context, target.Service);
   if (finding.Status === "failed" || target.Service === destination) return finding;
@@ -153,7 +153,7 @@ async function decide(
   const { value } = await reads.call("Intention.Match", { By: "destination", Names: [service] });
   const matches = intentionMatcher(value.Matches[0] ?? [], "source", [source])(source);
   const [deciding] = enforceableIntentions(matches);
-  const allow = `To allow it, run ${COMMANDS.allow(source, service)}, or change the config entry \`service-intentions\` of ${service}.`;
+  const allow = `To allow it, run ${COMMANDS.allow(source, service)}, or edit the \`service-intentions\` config entry for ${service}.`;
 
   if (deciding === undefined) {
     const { Allowed } = await reads.call("Intention.Check", {
@@ -163,7 +163,7 @@ async function decide(
     const text = `No intention applies to ${source} => ${service}, and the default policy`;
     if (Allowed && !isAllowedByDefault) {
       return partial(
-        `${text} denies it in the Envoys of this agent, but not on the servers.`,
+        `${text} denies it in this agent's Envoy proxies, but not on the servers.`,
         allow,
       );
     }
@@ -173,14 +173,14 @@ async function decide(
     return Allowed ? passed(`${text} allows it.`) : failed(`${text} denies it.`, allow);
   }
 
-  const subject = `The intention ${deciding.SourceName} => ${deciding.DestinationName}`;
+  const subject = `The ${deciding.SourceName} => ${deciding.DestinationName} intention`;
   const permissions = deciding.Permissions ?? [];
   const entry = COMMANDS.readIntentions(deciding.DestinationName);
   if (permissions.length > 0) {
     return isAllowedByDefault || permissions.some(({ Action }) => Action === "allow")
       ? partial(
-          `${subject} decides per request.`,
-          `Compare the request with the permissions in ${entry}. The built-in proxy denies all of them.`,
+          `${subject} is evaluated per request.`,
+          `Compare the request with the permissions in ${entry}. The built-in proxy denies all such requests.`,
         )
       : failed(
           `${subject} has no permission that allows a request.`,
@@ -190,7 +190,7 @@ async function decide(
 
   if (deciding.Action !== "allow") return failed(`${subject} denies it.`, allow);
   return requiresJwt(deciding)
-    ? partial(`${subject} allows only requests with a valid JWT.`, `${entry} names the providers.`)
+    ? partial(`${subject} allows only requests with a valid JWT.`, `${entry} lists the providers.`)
     : passed(`${subject} allows it.`);
 }
 
@@ -214,16 +214,16 @@ export const checkGateways: TargetCheck = async (context, { target }) => {
   }
   for (const [place, gateways] of places) {
     if (gateways.nodes.some(({ Checks }) => !Checks?.some(isCritical))) continue;
-    const advice = `Start one there, with ${COMMANDS.startMeshGateway()}.`;
+    const advice = `Start one there with ${COMMANDS.startMeshGateway()}.`;
     return failedUnlessHidden(
       [gateways],
-      `Requests to ${name} need a mesh gateway of ${place}, which has no healthy one.`,
+      `Requests to ${name} need a mesh gateway in ${place}, but none is healthy.`,
       advice,
     );
   }
   if (places.size > 0) {
     return passed(
-      `Requests go to ${name}, through the mesh gateways of ${[...places.keys()].join(" and ")}.`,
+      `Requests go to ${name} through the mesh gateways in ${[...places.keys()].join(" and ")}.`,
     );
   }
   return name === context.destination ? undefined : passed(`Requests go to ${name}.`);
@@ -255,16 +255,16 @@ export const checkInstances: TargetCheck = async (context, { target, replaced })
 
   const lists = [instances, proxies];
   if (Filter !== "" && (pairs.length === 0 || proxies.nodes.length === 0)) {
-    const advice = `Correct the subset in the config entry \`service-resolver\`, or register such an instance. Its sidecar must match too.`;
+    const advice = `Fix the subset in the \`service-resolver\` config entry, or register a matching instance. Its sidecar must match too.`;
     return failedUnlessHidden(
       lists,
-      `No instance matches the filter of ${name}: ${Filter}`,
+      `No instance matches the filter for ${name}: ${Filter}`,
       advice,
     );
   }
   if (pairs.length === 0) {
     return instances.missing === ""
-      ? unknown(`The catalog has no health checks of ${name}.`)
+      ? unknown(`The catalog has no health checks for ${name}.`)
       : failedUnlessHidden(lists, `${name} has no instances.`, "");
   }
   if (proxies.nodes.length === 0) {
@@ -277,11 +277,11 @@ export const checkInstances: TargetCheck = async (context, { target, replaced })
     const check = all.map((one) => excludingCheck(one, target)).find(Boolean);
     const reason = check === undefined ? "Their weight is 0." : checkText(check);
     const advice =
-      "Repair the cause, or end the maintenance. Proxies use an instance again when its checks pass.";
+      "Fix the cause or end maintenance. Proxies use an instance again once its checks pass.";
     return failedUnlessHidden(lists, `${name} has no healthy instance. ${reason}`, advice);
   }
 
   const count = `${healthy.length} of ${pairs.length} instances of ${name} ${healthy.length === 1 ? "is" : "are"} healthy.`;
   if (replaced === undefined) return passed(count);
-  return passed(`The failover for ${targetName(replaced, reads.datacenter)} is in use: ${count}`);
+  return passed(`Failover for ${targetName(replaced, reads.datacenter)} is active: ${count}`);
 };

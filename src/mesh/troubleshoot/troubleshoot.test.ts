@@ -97,31 +97,31 @@ const CASES: readonly Case[] = [
   ["a source without a sidecar", [remove("web-sidecar-proxy")], "failed sidecar", "web has no sidecar"],
   ["a destination without a sidecar", [remove("api-sidecar-proxy")], "failed sidecar", "api has no sidecar"],
   ["a stopped sidecar of the source", [sidecar("web", { Upstreams: [API] }, "critical")], "failed sidecar", "-proxy-id=web-sidecar-proxy"],
-  ["one stopped sidecar of two", [sidecar("web", { Upstreams: [API] }, "critical", { ID: "second" })], "partial sidecar", "1 of 2 sidecars of web is down"],
-  ["a stopped sidecar of the destination", [sidecar("api", {}, "critical")], "failed sidecar", "sidecars of api is down"],
+  ["one stopped sidecar of two", [sidecar("web", { Upstreams: [API] }, "critical", { ID: "second" })], "partial sidecar", "1 of 2 sidecars for web is down"],
+  ["a stopped sidecar of the destination", [sidecar("api", {}, "critical")], "failed sidecar", "sidecars for api is down"],
   ["a disabled mesh", [], "failed certificate", "no certificate authority", "connect { enabled = false }"],
-  ["an intention that denies", [intention("api", { Action: "deny" })], "failed intention", "web => api denies"],
+  ["an intention that denies", [intention("api", { Action: "deny" })], "failed intention", "web => api intention denies"],
   ["a default policy that denies", [], "failed intention", "default policy denies", ACLS],
-  ["a default policy that denies without ACLs", [], "partial intention", "denies it in the Envoys", 'acl { default_policy = "deny" }'],
+  ["a default policy that denies without ACLs", [], "partial intention", "denies it in this agent's Envoy proxies", 'acl { default_policy = "deny" }'],
   ["permissions", [HTTP, intention("api", permissions("allow"))], "partial intention", "per request"],
   ["permissions that allow nothing", [HTTP, intention("api", permissions("deny"))], "failed intention", "no permission", ACLS],
   ["an intention only for the name that redirects", [...OTHER, REDIRECT, intention("api", { Action: "allow" })], "failed intention", "web => other", ACLS],
   ["a redirect of a name without instances", [...NO_API, ...OTHER, REDIRECT], "passed", "Requests go to other"],
-  ["a missing upstream", [sidecar("web")], "failed route", "no upstream api"],
+  ["a missing upstream", [sidecar("web")], "failed route", "no upstream for api"],
   ["a transparent proxy", TRANSPARENT, "passed", "virtual IP"],
   ["a transparent proxy that may not dial the name", [...TRANSPARENT, ...OTHER, REDIRECT, intention("api", { Action: "deny" })], "failed intention", "web => api"],
   ["a critical instance", [service("api", "critical")], "failed instances", 'Check "of-api" on n1 is critical: private'],
-  ["an empty subset", [entry("service-resolver", "api", { ...SUBSETS, DefaultSubset: "v2" })], "failed instances", "filter of subset v2"],
-  ["a split to an empty subset", split(10), "partial instances", "filter of subset v2"],
+  ["an empty subset", [entry("service-resolver", "api", { ...SUBSETS, DefaultSubset: "v2" })], "failed instances", "filter for subset v2"],
+  ["a split to an empty subset", split(10), "partial instances", "filter for subset v2"],
   ["an empty subset without weight", split(0), "passed", "subset v1 of api is healthy"],
-  ["a failover", [...OTHER, FAILOVER, sidecar("api", {}, "critical")], "passed", "failover for api"],
+  ["a failover", [...OTHER, FAILOVER, sidecar("api", {}, "critical")], "passed", "Failover for api"],
   ["a failover that an intention denies", [...OTHER, FAILOVER, ...NO_API, intention("other", { Action: "deny" })], "failed intention", "web => other"],
   ["an unknown datacenter", [sidecar("web", { Upstreams: [{ ...API, Datacenter: "dc9" }] })], "unknown registration", "Datacenter dc9 cannot be read"],
   ["an ingress gateway without the service", asGateway("ingress-gateway"), "failed route", "No listener"],
   ["an ingress gateway", [...asGateway("ingress-gateway"), entry("ingress-gateway", "web", { Listeners: [{ Port: 81, Services: [{ Name: "api" }] }] })], "passed", "port 81"],
   ["an API gateway without a route", API_GATEWAY, "failed route", "listener"],
   ["an API gateway", [...API_GATEWAY, entry("tcp-route", "r", { Parents: [{ Kind: "api-gateway", Name: "web" }], Services: [{ Name: "api" }] })], "passed", "port 81"],
-  ["a terminating gateway", [remove("api-sidecar-proxy"), gateway("terminating-gateway", "exit"), TERMINATING], "passed", "1 of 1 gateways of api"],
+  ["a terminating gateway", [remove("api-sidecar-proxy"), gateway("terminating-gateway", "exit"), TERMINATING], "passed", "1 of 1 gateways for api"],
   ["a critical instance behind a terminating gateway", [remove("api-sidecar-proxy"), gateway("terminating-gateway", "exit"), TERMINATING, service("api", "critical")], "failed instances", "no healthy instance"],
   ["a destination outside of the catalog", [...NO_API, ...TRANSPARENT, entry("service-defaults", "api", { Destination: { Addresses: ["a.example"], Port: 443 } }), gateway("terminating-gateway", "exit"), TERMINATING], "unknown instances", "no health checks"],
 ];
@@ -184,7 +184,7 @@ test("invents no reason for a hidden sidecar", { tags: "ci" }, async () => {
     Policies: [{ Name: "p" }],
   });
   const { text } = await ask(cluster, "", SecretID);
-  expect(text).toContain("As far as the token may read: api has no instance with a sidecar.");
+  expect(text).toContain("Based on what the token can read: api has no instance with a sidecar.");
 });
 
 test("does not take instances on hidden nodes for missing ones", { tags: "ci" }, async () => {
@@ -225,7 +225,7 @@ test(
     );
     expect((await after(east, service("api", "critical"))).answer).toBe("failed instances");
     const local = sidecar("web", { Upstreams, MeshGateway: { Mode: "local" } });
-    expect((await after(west, local)).text).toContain("need a mesh gateway of west");
+    expect((await after(west, local)).text).toContain("need a mesh gateway in west");
   },
 );
 
@@ -244,7 +244,7 @@ const LOOKUPS: readonly (readonly [title: string, destination: string, changes: 
   ["a critical service whose query answers", "api", [DOWN, service("other"), QUERY], "partial instances", "`api.query.consul`"],
   ["a query", "api.query.consul", [service("other"), QUERY], "passed", "1 instance from dc1"],
   ["a query without instances", "api.query.consul", [QUERY], "failed instances", "health of other"],
-  ["a missing query", "api.query.consul", [], "failed registration", "No prepared query is named api"],
+  ["a missing query", "api.query.consul", [], "failed registration", "There is no prepared query named api"],
 ];
 
 test.for(LOOKUPS)(

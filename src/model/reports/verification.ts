@@ -29,13 +29,13 @@ export const ReplicaResult = struct("ReplicaResult", {
 });
 export type ReplicaResult = Static<typeof ReplicaResult>;
 
-const OUTVOTED = "A majority of the voters has another state.";
+const OUTVOTED = "Its state differs from the majority of voters.";
 const ADVICE = {
   "no-majority":
-    "No majority of the voters is known to have one state. Do not erase any server. Start all servers, and verify again.",
-  repairing: `${OUTVOTED} The server repairs itself.`,
+    "No majority of voters is known to agree on the state. Do not erase any server. Start all servers and verify again.",
+  repairing: `${OUTVOTED} The server is repairing itself.`,
   replace: `${OUTVOTED} The server cannot repair itself: start it with an empty data directory.`,
-  recurred: `${OUTVOTED} A repair has not removed this difference, and is not repeated. Save its state, and report a bug.`,
+  recurred: `${OUTVOTED} A repair did not fix this difference and will not be retried. Save the server's state and report a bug.`,
   unreachable: `${OUTVOTED} The server has not confirmed its repair. Verify again.`,
 } as const;
 

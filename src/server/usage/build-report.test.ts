@@ -138,20 +138,20 @@ test.each<[question: UsageRequest["Question"], name: string, verdict: string, cl
     "unused",
     { ...FEDERATED, commands: [aclCommand.deleteTokens(TOKEN), setToken({ Local: true })] },
   ],
-  ["token", TOKEN, "unknown: A token may write", mayWrite("node:n1:write")],
+  ["token", TOKEN, "unknown: A token has write access", mayWrite("node:n1:write")],
   ["token", TOKEN, "unused", mayWrite("service:db:write")],
   [
     "token",
     TOKEN,
-    "unknown: A token may write",
+    "unknown: A token has write access",
     { ...mayWrite("service:db:write"), permissions: "acl:read" },
   ],
   ["policy", POLICY, "used", { rows: [{ subject: "other key" }] }],
   ["policy", POLICY, "unused", {}],
   ["policy", UNKNOWN, "unknown: It does not exist", {}],
   ["policy", POLICY, "unknown: A token was used", { rows: [{ accessor: UNKNOWN }] }],
-  ["policy", POLICY, "unknown: A token may write", mayWrite("service:web:write")],
-  ["policy", POLICY, "unknown: Tokens of other datacenters", FEDERATED],
+  ["policy", POLICY, "unknown: A token has write access", mayWrite("service:web:write")],
+  ["policy", POLICY, "unknown: Tokens in other datacenters", FEDERATED],
 ])("the verdict on the %s %s is %s (case %#)", (question, name, verdict, cluster) => {
   const verdicts = reportOn(question, name, cluster).Verdicts ?? [];
   expect(verdicts.map(({ Verdict, Reason }) => `${Verdict}: ${Reason}`).join()).toMatch(
@@ -183,7 +183,7 @@ test("names each gap of the period, the latest one first", () => {
     endMs,
   });
   const { Gaps } = reportOn("graph", "", {
-    servers: [{ name: "s1", problem: "does not answer" }],
+    servers: [{ name: "s1", problem: "is not responding" }],
     gaps: [
       gap("s2", "open", NOW_MS - 3_600_000),
       gap("s3", "silent", Infinity),
@@ -193,10 +193,10 @@ test("names each gap of the period, the latest one first", () => {
     rows: [{ subject: "other service" }],
   });
   expect(Gaps).toEqual([
-    "The server s1 does not answer.",
-    "The server s3 has recorded nothing up to 2023-11-14 22:13 UTC.",
-    "The server s2 has lost records up to 2023-11-14 21:13 UTC.",
-    "The record begins only at 2023-11-14 20:13 UTC.",
+    "Server s1 is not responding.",
+    "Server s3 has recorded nothing up to 2023-11-14 22:13 UTC.",
+    "Server s2 has lost records up to 2023-11-14 21:13 UTC.",
+    "Records only go back to 2023-11-14 20:13 UTC.",
     "A server has merged rows to save memory, so edges may be missing.",
   ]);
 });

@@ -115,7 +115,7 @@ class ReportBuilder {
     this.#viewer = new RowViewer(sources, authorizer);
     this.#unseen = new UnseenUses(sources, authorizer);
     const { servers, gaps, recordedSinceMs, nowMs } = sources;
-    const server = (name: string): string => `The server ${this.#viewer.node(name)}`;
+    const server = (name: string): string => `Server ${this.#viewer.node(name)}`;
     const startMs = nowMs - query.PeriodMs;
     this.#gaps = [
       ...servers.flatMap(({ name, problem }) => (problem ? `${server(name)} ${problem}.` : [])),
@@ -127,7 +127,7 @@ class ReportBuilder {
           return `${server(name)} ${what} up to ${minuteOf(Math.min(nowMs, endMs))}.`;
         }),
       ...(recordedSinceMs > startMs
-        ? [`The record begins only at ${minuteOf(recordedSinceMs)}.`]
+        ? [`Records only go back to ${minuteOf(recordedSinceMs)}.`]
         : []),
     ];
   }

@@ -124,7 +124,7 @@ function reportsOf(
       rows.push({ ...(rows[0] as Row), subject: `${kind} ${name}`, lastMs: NOW_MS });
     }
   }
-  const servers = [{ name: draw("node"), problem: pick(random, ["", "", "does not answer"]) }];
+  const servers = [{ name: draw("node"), problem: pick(random, ["", "", "is not responding"]) }];
 
   const questions: (readonly [UsageRequest["Question"], string])[] = [
     ["list", ""],

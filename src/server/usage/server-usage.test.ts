@@ -92,7 +92,7 @@ function createCluster() {
       /** Resolves to the verdict on the key, and to the gaps of servers without their times. */
       report: async () => {
         const { Verdicts, Gaps } = await clock.until(server.report(QUERY));
-        const gaps = Gaps?.filter((gap) => gap.startsWith("The server")) ?? [];
+        const gaps = Gaps?.filter((gap) => gap.startsWith("Server")) ?? [];
         return [Verdicts?.[0]?.Verdict, ...gaps.map((gap) => gap.replace(/ up to .*|\.$/, ""))];
       },
       stop: async () => {
@@ -147,7 +147,7 @@ test("a server that leaves hands its rows to the first server that takes them", 
   s3.readKey();
   await s3.stop();
   gossip("s3", "left");
-  expect(await s2.report()).toEqual(["used", "The server s1 has usage.enabled = false"]);
+  expect(await s2.report()).toEqual(["used", "Server s1 has usage.enabled = false"]);
   await disabled.stop();
   expect(await disabled.platform.disk.read(FILE)).toBeUndefined();
 });
@@ -167,9 +167,9 @@ test("a new server copies the rows of the others, and repeats a call that has fa
 
   running.delete("s1");
   gossip("s1", "failed");
-  expect(await s2.report()).toEqual(["used", "The server s1 does not answer"]);
+  expect(await s2.report()).toEqual(["used", "Server s1 is not responding"]);
   gossip("s1", "left");
-  expect(await s2.report()).toEqual(["used", "The server s1 has lost records"]);
+  expect(await s2.report()).toEqual(["used", "Server s1 has lost records"]);
 });
 
 test("a server that runs Consul is a gap, also after it has left", async () => {
@@ -177,9 +177,9 @@ test("a server that runs Consul is a gap, also after it has left", async () => {
   const { report } = await start("s1");
   gossip("s2", "alive", true);
   await clock.run(1);
-  expect(await report()).toContain("The server s2 runs Consul");
+  expect(await report()).toContain("Server s2 runs Consul");
   gossip("s2", "left", true);
-  expect(await report()).toContain("The server s2 has recorded nothing");
+  expect(await report()).toContain("Server s2 has recorded nothing");
 });
 
 test("reports a server without state, and one that only Raft knows", async () => {
@@ -189,8 +189,8 @@ test("reports a server without state, and one that only Raft knows", async () =>
   });
   expect(await report()).toEqual([
     "unknown",
-    "The server s1 has no state yet",
-    "The server s2 is not in the gossip pool",
+    "Server s1 has no state yet",
+    "Server s2 is not in the gossip pool",
   ]);
 });
 
@@ -198,9 +198,7 @@ test.each([-61_000, 61_000])("reports a server whose clock differs by %i ms", as
   const { start } = createCluster();
   const [s1, s2] = [await start("s1"), await start("s2", { platform: simPlatform({ seed: 2 }) })];
   vi.spyOn(s2.platform.clock, "wallMs").mockReturnValue(s1.platform.clock.wallMs() + offsetMs);
-  expect(await s1.report()).toContain(
-    "The server s2 has a clock that differs by more than a minute",
-  );
+  expect(await s1.report()).toContain("Server s2 has a clock that differs by more than a minute");
 });
 
 test("a server that had left before this one saw it is no gap, but one that has failed is", async () => {
@@ -209,5 +207,5 @@ test("a server that had left before this one saw it is no gap, but one that has 
   gossip("s2", "left");
   gossip("s3", "failed");
   await clock.run(1);
-  expect(await report()).toEqual(["unknown", "The server s3 does not answer"]);
+  expect(await report()).toEqual(["unknown", "Server s3 is not responding"]);
 });

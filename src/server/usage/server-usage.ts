@@ -229,7 +229,7 @@ export class ServerUsage implements AsyncDisposable {
         } catch (error) {
           const fields = { server: name, error: messageOf(error) };
           this.#options.logger.debug("A server has not sent its record of usage", fields);
-          problem = isUnknownMethod(error) ? "runs Consul" : "does not answer";
+          problem = isUnknownMethod(error) ? "runs Consul" : "is not responding";
         }
         servers.set(id, { name, problem });
       };

@@ -6,16 +6,18 @@ import type { Authorizer } from "../../acl/index.ts";
 import { foldCase, type AclToken } from "../../model/index.ts";
 import type { ReadView } from "../state/index.ts";
 
-const NOT_FOUND = "It does not exist, and the servers record no calls for such names.";
+const NOT_FOUND = "It does not exist, and the servers do not record calls for nonexistent names.";
 const NO_LOOKUPS =
-  "Proxies, gateways and the services for other clusters are reached without a lookup here.";
-const LOCKED = "A session holds the lock of a key, which needs no calls for that key.";
-const TOKEN_ELSEWHERE = "Other datacenters accept the same token. Ask each of them too.";
-const POLICY_ELSEWHERE = "Tokens of other datacenters can have this policy. Ask each of them too.";
+  "Proxies, gateways and services exported to other clusters can be reached without a local lookup.";
+const LOCKED =
+  "A session holds a lock on a key, and holding a lock generates no calls for that key.";
+const TOKEN_ELSEWHERE = "Other datacenters accept the same token. Check each of them too.";
+const POLICY_ELSEWHERE =
+  "Tokens in other datacenters may have this policy. Check each of them too.";
 const MAY_REGISTER =
-  "A token may write a registered service or node, and an agent sends such a token only when the registration changes.";
+  "A token has write access to a registered service or node, and agents only send that token when the registration changes.";
 const DELETED_TOKEN =
-  "A token was used in the period and then deleted, as after a login, and it may have had this policy.";
+  "A token was used during this period and then deleted (a login token, for example), and it may have had this policy.";
 
 export interface UnseenUseSources {
   /** Returns a view of the state, which is valid only until the next step of a report. */

@@ -177,6 +177,6 @@ test("shows read-only forms to an auditor, and the missing permission to other t
   await follow(opened.page, "Permission check");
   await opened.page.getByLabel("Resource").selectOption("operator");
   await click(opened.page, "Check");
-  await opened.page.getByRole("heading", { name: "No, you may not write operator" }).waitFor();
+  await opened.page.getByRole("heading", { name: "No, you cannot write operator" }).waitFor();
   expect(await faultsOfLooks(opened, "permission-check")).toEqual([]);
 });

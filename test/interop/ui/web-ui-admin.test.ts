@@ -180,7 +180,7 @@ describe("web UI for administrators", () => {
     await shows(page, /Not saved: .*Action must be set to 'allow' or 'deny'/);
     const Sources = [{ Name: "other", Action: "allow" }];
     await send("config", { Kind: "service-intentions", Name: "pay", Sources });
-    await heading(page, "This entry was changed while you edited it");
+    await heading(page, "This entry was changed while you were editing it");
     await inspect(opened, "entry conflict");
     await click(page, "Keep my text");
     await save("deny");
@@ -254,11 +254,11 @@ describe("web UI for administrators", () => {
       await using opened = await visit("dc1/overview/server-status", "");
       const { page, faults } = opened;
       await page.getByRole("main").getByRole("button", { name: "Log in" }).click();
-      await page.getByLabel("Secret ID of your token").fill(root);
+      await page.getByLabel("Your token's secret ID").fill(root);
       await page.keyboard.press("Enter");
       await shows(page, /^Rollcall \d+\.\d+\.\d+$/);
       await shows(page, /^The newest backup is \d+ (s|min) old\.$/);
-      await shows(page, /^[\d.]+ [kM]B of [\d.]+ [MG]B are in use \(0%\)/);
+      await shows(page, /^[\d.]+ [kM]B of [\d.]+ [MG]B used \(0%\)/);
       expect(await page.getByText("Migration from Consul").count()).toBe(0);
       await inspect(opened, "servers");
       await using west = await visit("west/overview/server-status", "");

@@ -204,7 +204,7 @@ describe("three datacenters", () => {
     await virginia.getByText("payments: 0 of 1 healthy").waitFor();
     await virginia.getByText("92 ms").waitFor();
     await virginia.getByText(/^ACLs.* from frankfurt$/).waitFor();
-    await singapore.getByText("singapore cannot copy ACLs from frankfurt").waitFor();
+    await singapore.getByText("singapore cannot replicate ACLs from frankfurt").waitFor();
     await heading(page, "2 of 3 datacenters need attention");
     await inspect(opened, "datacenters-3");
 
@@ -236,7 +236,7 @@ describe("three datacenters", () => {
     };
     await using opened = await visit("datacenters", token.SecretID);
     const { page } = opened;
-    await page.getByText("Your token may not see everything").waitFor();
+    await page.getByText("Your token can't see everything").waitFor();
     await cardOf(page, "virginia").getByText("shop: 1 of 2 healthy").waitFor();
     await cardOf(page, "frankfurt")
       .getByText(/^127.*:8300$/)
@@ -285,7 +285,7 @@ describe("twenty datacenters", () => {
     // The agent lists the datacenters itself, whichever datacenter the request names.
     await page.route(/(?<!datacenters)\?.*dc=amsterdam/, () => {});
     await page.goto(`${ORIGIN}/ui/amsterdam/services`);
-    await heading(page, "The datacenter amsterdam cannot be reached");
+    await heading(page, "Can't reach the amsterdam datacenter");
     await page.getByRole("link", { name: /^Cluster/ }).click();
     await page.getByRole("navigation").getByRole("link", { name: "Datacenters" }).click();
     await heading(page, "amsterdam is unreachable");

@@ -50,7 +50,7 @@ test.each(["light", "dark"] as const)(
     expect(isEditorLoaded()).toBe(true);
     // Outside of the editor, "g" and "s" would open the page Services.
     await page.keyboard.type("\nflags: [a, b");
-    await page.getByText(/^Invalid YAML in line 5: /).waitFor();
+    await page.getByText(/^Invalid YAML on line 5: /).waitFor();
     expect(await page.locator(".cm-line:has(.cm-lintRange-error)").innerText()).toBe(
       "flags: [a, b",
     );
@@ -63,7 +63,7 @@ test.each(["light", "dark"] as const)(
     await page.keyboard.press("Control+Enter");
     await page
       .getByRole("dialog")
-      .getByText(/^Invalid YAML in line 5: /)
+      .getByText(/^Invalid YAML on line 5: /)
       .waitFor();
     await screenshot(page, `editor review ${colorScheme}`);
     await page.keyboard.press("Control+Enter");
@@ -87,7 +87,7 @@ test("saves a broken value on request, and can be used with the keyboard alone",
   const { page, editor, faults } = opened;
   await page.getByRole("button", { name: /^Edit/ }).click();
   await editor.fill("pool: 1\npool: 2");
-  await page.getByText('Invalid YAML in line 2: the key "pool" appears twice').waitFor();
+  await page.getByText('Invalid YAML on line 2: the key "pool" appears twice').waitFor();
   faults.push(...(await accessibilityFaults(page)));
 
   await page.keyboard.press("Tab");
@@ -102,12 +102,12 @@ test("checks a new key by its name, and asks before it creates a broken one", as
   await using opened = await visit("new/other", "new/create");
   const { page, editor, faults } = opened;
   await editor.fill('{\n  "a": 1\n  "b": 2\n}');
-  await page.getByText(/^Invalid JSON in line 3: /).waitFor();
+  await page.getByText(/^Invalid JSON on line 3: /).waitFor();
   await editor.fill("[\n  1,\n  2,\n]");
-  await page.getByText("Invalid JSON in line 4: expected a value").waitFor();
+  await page.getByText("Invalid JSON on line 4: expected a value").waitFor();
   await editor.fill('{\n  "a": 1\n  "b": 2\n}');
   await page.getByLabel("Name", { exact: true }).fill("new/app.yml");
-  await page.getByText(/^Invalid YAML in line /).waitFor();
+  await page.getByText(/^Invalid YAML on line /).waitFor();
   await screenshot(page, "editor of a new key");
 
   await page.getByRole("button", { name: "Create", exact: true }).click();

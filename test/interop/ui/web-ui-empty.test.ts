@@ -57,7 +57,7 @@ test("the command of each empty page fills that page, with only the permission t
   const { page, faults } = opened;
   await page.goto(`${origin}/ui/dc1/services`);
   await page.getByRole("main").getByRole("button", { name: "Log in" }).click();
-  await page.getByLabel("Secret ID of your token").fill("root");
+  await page.getByLabel("Your token's secret ID").fill("root");
   await page.keyboard.press("Enter");
   const step = page.locator(".first-step");
   await step.waitFor();

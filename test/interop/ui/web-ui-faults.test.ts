@@ -38,7 +38,7 @@ test("shows a denied token only for its service and its node", async () => {
   const json = [{ Name: "s1", Status: 1, Tags: { sync_error: "token-denied:orders" } }];
   await page.route(/agent\/members\?.*filter/, (route) => route.fulfill({ json }));
 
-  const finding = page.getByText(/token of orders is denied/);
+  const finding = page.getByText(/token for orders is denied/);
   for (const path of ["services/orders", "nodes/s1"]) {
     await page.goto(`${origin}/ui/dc1/${path}`);
     await finding.waitFor();
@@ -87,9 +87,9 @@ test("shows an agent that cannot update the catalog, a pair of nodes, and the re
   client.start({ flags: ["-hcl=limits { rpc_rate = 0.0001, rpc_max_burst = 1 }"] });
   await page.getByRole("link", { name: "Node app-12 cannot update the catalog" }).waitFor();
   await heading(page, "1 service needs attention");
-  await page.getByText("A rate limit refuses it. Affects payments").waitFor();
+  await page.getByText("It is being rate limited. Affects payments").waitFor();
   await screenshots(page, "unsynced services");
-  const finding = page.getByText(/^The checks of app-12 may be outdated.*a rate limit refuses it/);
+  const finding = page.getByText(/^Checks on app-12 may be outdated.*it is being rate limited/);
   for (const [path, title] of [
     ["services/payments", "The health of 1 of 2 instances is unknown."],
     ["services/payments/lookup", "Clients get all 2 instances of payments"],
@@ -113,7 +113,7 @@ test("shows an agent that cannot update the catalog, a pair of nodes, and the re
     .getByRole("link", { name: "Nodes" })
     .click();
   await heading(page, "2 nodes need attention");
-  await page.getByText("cannot update the catalog: a rate limit refuses it").waitFor();
+  await page.getByText("cannot update the catalog: it is being rate limited").waitFor();
   await page.getByText("server, no direct answer from app-12").waitFor();
   await screenshots(page, "unsynced nodes");
   await page.unrouteAll({ behavior: "wait" });

@@ -226,7 +226,7 @@ describe("history in the web UI", () => {
     await using opened = await visit(team, "services/checkout/timeline");
     const { page, faults } = opened;
     await heading(page, /healthy instances fell from 6 to 3$/);
-    const undo = page.getByRole("button", { name: "Undo the change of shop/db/pool" });
+    const undo = page.getByRole("button", { name: "Undo the change to shop/db/pool" });
     await undo.first().waitFor();
     expect(await page.getByRole("main").innerText()).not.toMatch(/bank|search|shop-deploy|deny/);
     await undo.first().click();
@@ -234,7 +234,7 @@ describe("history in the web UI", () => {
     await dialog.getByText('+   "size": 20,').waitFor();
     await look(opened, "undo");
     await dialog.getByRole("button", { name: "Undo" }).click();
-    await page.getByText("Undid the change of shop/db/pool", { exact: true }).waitFor();
+    await page.getByText("Undid the change to shop/db/pool", { exact: true }).waitFor();
     expect(await send("GET kv/shop/db/pool?raw")).toContain('"size": 20');
     await page.getByRole("slider").press("End");
     await register("checkout", 1, "warning");
@@ -259,10 +259,10 @@ describe("history in the web UI", () => {
       .getByRole("button", { name: /^Undo/ })
       .click();
     await dialog.getByRole("button", { name: "Undo" }).click();
-    await page.getByText("Undid the change of db", { exact: true }).waitFor();
+    await page.getByText("Undid the change to db", { exact: true }).waitFor();
     expect(await send("GET config/service-intentions/db")).toMatch(/"Action": ?"allow"/);
 
-    await page.getByRole("button", { name: "Undo the change of bank/password" }).click();
+    await page.getByRole("button", { name: "Undo the change to bank/password" }).click();
     await dialog.getByText("Delete key bank/password").waitFor();
     await send("PUT kv/bank/password", "later");
     await dialog.getByRole("button", { name: "Undo" }).click();
@@ -288,7 +288,7 @@ describe("history in the web UI", () => {
     await dialog.getByText('+ key_prefix "billing/" {').waitFor();
     await screenshot(page, "undo-policy");
     await dialog.getByRole("button", { name: "Undo" }).click();
-    await page.getByText("Undid the change of policy/billing", { exact: true }).waitFor();
+    await page.getByText("Undid the change to policy/billing", { exact: true }).waitFor();
     await send("PUT kv/billing/a", "1", token);
     expect(
       await rowOf(/ACL token created/)
@@ -311,19 +311,19 @@ describe("history in the web UI", () => {
       await screenshot(page, "undo-denied");
       await page.goto(page.url().replace(/prices.*/, "db/pool/edit"));
       await page.getByText('"size"').waitFor();
-      await page.getByText("Earlier values are shown only to tokens that may write").waitFor();
+      await page.getByText("You need write access to this key to see earlier values").waitFor();
       await screenshot(page, "read-only-key");
       expect(faults).toEqual([]);
     }
     await using opened = await visit(team, "kv/shop/prices/");
     const { page, faults } = opened;
-    await page.getByText(/^The keys of this folder were deleted at/).waitFor();
+    await page.getByText(/^The keys in this folder were deleted at/).waitFor();
     await screenshot(page, "empty-folder");
     await page.getByRole("button", { name: /^Undo/ }).click();
-    await heading(page, "Undo the change of 128 records?");
+    await heading(page, "Undo the change to 128 records?");
     await screenshot(page, "undo-folder");
     await page.getByRole("dialog").getByRole("button", { name: "Undo" }).click();
-    await page.getByText("Undid the change of 128 records", { exact: true }).waitFor();
+    await page.getByText("Undid the change to 128 records", { exact: true }).waitFor();
     expect(JSON.parse(await send("GET kv/shop/prices/?keys"))).toHaveLength(128);
     expect(faults).toEqual([]);
   });

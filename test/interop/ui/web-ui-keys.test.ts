@@ -147,10 +147,10 @@ test("tells a weak token what it cannot see, and does not count its visit as a u
     await cluster.createToken("support", rules),
   );
   const { page } = opened;
-  await page.getByText("Earlier values are shown only to tokens that may write").waitFor();
+  await page.getByText("You need write access to this key to see earlier values").waitFor();
   await page.getByText(/^Unknown: .* needs/).waitFor();
   await click(page, "Export");
-  await page.getByText("Not exported: your token may not read all keys").waitFor();
+  await page.getByText("Not exported: your token can't read all keys").waitFor();
   expect(await faultsOfLooks(opened, "keys-weak")).toEqual([]);
   for (const subject of [`key/${FOLDER}`, "service/payments"]) {
     expect(JSON.stringify(await cluster.send(`GET usage/${subject}`))).not.toContain("support");
@@ -332,7 +332,7 @@ test("warns that an export without a login can be incomplete", async () => {
   const { page } = opened;
 
   await Promise.all([page.waitForEvent("download"), click(page, "Export")]);
-  expect(await page.getByText(/^Exported/).innerText()).toContain("visible without a login");
+  expect(await page.getByText(/^Exported/).innerText()).toContain("visible without logging in");
 });
 
 test("lets you delete a rollout's key in a replicated folder", async () => {
@@ -347,7 +347,7 @@ test("lets you delete a rollout's key in a replicated folder", async () => {
   await page.getByText("Copied from dc2").waitFor();
 
   await page.goto(cluster.urlOf(`kv/${runKeyOf(TARGET, "good")}/edit`));
-  await page.getByText("takes its settings from").waitFor();
+  await page.getByText("reads its settings from").waitFor();
   await click(page, "Key actions");
   expect(await page.getByRole("button", { name: "Delete key…" }).count()).toBe(1);
 });

@@ -27,7 +27,8 @@ const ORIGIN = `http://${PROXY_HOST}:8080`;
 const UI = `${ORIGIN}/ops/console/`;
 const CALLBACK = `${UI}oidc/callback`;
 const START_PAGE = `${UI}dc1/kv/app/?filter=col`;
-const NOT_STARTED = "This login was not started in this tab, or was already used. Start again.";
+const NOT_STARTED =
+  "This login was not started in this tab or has already been used. Log in again.";
 
 const GUIDE = readFileSync(
   new URL("../../../docs/security/single-sign-on.md", import.meta.url),
@@ -194,7 +195,7 @@ test("logs in at the provider, refuses the same callback again, and deletes the 
   await other.goto(START_PAGE);
   await showsKey(other);
   await logOut(other);
-  await other.getByText("The token of your former login was deleted").waitFor();
+  await other.getByText("The token from your previous login was deleted").waitFor();
   expect(await countLoginTokens()).toBe(0);
   await eventually(
     "the first tab has no token",
@@ -236,7 +237,7 @@ test("refuses the callback of somebody else's login, and then completes its own"
   const state = new URL((await authorization).url()).searchParams.get("state") ?? "";
   unused.searchParams.set("state", state);
   await second.page.goto(unused.href);
-  expect(await errorOf(second.page)).toBe("The login has failed: invalid ID token nonce");
+  expect(await errorOf(second.page)).toBe("Login failed: invalid ID token nonce");
 
   // A pasted token replaces that of the login, which is deleted. The pasted one is never deleted.
   await page.goto(`${UI}dc1/cluster`);
@@ -256,14 +257,14 @@ test("offers only the methods of this UI, and explains each failure", async () =
   const { page } = opened;
   await goToProvider(page);
   await page.getByRole("link", { name: "Cancel" }).click();
-  expect(await errorOf(page)).toMatch(/^The identity provider has refused the login: .*aborted/);
+  expect(await errorOf(page)).toMatch(/^The identity provider rejected the login: .*aborted/);
   const offers = page.getByRole("button", { name: /^Continue with/ });
   await offers.waitFor();
   expect(await offers.allInnerTexts()).toEqual(["Continue with Example ID"]);
 
   await offers.click();
   await logInAtProvider(page, "bob");
-  expect(await errorOf(page)).toContain("a binding rule in the auth method people");
+  expect(await errorOf(page)).toContain("a binding rule to the people auth method");
   await offers.waitFor();
   await page.waitForFunction("document.getAnimations().length === 0");
   await screenshot(page, "login");
@@ -278,6 +279,8 @@ test("says that a token stays valid if the logout does not reach the servers", a
   await showsKey(page);
   await page.route("**/v1/acl/logout*", (route) => route.abort());
   await logOut(page);
-  await page.getByText(/no longer has the token [\w-]{36}, but the token stays valid/).waitFor();
+  await page
+    .getByText(/Token [\w-]{36} was removed from this browser, but it stays valid/)
+    .waitFor();
   expect(await secretOf(page)).toBeNull();
 });

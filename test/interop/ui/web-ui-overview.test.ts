@@ -134,7 +134,7 @@ describe("a shop that can fail over to dc2", () => {
     await shop.set("payments", ["critical"], "dc2");
     await shop.set("payments", DOWN);
     await using opened = await shop.visit(browser);
-    await opened.page.getByText("finds no healthy instance anywhere").waitFor();
+    await opened.page.getByText("can't find a healthy instance anywhere").waitFor();
     expect(await opened.page.locator("h1").textContent()).toBe("payments is down in dc1");
   });
 
@@ -191,7 +191,7 @@ describe("a shop that can fail over to dc2", () => {
     await shop.set("payments", DOWN);
     await using opened = await shop.visit(browser, await shop.createToken("weak", rules));
     const { page } = opened;
-    await heading(page, "Your token sees only part of the cluster");
+    await heading(page, "Your token can only see part of the cluster");
     await region(page, "Problems").getByText("Some problems may be hidden").waitFor();
     await page.getByText(/needs acl:read .* a failover may be hidden/).waitFor();
     await page.getByText("Changes that your token cannot read are hidden.").waitFor();

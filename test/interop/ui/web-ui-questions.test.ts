@@ -115,7 +115,7 @@ test("what changed just before?", async () => {
 
 test("how do I undo it?", async () => {
   await using home = await openHome();
-  await home.page.getByRole("button", { name: `Undo the change of ${DELAY_KEY}` }).click();
+  await home.page.getByRole("button", { name: `Undo the change to ${DELAY_KEY}` }).click();
   await home.page.getByRole("dialog").getByRole("button", { name: "Undo", exact: true }).click();
   await home.card("Recent changes").getByText("20 to 5").waitFor();
   expect((await demo.cluster.connect("client-1").kv.get(DELAY_KEY))?.text()).toBe("5");
@@ -124,7 +124,7 @@ test("how do I undo it?", async () => {
 test("which instances run the new setting?", async () => {
   await play("Roll out a bad setting");
   await using home = await openHome();
-  await home.page.getByRole("link", { name: "The rollout of checkout has stopped" }).click();
+  await home.page.getByRole("link", { name: "The checkout rollout has stopped" }).click();
   const rows = (hasText: string) => home.card("Instances").getByRole("row").filter({ hasText });
   await rows("Outdated").nth(1).waitFor();
   expect(await rows("Latest").count()).toBe(0);

@@ -87,7 +87,7 @@ test("shows a rejection and its edit on Overview without waiting for a poll", as
   await opened.card("Cluster").getByText("1 of 1 node alive").waitFor();
 
   await rejectAnEdit();
-  await problems.getByText("The rollout of orders has stopped").waitFor();
+  await problems.getByText("The orders rollout has stopped").waitFor();
   await changes.getByText("USD to EURO").waitFor();
 });
 

@@ -129,23 +129,23 @@ describe("routing in the web UI", () => {
     await using opened = await visit("api/routing", ROOT);
     const { page, faults } = opened;
     await page
-      .getByText("Requests fail for lack of a healthy instance of api, subset v3.")
+      .getByText("Requests are failing because there is no healthy instance of api, subset v3.")
       .waitFor();
     expect(await textsOf(page, "Routes")).toEqual([
       "Path starts with /admin Header x-team is ops To admin · Rewrites the prefix to / · 2 retries",
-      "All other requests To the split of api",
+      "All other requests To the split for api",
     ]);
     expect(await textsOf(page, "Splits")).toEqual([
       "100% to admin Not split",
-      "90% to api, subset v1 Split of api",
-      "9.9% to api, subset v2 Split of api",
-      "0.1% to api, subset v3 Split of api",
+      "90% to api, subset v1 Split for api",
+      "9.9% to api, subset v2 Split for api",
+      "0.1% to api, subset v3 Split for api",
     ]);
     expect(await textsOf(page, "Targets")).toEqual([
       "admin 1 of 1 healthy",
       "api, subset v1 2 of 2 healthy Service.Meta.version == v1",
       "api, subset v2 0 of 1 healthy Service.Meta.version == v2",
-      "api, subset v3 No instance Service.Meta.version == v3",
+      "api, subset v3 No instances Service.Meta.version == v3",
     ]);
     expect(await textsOf(page, "Failover")).toEqual([
       "api, subset v1 2 of 2 healthy Service.Meta.version == v1 Failover 1 for api, subset v2: in use",
@@ -155,7 +155,7 @@ describe("routing in the web UI", () => {
     await expectGoodLooks(page, "routing");
     await page.goto(`${ORIGIN}/ui/dc1/services/unknown/routing`);
     await page.getByText("No service-router, service-splitter or service-resolver").waitFor();
-    expect(await textsOf(page, "Targets")).toEqual(["unknown No instance in the mesh"]);
+    expect(await textsOf(page, "Targets")).toEqual(["unknown No instances in the mesh"]);
     expect(faults).toEqual([]);
   });
 

@@ -150,7 +150,7 @@ test("shows the query and the datacenter that answers, without counting as a cal
   expect(await page.getByRole("main").innerText()).not.toMatch(/Clients get no|fail open/i);
 
   await setStatus("critical", "payments-dc2");
-  await page.getByRole("heading", { name: "Clients get no instance of payments" }).waitFor();
+  await page.getByRole("heading", { name: "Clients get no instances of payments" }).waitFor();
   await button("Fail open").waitFor();
 
   const { AccessorID } = await dc1.acl.token.self();
@@ -330,7 +330,9 @@ test("warns before a new query takes a name over from a template", async () => {
   await visit("services/products?action=failover");
   await button("Create query").waitFor();
   await dc1.query.delete(id);
-  expect(await page.getByRole("dialog").innerText()).toContain("The prod* template answers");
+  expect(await page.getByRole("dialog").innerText()).toContain(
+    "The prod* template currently handles",
+  );
 });
 
 test("stops calling a service healthy when its datacenter stops responding", async () => {
@@ -391,7 +393,7 @@ test("shows which local instances run the new setting, and undoes it", async () 
   await shows("Rejected by payments-2 on s1");
   await shows("exit status 3");
   await shows("Rollout rejected");
-  await button(`Undo the change of ${Key}`).click();
+  await button(`Undo the change to ${Key}`).click();
   await page.getByRole("dialog").getByRole("button", { name: "Undo" }).click();
   await page.getByRole("row", { name: /^payments-2.*Latest/ }).waitFor();
 

@@ -43,14 +43,14 @@ describe("web UI", () => {
     await screenshot(page, "no token");
     await page.getByRole("main").getByRole("button", { name: "Log in" }).click();
     const dialog = page.getByRole("dialog");
-    await dialog.getByLabel("Secret ID of your token").fill("wrong");
+    await dialog.getByLabel("Your token's secret ID").fill("wrong");
     await dialog.getByRole("button", { name: "Log in" }).click();
-    await dialog.getByText("No token has this secret.").waitFor();
-    await dialog.getByLabel("Secret ID of your token").fill(SecretID);
+    await dialog.getByText("No token matches this secret ID.").waitFor();
+    await dialog.getByLabel("Your token's secret ID").fill(SecretID);
     await dialog.getByRole("button", { name: "Log in" }).click();
     await heading(page, "The only service is healthy");
     await send(at, `acl/token/${AccessorID}`, "DELETE");
-    await page.getByText("The agent no longer knows your token.").waitFor();
+    await page.getByText("Your token is no longer valid.").waitFor();
     expect(await page.evaluate("sessionStorage.length + localStorage.length")).toBe(0);
     expect(faults).toEqual([]);
   });
@@ -83,12 +83,12 @@ describe("web UI", () => {
     await switchOn.waitFor();
     await look("offered");
     await switchOn.click();
-    await page.getByText("This service fails open").waitFor();
+    await page.getByText("This service is failing open").waitFor();
     expect(await stored()).toMatchObject({ ...entry, Meta: { team: "a", "fail-open": "true" } });
     await look("service");
     await page.getByLabel("Breadcrumbs").getByRole("link", { name: "Services" }).click();
-    await page.getByText("fails open", { exact: true }).waitFor();
-    await page.getByText("DNS returns failing ones of").waitFor();
+    await page.getByText("failing open", { exact: true }).waitFor();
+    await page.getByText("DNS is returning failing instances for").waitFor();
     await look("list");
     await register("app-1", "passing");
     await page.getByText("1 of 2 healthy").waitFor();
@@ -108,7 +108,7 @@ describe("web UI", () => {
     await using opened = await openPage(browser, `http://${at}:8500`);
     const { page, faults } = opened;
     await page.goto(`http://${at}:8500/ui/dc1/services`);
-    const notice = page.getByRole("alert").getByText("Quota: The servers refuse new keys");
+    const notice = page.getByRole("alert").getByText("Quota: The servers are rejecting new keys");
     await notice.waitFor();
     await screenshot(page, "storage nearly full");
     await send(at, "kv/large", "DELETE");
@@ -167,8 +167,8 @@ describe("web UI", () => {
     await logIn(ada.SecretID);
     await page.goto(`http://${at}:8500/ui/dc1/kv/app/color/edit`);
     await page.getByRole("link", { name: "Check write access" }).click();
-    await heading(page, "No, you may not write the app/color key");
-    await page.getByText("The team-pay policy decides").waitFor();
+    await heading(page, "No, you cannot write the app/color key");
+    await page.getByText("The team-pay policy has the matching rule").waitFor();
     await page.getByRole("heading", { name: "Your token" }).waitFor();
 
     await send(at, "kv/other", "PUT", "x");
@@ -178,7 +178,7 @@ describe("web UI", () => {
 
     await logIn("root");
     await page.reload();
-    await heading(page, "Yes, you may write the app/color key");
+    await heading(page, "Yes, you can write the app/color key");
     await page.getByText("1 token in dc1").waitFor();
     await page.getByRole("listitem").getByText("Initial Management Token").waitFor();
     await screenshot(page, "access check");
@@ -188,7 +188,7 @@ describe("web UI", () => {
     await page.getByRole("region", { name: "Used by" }).getByText("ada").waitFor();
     await page.getByLabel("Rules").fill(Rules.replace("read", "reed"));
     await page.getByRole("button", { name: "Review" }).click();
-    await page.getByText('Line 1: "reed" is not a valid value of policy.').waitFor();
+    await page.getByText('Line 1: "reed" is not a valid value for policy.').waitFor();
     await page.getByLabel("Rules").fill(Rules.replace("read", "write"));
     await page.getByRole("button", { name: "Review" }).click();
     await page.getByText('+   key_prefix "app/" { policy = "write" }').waitFor();
@@ -274,7 +274,7 @@ describe("web UI", () => {
     await page.getByText(/^No leader since/).waitFor();
     await page.getByRole("heading", { name: /service/, level: 1 }).waitFor();
     await page.getByRole("link", { name: "Open Cluster" }).click();
-    await heading(page, "No leader: 1 of 3 servers is reachable, 2 are needed");
+    await heading(page, "No leader: 1 of 3 servers is reachable, but quorum requires 2");
     await screenshot(page, "no leader");
     cluster.agent("s2").start();
     await page
@@ -370,7 +370,7 @@ describe("web UI", () => {
       await screenshot(page, "no agent");
       expect(await page.getByRole("button", { name: "Review" }).isDisabled()).toBe(true);
       await using _restarted = await startDevAgent({ name: "s1", address: at });
-      await page.getByText("This key was deleted while you edited it").waitFor();
+      await page.getByText("This key was deleted while you were editing it").waitFor();
       await page.getByRole("button", { name: /^Keep my text/ }).click();
       await page.getByRole("button", { name: "Review" }).click();
       await page.getByRole("button", { name: /^Save/ }).click();

@@ -93,7 +93,7 @@ describe("web UI of the service mesh", () => {
 
   test.each([
     ["warning", "has a warning", "Affects 8 services"],
-    ["critical", "is critical", "No instance is left of 8 services"],
+    ["critical", "is critical", "No instances left for 8 services"],
   ])(
     "shows a node with a %s check and eight services as one row",
     async (Status, words, effect) => {
@@ -134,11 +134,11 @@ describe("web UI of the service mesh", () => {
   test("shows and edits the permissions of an intention, and filters the list", async () => {
     await visit("intentions?source=web&destination=api");
     await page
-      .getByRole("heading", { name: "Whether web may call api depends on the request" })
+      .getByRole("heading", { name: "Whether web can call api depends on the request" })
       .waitFor();
-    await page.getByText("decides about each request: allow GET /v1/*.").waitFor();
+    await page.getByText("intention is evaluated per request: allow GET /v1/*.").waitFor();
     await checkLooks("intentions");
-    await page.getByLabel("Filter the intentions").fill("web");
+    await page.getByLabel("Filter intentions").fill("web");
     await expect
       .poll(() => page.locator(ENTRY_ROWS).allInnerTexts())
       .toEqual([expect.stringMatching(/per request\s+allow GET \/v1\/\*/)]);
@@ -162,7 +162,7 @@ describe("web UI of the service mesh", () => {
     const row = (text: string) => page.getByRole("cell", { name: text, exact: true }).waitFor();
     await row("deny /admin* if x-role is guest; allow GET /v1/*");
     await button("Allow").click();
-    await page.getByRole("heading", { name: "Yes, web may connect to api" }).waitFor();
+    await page.getByRole("heading", { name: "Yes, web can connect to api" }).waitFor();
     await undo();
     await row("deny /admin* if x-role is guest; allow GET /v1/*");
   });
@@ -175,14 +175,14 @@ describe("web UI of the service mesh", () => {
         "Upstreams",
         "api",
         "1 of 1 healthy",
-        "Allowed by the intention shop → api",
-        "requests/s · 5 % errors",
+        "Allowed by the shop → api intention",
+        "requests/s · 5% errors",
       ],
       [
         "Upstreams",
         "cart",
         "0 of 2 healthy",
-        "Allowed by the intention * → cart",
+        "Allowed by the * → cart intention",
         "No traffic",
         "Diagnose shop → cart",
       ],
@@ -191,27 +191,27 @@ describe("web UI of the service mesh", () => {
       [
         "Upstreams",
         "search",
-        "Decided per request by the intention shop → search",
+        "Decided per request by the shop → search intention",
         "allow GET /v1/*",
       ],
       ["Upstreams", "unknown", "No instances"],
-      ["Upstreams", "rates", "1 of 1 healthy · peer east", "The intentions of the peer decide"],
+      ["Upstreams", "rates", "1 of 1 healthy · peer east", "The peer's intentions apply"],
       ["Upstreams", "archive", "Health unknown · in dc9 · through a mesh gateway"],
       ["Downstreams", "edge", "ingress gateway", "Allowed", "requests/s"],
       ["Downstreams", "front", "API gateway", "Allowed"],
-      ["Downstreams", "billing", "Allowed by the intention peer:east/billing → shop"],
+      ["Downstreams", "billing", "Allowed by the peer:east/billing → shop intention"],
       ["Downstreams", "All other services", "peer east", "Denied by the default policy"],
     ] as const) {
       await expectCard(side, name, ...texts);
     }
-    await page.getByText("shop may not connect to mail, unknown, and archive.").waitFor();
+    await page.getByText("shop is not allowed to connect to mail, unknown, and archive.").waitFor();
     await checkLooks("topology-10");
     await page.getByRole("link", { name: "payments" }).click();
-    await expectCard("Service", "payments", "behind the terminating gateway egress");
+    await expectCard("Service", "payments", "behind the egress terminating gateway");
     await visit("services/egress/services");
-    await expectCard("Upstreams", "payments", "The intentions of its callers decide");
+    await expectCard("Upstreams", "payments", "Depends on the intentions for its callers");
     await visit("services/front/topology");
-    await expectCard("Upstreams", "shop", "Allowed by the intention front → shop");
+    await expectCard("Upstreams", "shop", "Allowed by the front → shop intention");
     await visit("services/consul/topology");
     await page.getByText("consul is not in the service mesh.").waitFor();
   });
@@ -245,18 +245,18 @@ describe("web UI of the service mesh", () => {
   test("changes an edge with one click, and undoes it unless somebody else has changed it", async () => {
     await visit("services/shop/topology");
     await button("Allow shop → mail").click();
-    await expectCard("Upstreams", "mail", "Allowed by the intention shop → mail");
+    await expectCard("Upstreams", "mail", "Allowed by the shop → mail intention");
     await undo();
     await expectCard("Upstreams", "mail", "Denied by the default policy");
     await button("Deny peer:east/billing → shop").click();
-    await expectCard("Downstreams", "billing", "Denied by the intention");
+    await expectCard("Downstreams", "billing", "Denied by the peer:east/billing → shop intention");
     await undo();
-    await expectCard("Downstreams", "billing", "Allowed by the intention");
+    await expectCard("Downstreams", "billing", "Allowed by the peer:east/billing → shop intention");
     await button("Deny shop → db").click();
-    await expectCard("Upstreams", "db", "Denied by the intention shop → db");
+    await expectCard("Upstreams", "db", "Denied by the shop → db intention");
     await api.config.delete("service-intentions", "db");
     await undo();
-    await page.getByText("Not undone: Somebody else has changed this intention.").waitFor();
+    await page.getByText("Couldn't undo: Someone else changed this intention.").waitFor();
   });
 
   test("shows a token with few rights what it may read, and what it lacks", async () => {
@@ -267,7 +267,7 @@ describe("web UI of the service mesh", () => {
     await page.evaluate(`sessionStorage["rollcall-token"] = "${SecretID}"`);
     await visit("services/shop/topology");
     await expectCard("Upstreams", "mail", "No visible instances", "Denied by the default policy");
-    await page.getByText("For rates and errors, your token needs").waitFor();
+    await page.getByText("To see rates and errors, your token needs").waitFor();
     await expect.poll(() => button("Allow shop → mail").isDisabled()).toBe(true);
     await screenshot(page, "topology with few rights");
     await visit("services/db/topology");

@@ -80,10 +80,10 @@ describe("usage in the web UI", () => {
       .waitFor();
     expect(await page.getByRole("link", { name: BIG }).count()).toBe(0);
     expect(await faultsOfLooks(opened, "usage-services-unused")).toEqual([]);
-    await page.getByLabel("Use").selectOption("30d");
+    await page.getByRole("combobox", { name: "Usage" }).selectOption("30d");
     await page
       .getByText(
-        `The use of ${UNUSED_COUNT} services is unknown, so the filter hides them. The record begins only at`,
+        `Usage of ${UNUSED_COUNT} services is unknown, so the filter hides them. Records only go back to`,
       )
       .waitFor();
     expect(await page.getByRole("row").count()).toBe(0);
@@ -94,10 +94,8 @@ describe("usage in the web UI", () => {
     await using opened = await cluster.visit("acls/tokens?filter=ingest");
     const { page } = opened;
     await page.getByRole("searchbox").fill("");
-    await page
-      .getByText(/^The use of \d+ tokens? is unknown\. The record begins only at/)
-      .waitFor();
-    await page.getByRole("row", { name: /^Importer.*use unknown$/ }).waitFor();
+    await page.getByText(/^Usage of \d+ tokens? is unknown\. Records only go back to/).waitFor();
+    await page.getByRole("row", { name: /^Importer.*usage unknown$/ }).waitFor();
     await page.getByRole("row", { name: /^Nightly.* used (just now|\d min ago)$/ }).waitFor();
     expect(await faultsOfLooks(opened, "usage-tokens")).toEqual([]);
     await page.goto(cluster.urlOf("acls/tokens?unused=1s"));
@@ -133,12 +131,12 @@ describe("usage in the web UI", () => {
     await page.getByRole("searchbox").fill(CALLERS[279] ?? "");
     await expect.poll(() => rowsOf(page, "Uses").count()).toBe(2);
     await page.goto(cluster.urlOf(`services/${SERVICES.at(-1)}/usage`));
-    await page.getByText(/those of your own token\. That does not prove/).waitFor();
+    await page.getByText(/came from your own token\. Something else may still need it/).waitFor();
 
     // A visit alone is no use.
     await page.goto(cluster.urlOf(`services/${SERVICES.at(-2)}`));
     await page.getByRole("link", { name: "Usage" }).click();
-    await page.getByText(/^It is unknown whether it was used/).waitFor();
+    await page.getByText(/^Usage in the last .* is unknown/).waitFor();
   });
 
   test("draws the lookups of a service outside of the mesh, with a limit of cards", async () => {
@@ -183,7 +181,7 @@ describe("usage in the web UI", () => {
       [
         "idle-token",
         `acls/tokens/${idle?.AccessorID}`,
-        "It is unknown whether it was used in the last 30 days. The record begins only",
+        "Usage in the last 30 days is unknown. Records only go back",
       ],
     ] as const) {
       await page.goto(cluster.urlOf(path));
@@ -226,7 +224,7 @@ describe("usage in the web UI", () => {
     const { page } = opened;
     await markOldKeysUnused(page);
     await page.goto(cluster.urlOf("kv/?unused=30d"));
-    await page.getByText(/^The use of 2 entries is unknown.*key:read on all keys/).waitFor();
+    await page.getByText(/^Usage of 2 entries is unknown.*key:read on all keys/).waitFor();
     expect(await page.getByRole("row").count()).toBe(0);
   });
 
@@ -238,7 +236,7 @@ describe("usage in the web UI", () => {
     await page.goto(cluster.urlOf(`kv/${FOLDER}?tab=usage`));
     await page
       .getByText(
-        `It is unknown whether it was used in the last 30 days. Your token needs key:read on all keys under ${FOLDER}.`,
+        `Usage in the last 30 days is unknown. Your token needs key:read on all keys under ${FOLDER}.`,
       )
       .waitFor();
     expect(faults).toEqual([]);
@@ -275,7 +273,7 @@ describe("usage in the web UI", () => {
     await page.reload();
     await page
       .getByRole("region", { name: "Callers and dependencies" })
-      .getByText(/The record begins only at/)
+      .getByText(/Records only go back to/)
       .waitFor();
   });
 
@@ -284,10 +282,10 @@ describe("usage in the web UI", () => {
     await silent.writeKeys(["a/b/c"]);
     await using opened = await silent.visit("kv/?unused=1s");
     const { page } = opened;
-    await page.getByText(/^The use of 1 entry is unknown.*usage\.enabled/).waitFor();
+    await page.getByText(/^Usage of 1 entry is unknown.*usage\.enabled/).waitFor();
     expect(await page.getByRole("row").count()).toBe(0);
     await page.goto(silent.urlOf("kv/a/?tab=usage"));
-    await page.getByText(/It is unknown whether it was used.*usage\.enabled/).waitFor();
+    await page.getByText(/Usage in the last .* is unknown.*usage\.enabled/).waitFor();
     expect(await faultsOfLooks(opened, "usage-switched-off")).toEqual([]);
   });
 });

@@ -37,12 +37,12 @@ const PAGES: Readonly<Record<string, readonly [path: string, heading: string]>> 
   key: ["dc1/kv/app/db/pool/edit", "pool"],
   "create a key": ["dc1/kv/app/create", "New key"],
   changes: ["dc1/changes?filter=web-17&kind=health", "1 change in the last hour"],
-  "no access control": ["dc1/acls/tokens", "Everybody may read and change everything"],
+  "no access control": ["dc1/acls/tokens", "Anyone can read and change everything"],
   cluster: ["dc1/cluster", "Storage"],
   datacenters: ["dc1/datacenters", "dc1 needs attention"],
   peerings: ["dc1/peers", "No peerings yet"],
   preferences: ["dc1/preferences", "Appearance"],
-  intentions: ["dc1/intentions", "Every service may connect to every other, except as listed"],
+  intentions: ["dc1/intentions", "Every service can connect to every other, except as listed"],
   "missing page": ["dc1/nothing", "Page not found"],
 };
 
@@ -176,7 +176,9 @@ describe("web UI", () => {
     const editor = page.getByRole("textbox", { name: "Value" });
     await editor.fill("green");
     await cluster.put("/v1/kv/color", "blue");
-    await page.getByRole("heading", { name: "This key was changed while you edited it" }).waitFor();
+    await page
+      .getByRole("heading", { name: "This key was changed while you were editing it" })
+      .waitFor();
     expect(await editorText(editor)).toBe("green");
     await page.getByRole("button", { name: /^Keep my text/ }).click();
     await editor.press("Control+Enter");
@@ -297,22 +299,22 @@ describe("web UI", () => {
     await page.getByRole("link", { name: "Intentions" }).click();
     const answer = (text: string): Promise<void> =>
       page.getByRole("heading", { name: text, exact: true }).waitFor();
-    await answer("Every service may connect to search");
+    await answer("Every service can connect to search");
     await page.getByLabel("Source", { exact: true }).fill("api");
     await page.getByRole("button", { name: "Deny", exact: true }).click();
-    await answer("No, api may not connect to search");
+    await answer("No, api is not allowed to connect to search");
     await page.getByRole("button", { name: "Allow api → search" }).click();
-    await answer("Yes, api may connect to search");
+    await answer("Yes, api can connect to search");
     await page.getByRole("button", { name: "Delete api → search" }).click();
-    await page.getByText("No intention applies, and the default allows it.").waitFor();
+    await page.getByText("No intention applies, and the default policy allows it.").waitFor();
     await page
       .locator(".message")
       .getByRole("button", { name: "Undo", exact: true })
       .last()
       .click();
-    await page.getByText("The intention api → search: allow decides.").waitFor();
+    await page.getByText("The api → search: allow intention applies.").waitFor();
     await page.getByRole("button", { name: "Delete api → search" }).click();
-    await page.getByText("No intention applies, and the default allows it.").waitFor();
+    await page.getByText("No intention applies, and the default policy allows it.").waitFor();
     expect(faults).toEqual([]);
   });
 
@@ -367,7 +369,7 @@ describe("web UI", () => {
     await page.getByRole("link", { name: /^catalog/ }).waitFor();
     expect(await page.getByRole("link", { name: /^checkout/ }).count()).toBe(0);
     await page.getByLabel("Filter by name or tag").fill("no such");
-    await page.getByText('No service matches "no such".').waitFor();
+    await page.getByText('No services match "no such".').waitFor();
     expect(page.url()).toContain("filter=no+such");
     await page.getByRole("button", { name: "Clear" }).click();
     await page.getByRole("link", { name: /^checkout/ }).click();

@@ -115,7 +115,7 @@ test("tells from which client agent a token has read which keys, also after its 
   const other = cluster.agents.find((one) => one !== server) ?? server;
   await cluster.world.clock.until(Promise.resolve(other.agent[Symbol.asyncDispose]()));
   expect((await ask(server, "key/app/old/")).Verdicts).toMatchObject([
-    { Verdict: "unknown", Reason: `The server ${other.name} does not answer.` },
+    { Verdict: "unknown", Reason: `Server ${other.name} is not responding.` },
   ]);
 });
 
@@ -282,7 +282,7 @@ test("says unknown for a period before the record, for a missing name, and for a
   await send(server, "PUT /v1/config", "", exported);
   const reasonOf = async (path: string) => (await ask(server, path)).Verdicts?.[0]?.Reason;
   expect(await reasonOf("service/web")).toBe("");
-  expect(await reasonOf("service/web?since=40d")).toMatch(/^The record begins only at /);
+  expect(await reasonOf("service/web?since=40d")).toMatch(/^Records only go back to /);
   expect(await reasonOf("service/none")).toMatch(/^It does not exist/);
   expect(await reasonOf("service/db")).toMatch(/other clusters/);
   for (const path of ["list?since=91d", "list?since=x", "list?kind=node", "service/"]) {
@@ -406,7 +406,7 @@ test("usage.enabled = false records nothing, and deletes the file", async () => 
   await fill(server, ["web"]);
   await send(server, "GET /v1/health/service/web");
   expect((await ask(server, "service/web")).Verdicts).toMatchObject([
-    { Verdict: "unknown", Reason: "The server s1 has usage.enabled = false." },
+    { Verdict: "unknown", Reason: "Server s1 has usage.enabled = false." },
   ]);
   expect(await server.platform.disk.read("/data/usage.jsonl")).toBeUndefined();
 });

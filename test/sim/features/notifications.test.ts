@@ -153,10 +153,10 @@ test("if no server sees, the sender reports the loss and the return in few lines
   expect(lines.filter((line) => !line.startsWith("See "))).toMatchInlineSnapshot(`
     [
       "Rollcall dc1: 8 new problems, 9 open (from s1)",
-      "CRITICAL Servers: No leader, although gossip reaches 3 of 3 servers. Writes fail",
+      "CRITICAL Servers: No leader, although gossip reaches 3 of 3 servers. Writes are failing",
       "UNKNOWN Services, Backups, Quota: Without a leader, the current state is unknown",
-      "UNKNOWN Certificates, Disks: s2 gave no report: rpc error getting client: i/o deadline reached",
-      "UNKNOWN Certificates, Disks: s3 gave no report: rpc error getting client: i/o timeout",
+      "UNKNOWN Certificates, Disks: s2 did not report: rpc error getting client: i/o deadline reached",
+      "UNKNOWN Certificates, Disks: s3 did not report: rpc error getting client: i/o timeout",
       "Rollcall dc1: 1 open problem (from s1)",
       "RESOLVED Servers: 3 servers, tolerates 1 failure, after 2 min",
       "RESOLVED Services, Backups, Certificates, Quota, Disks: visible again, after 2 min",

@@ -88,7 +88,7 @@ function itemsOf({ kind, lists, ownId }: ListsProps): readonly Item[] {
 }
 
 const COLUMNS: Readonly<Record<AccessKind, readonly Column[]>> = {
-  tokens: ["Token", "Permissions", "Notes", ["Last use", "right"]],
+  tokens: ["Token", "Permissions", "Notes", ["Last used", "right"]],
   policies: ["Policy", "Description", "Datacenters"],
   roles: ["Role", "Permissions", "Description"],
   "auth-methods": ["Auth method", "Type", "Tokens"],
@@ -114,7 +114,7 @@ function FirstRole() {
   return (
     <FirstStep
       title="Create your first role"
-      text="This command creates a role for the instances of the `web` service."
+      text="This command creates a role for instances of the `web` service."
       command={commandLine(
         "acl role create",
         ["-name=web", "-service-identity=web"],
@@ -163,7 +163,7 @@ export function AccessList(props: ListsProps) {
       {items.length === 0 ? (
         !isWaiting && (
           <div class="card">
-            <Empty title={`No ${SINGULAR[kind]} matches`} />
+            <Empty title={`No matching ${SINGULAR[kind]}`} />
           </div>
         )
       ) : (

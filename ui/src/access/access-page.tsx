@@ -40,7 +40,7 @@ function NoAccessControl() {
   return (
     <>
       <PageHeader
-        title="Everybody may read and change everything"
+        title="Anyone can read and change everything"
         detail="Access control is disabled on this agent."
       >
         <a
@@ -101,7 +101,7 @@ function AccessTabs({ page }: { readonly page: Extract<Page, { name: "access" }>
   );
   const purpose =
     section === "check"
-      ? "Find out whether a token has a permission, and which rule decides."
+      ? "Find out whether a token has a permission, and which rule applies."
       : PURPOSES[section];
 
   return (

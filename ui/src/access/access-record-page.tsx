@@ -58,7 +58,7 @@ export function AccessRecordPage({ page }: { readonly page: RecordPage }) {
 
   if (value === undefined && error === undefined) return <Loading title={ACCESS_KINDS[kind]} />;
   if (error !== undefined && !error.message.includes("ACL not found")) {
-    return <Failure title={`This ${noun} cannot be shown`} error={error} needs="`acl:read`" />;
+    return <Failure title={`Can't load this ${noun}`} error={error} needs="`acl:read`" />;
   }
   if (value?.record === undefined) {
     return (
@@ -71,7 +71,7 @@ export function AccessRecordPage({ page }: { readonly page: RecordPage }) {
   const name = nameOf(record);
   const obstacle =
     kind === "policies" && isBuiltIn(id)
-      ? "This policy is built in, and cannot be changed."
+      ? "This built-in policy can't be changed."
       : mayWrite
         ? ""
         : "To make changes, your token needs acl:write.";
@@ -107,7 +107,7 @@ export function AccessRecordPage({ page }: { readonly page: RecordPage }) {
       </div>
       {exists && kind === "tokens" && (
         <>
-          <h2>Recent use</h2>
+          <h2>Recent usage</h2>
           <UsedBy question="token" name={id} />
         </>
       )}
@@ -209,11 +209,11 @@ function CloneButton({ dc, id, name }: RecordName) {
 }
 
 const CONSEQUENCES: Readonly<Record<AccessKind, string>> = {
-  tokens: "Apps that use it lose their access at once. This cannot be undone.",
-  policies: "Its tokens and roles lose its rules at once.",
-  roles: "Its tokens lose its permissions at once.",
+  tokens: "Apps that use it lose access immediately. This cannot be undone.",
+  policies: "Tokens and roles with this policy lose its permissions immediately.",
+  roles: "Tokens with this role lose its permissions immediately.",
   "auth-methods":
-    "This also deletes its binding rules and all tokens from its logins. It cannot be undone.",
+    "This also deletes its binding rules and every token it issued. It cannot be undone.",
 };
 
 interface DeleteProps extends RecordName {

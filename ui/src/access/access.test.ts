@@ -69,12 +69,12 @@ test("the heading counts the tokens with all permissions", () => {
 test("answers who may do what, with the reason", () => {
   const question = { accessor: "", resource: "key", name: "app/x", access: "write" } as const;
   const explanation = { AccessorID: "", Description: "", Allowed: false, Policy: "", Rule: "" };
-  expect(answerTitle(question, explanation)).toBe("No, you may not write the app/x key");
+  expect(answerTitle(question, explanation)).toBe("No, you cannot write the app/x key");
   expect(answerReason(explanation)).toBe(
-    "No policy of the token has a rule for it, and the default policy denies it.",
+    "None of the token's policies has a matching rule, and the default policy denies it.",
   );
   const allowed = { ...explanation, Allowed: true, Policy: "ops", Rule: 'operator = "write"' };
   const ofToken = { accessor: "1", resource: "operator", name: "", access: "write" } as const;
-  expect(answerTitle(ofToken, allowed)).toBe("Yes, this token may write operator");
-  expect(answerReason(allowed)).toBe('The ops policy decides, with `operator = "write"`.');
+  expect(answerTitle(ofToken, allowed)).toBe("Yes, this token can write operator");
+  expect(answerReason(allowed)).toBe('The ops policy has the matching rule: `operator = "write"`.');
 });

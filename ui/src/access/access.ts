@@ -95,10 +95,10 @@ export const ACCESS_FIELDS: Readonly<Record<keyof AccessDraft, AccessField>> = {
     hint: "One per line, such as web or web:dc1,dc2.",
   },
   nodes: { label: "Node identities", isMultiline: true, hint: "One per line, such as web-1:dc1." },
-  datacenters: { label: "Datacenters", hint: "Separate them with commas, or leave empty for all." },
+  datacenters: { label: "Datacenters", hint: "Comma-separated. Leave blank for all datacenters." },
   type: { label: "Type", options: AUTH_TYPES },
   displayName: { label: "Display name" },
-  lifetime: { label: "Token lifetime", hint: "Such as 8h. Without one, tokens never expire." },
+  lifetime: { label: "Token lifetime", hint: "For example, 8h. If blank, tokens never expire." },
   locality: {
     label: "Token scope",
     options: { local: "This datacenter", global: "All datacenters" },
@@ -271,13 +271,13 @@ const objectOf = ({ resource, name }: AccessQuestion): string =>
 /** Returns the answer to the question, for the heading. */
 export function answerTitle(question: AccessQuestion, { Allowed }: ACLExplanation): string {
   const who = question.accessor === "" ? "you" : "this token";
-  const may = Allowed ? `Yes, ${who} may` : `No, ${who} may not`;
+  const may = Allowed ? `Yes, ${who} can` : `No, ${who} cannot`;
   return `${may} ${question.access} ${objectOf(question)}`;
 }
 
 export function answerReason({ Policy, Rule, Allowed }: ACLExplanation): string {
   if (Policy === "") {
-    return `No policy of the token has a rule for it, and the default policy ${Allowed ? "allows" : "denies"} it.`;
+    return `None of the token's policies has a matching rule, and the default policy ${Allowed ? "allows" : "denies"} it.`;
   }
-  return `The ${Policy} policy decides, with \`${Rule}\`.`;
+  return `The ${Policy} policy has the matching rule: \`${Rule}\`.`;
 }

@@ -62,7 +62,7 @@ export function BindingRules({
   };
   const remove = async ({ ID }: ACLBindingRule): Promise<void> => {
     await client.peek().acl.bindingRule.delete(ID);
-    sayChanged(`Deleted a binding rule of ${method}`);
+    sayChanged(`Deleted a binding rule from ${method}`);
     refresh();
   };
 
@@ -154,8 +154,8 @@ async function saveRule({ BindVars, ...rule }: ACLBindingRule): Promise<void> {
   if (rule.ID === "") await bindingRule.create(fields);
   else if ((await bindingRule.get(rule.ID))?.ModifyIndex === rule.ModifyIndex) {
     await bindingRule.update(rule.ID, fields);
-  } else throw new Error("somebody else has changed this rule. Open it again.");
-  sayChanged(`Saved a binding rule of ${rule.AuthMethod}`);
+  } else throw new Error("someone else changed this rule. Reopen it and try again.");
+  sayChanged(`Saved a binding rule for ${rule.AuthMethod}`);
 }
 
 function RuleDialog({ rule: stored, targets, close }: RuleProps & { readonly close: () => void }) {
@@ -186,7 +186,7 @@ function RuleDialog({ rule: stored, targets, close }: RuleProps & { readonly clo
         <label>
           Selector
           <input placeholder={'"admins" in list.groups'} {...bind("Selector")} />
-          <small>Leave it empty to match every login.</small>
+          <small>Leave blank to match every login.</small>
         </label>
         <label>
           Grant
@@ -201,7 +201,7 @@ function RuleDialog({ rule: stored, targets, close }: RuleProps & { readonly clo
         <label>
           Name
           <input required list="bind-targets" {...bind("BindName")} />
-          <small>{"It can contain the login's values, such as ${value.team}."}</small>
+          <small>{"Can include values from the login, such as ${value.team}."}</small>
         </label>
         <datalist id="bind-targets">
           {targets[rule.BindType]?.map((name) => (

@@ -55,7 +55,7 @@ export function LinkList({ kind, value, isReadOnly, change }: LinkListProps) {
         <input
           type="search"
           placeholder="Filter"
-          aria-label={`Filter the ${kind}`}
+          aria-label={`Filter ${kind}`}
           value={filter}
           onInput={(event) => setFilter(event.currentTarget.value)}
           // Enter would submit the form.
@@ -74,10 +74,12 @@ export function LinkList({ kind, value, isReadOnly, change }: LinkListProps) {
             {Name} <span class="detail">{Description}</span>
           </label>
         ))}
-        {matches.length > SHOWN_MAX && <p>The filter finds {matches.length - SHOWN_MAX} more.</p>}
-        {error !== undefined && <p>They cannot be listed: {error.message}</p>}
+        {matches.length > SHOWN_MAX && (
+          <p>{matches.length - SHOWN_MAX} more. Filter to narrow the list.</p>
+        )}
+        {error !== undefined && <p>Can't load the list: {error.message}</p>}
         {all !== undefined && matches.length === 0 && (
-          <p>{all.length === 0 ? "There are none yet." : "None matches."}</p>
+          <p>{all.length === 0 ? "There are none yet." : "No matches."}</p>
         )}
       </div>
     </fieldset>

@@ -79,7 +79,7 @@ function Question({ dc, question, tokens }: QuestionProps) {
       <label>
         Token
         <select name="accessor">
-          <option value="">{token.value === "" ? "anybody without a token" : "my token"}</option>
+          <option value="">{token.value === "" ? "anyone without a token" : "my token"}</option>
           {tokens.map((each) => (
             <option
               key={each.AccessorID}

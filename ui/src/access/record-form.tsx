@@ -89,7 +89,7 @@ export function RecordForm({ kind, id, record, obstacle, onSaved }: RecordFormPr
     const api = client.peek();
     const current = isNew ? {} : await REQUESTS[kind].read(api, id);
     if (current?.ModifyIndex !== record.ModifyIndex) {
-      throw new Error("somebody else has changed it. Reload the page.");
+      throw new Error("someone else changed it. Reload the page.");
     }
 
     const fields = {

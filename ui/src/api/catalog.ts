@@ -78,10 +78,12 @@ export const faults = computed(() => {
 /** A sentence if the faults that agents report are unknown; otherwise "". */
 export const faultsNote = computed(() => {
   const { error } = faultsQuery.state.value;
-  const subject = "This page cannot show whether agents fail to update the catalog";
+  const subject = "This page cannot show whether agents are failing to update the catalog";
   if (error !== undefined) return `${subject}: ${error.message}`;
   const dc = datacenter.value;
-  return dc === agentSettings.datacenter ? "" : `${subject}. The UI of an agent in ${dc} can.`;
+  return dc === agentSettings.datacenter
+    ? ""
+    : `${subject}. To check, open the UI on an agent in ${dc}.`;
 });
 export const overview = computed(() => {
   const { value } = catalog.value;

@@ -39,8 +39,8 @@ export const writeObstacle = computed(() =>
   connection.value === "connected"
     ? ""
     : connection.value === "no-leader"
-      ? "There is no leader, so nothing can be written."
-      : "The agent does not respond.",
+      ? "There is no leader, so changes can't be saved."
+      : "The agent is not responding.",
 );
 
 let checkNow = new AbortController();

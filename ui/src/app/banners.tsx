@@ -55,7 +55,7 @@ export function ConnectionBanner() {
           {age} Retrying every few seconds.
         </span>
         <button type="button" class="small" onClick={checkConnection}>
-          Try now
+          Retry now
         </button>
       </p>
     );
@@ -66,7 +66,7 @@ export function ConnectionBanner() {
     <p class="banner is-critical" role="alert">
       <StatusIcon status="critical" label="" />
       <span>
-        <strong>No leader since {since}.</strong> Data may be outdated, and nothing can be written.
+        <strong>No leader since {since}.</strong> Data may be outdated, and changes can't be saved.
       </span>
       {name !== "cluster" && (
         <a class="button small" href={hrefOf({ name: "cluster", dc })}>

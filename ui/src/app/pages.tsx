@@ -130,7 +130,7 @@ export function contentOf(current: Page) {
       return <PreferencesPage />;
     case "missing":
       return (
-        <Notice title="Page not found" text={`Nothing is at ${current.path}.`}>
+        <Notice title="Page not found" text={`There is no page at ${current.path}.`}>
           <a class="button" href={hrefOf({ name: "overview", dc: current.dc })}>
             Open Overview
           </a>

@@ -29,7 +29,7 @@ export function PreferencesPage() {
         <ul class="list">
           <Preference
             label="Theme"
-            hint="Follow your system, or pick one."
+            hint="Match your system or choose a theme."
             options={THEMES}
             value={current.theme}
             onChange={(theme) => setPreferences({ theme })}
@@ -47,7 +47,7 @@ export function PreferencesPage() {
         <ul class="list">
           <Preference
             label="Hide values"
-            hint="Show a key's value only after a click. Useful while you share your screen."
+            hint="Hide each key's value until you click it. Useful when sharing your screen."
             options={ON_OFF}
             value={current.hidesValues}
             onChange={(hidesValues) => setPreferences({ hidesValues })}

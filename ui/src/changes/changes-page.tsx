@@ -74,7 +74,7 @@ export function ChangesPage({ dc }: { readonly dc: string }) {
     return <ChangeList {...{ dc, loadOlder, isSearching }} recorded={last.current} />;
   }
   if (error === undefined) return <Loading title="Changes" />;
-  return <Failure title="The changes cannot be shown" error={error} needs="`node:read`" />;
+  return <Failure title="Can't load changes" error={error} needs="`node:read`" />;
 }
 
 interface ChangeListProps {
@@ -128,7 +128,7 @@ function ChangeList({ dc, recorded, loadOlder, isSearching }: ChangeListProps) {
       </PageHeader>
       {hidden.length > 0 && (
         <p class="finding">
-          This list is incomplete, because your token may not read all{" "}
+          This list is incomplete because your token can't read all{" "}
           {new Intl.ListFormat("en").format(hidden)}.
         </p>
       )}
@@ -173,7 +173,7 @@ function FirstChange() {
   return (
     <FirstStep
       title="Changes appear here as they happen"
-      text="This page lists the changes of services, checks, keys and settings, and lets you undo many of them. To see a change, write a key."
+      text="This page lists changes to services, checks, keys and settings, and lets you undo many of them. Write a key to try it out."
       command={commandLine("kv put", ["example/greeting", "hello"], shownTarget())}
       needs="key:write"
       guide="docs/operate/history.md"
@@ -190,8 +190,8 @@ const windowOf = (text: string): ChangeWindow => (text in WINDOWS ? (text as Cha
 function originOf({ server, sinceMs }: RecordedChanges): string {
   const since = momentOf(sinceMs);
   return server === ""
-    ? `Observed since ${since}, when this tab was opened: Consul servers keep no history, so there are no authors and no Undo.`
-    : `Recorded since ${since} by server ${server}.${agentSettings.hasAcls ? " You see the changes that your token may read." : ""}`;
+    ? `Observed since ${since}, when this tab was opened. Consul servers keep no history, so authors and Undo are unavailable.`
+    : `Recorded since ${since} by server ${server}.${agentSettings.hasAcls ? " You only see changes your token can read." : ""}`;
 }
 
 function Filters({ window }: { readonly window: ChangeWindow }) {

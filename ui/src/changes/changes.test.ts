@@ -86,7 +86,7 @@ test("folds equal changes of ten seconds, and all writes of the same key", () =>
 
 test("the heading counts the changes", () => {
   expect(changesTitle(0, "1h", true)).toBe("Nothing changed in the last hour");
-  expect(changesTitle(0, "1h", true, true)).toBe("No change in the last hour matches");
+  expect(changesTitle(0, "1h", true, true)).toBe("No matching changes in the last hour");
   expect(changesTitle(1200, "1d", false)).toBe("At least 1,200 changes in the last 24 hours");
 });
 

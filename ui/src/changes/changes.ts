@@ -223,7 +223,7 @@ function gapLine([key, gap]: readonly [string, HistoryGap]): ChangeLine {
     atMs: parseTimeMs(To ?? ""),
     group: "gap",
     status: "none",
-    subject: FromIndex === 0 && To !== null ? "Start of the history" : "Gap in the history",
+    subject: FromIndex === 0 && To !== null ? "Start of history" : "Gap in history",
     text: `${when} are missing`,
     detail: isPart ? `${Reason} (${groups.map(([label]) => label).join(", ")})` : Reason,
     page: undefined,
@@ -387,7 +387,7 @@ export function changesTitle(
   isFiltered = false,
 ): string {
   const when = `in the last ${WINDOWS[window][0]}`;
-  if (count === 0 && !isComplete) return "No match in the latest changes";
-  if (count === 0) return isFiltered ? `No change ${when} matches` : `Nothing changed ${when}`;
+  if (count === 0 && !isComplete) return "No matches in the latest changes";
+  if (count === 0) return isFiltered ? `No matching changes ${when}` : `Nothing changed ${when}`;
   return `${isComplete ? "" : "At least "}${count.toLocaleString("en")} ${count === 1 ? "change" : "changes"} ${when}`;
 }

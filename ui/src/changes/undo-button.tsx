@@ -20,7 +20,7 @@ export function UndoButton({
     <button
       type="button"
       class="small"
-      aria-label={`Undo the change of ${subject}`}
+      aria-label={`Undo the change to ${subject}`}
       disabled={writeObstacle.value !== ""}
       title={writeObstacle.value}
       onClick={() => setQueryValue("undo", String(index))}

@@ -26,7 +26,7 @@ export function UndoDialog({ index }: { readonly index: number }) {
     setState("writing");
     try {
       await api.history.undo(confirmed);
-      sayChanged(`Undid the change of ${object}`);
+      sayChanged(`Undid the change to ${object}`);
       close();
     } catch (failure) {
       setState(failure as Error);
@@ -41,8 +41,8 @@ export function UndoDialog({ index }: { readonly index: number }) {
       : plan === undefined
         ? "Preparing the preview"
         : steps.length === 0
-          ? "This change is already undone"
-          : `Undo the change of ${object}?`;
+          ? "This change has already been undone"
+          : `Undo the change to ${object}?`;
 
   return (
     <Dialog title="Undo" class={steps.length > 0 ? "wide" : ""} onClose={close}>
@@ -55,7 +55,7 @@ export function UndoDialog({ index }: { readonly index: number }) {
           {steps.length > SHOWN_MAX && (
             <p class="pad">
               And {(steps.length - SHOWN_MAX).toLocaleString("en")} more:{" "}
-              <code>rollcall undo {index}</code> lists all.
+              <code>rollcall undo {index}</code> lists them all.
             </p>
           )}
         </div>
@@ -67,7 +67,7 @@ export function UndoDialog({ index }: { readonly index: number }) {
       )}
       {plan !== undefined && steps.length > 0 && (
         <>
-          {["A later change is never overwritten.", ...plan.warnings].map((text) => (
+          {["Undo never overwrites a later change.", ...plan.warnings].map((text) => (
             <p key={text} class="detail">
               {text}
             </p>

@@ -23,7 +23,7 @@ export function TransferLeadership({ health }: { readonly health: OperatorHealth
       isPlain
       run={transfer}
     >
-      <p>Another server becomes the leader. Writes wait meanwhile, and do not fail.</p>
+      <p>Another server becomes the leader. Writes pause during the transfer but don't fail.</p>
     </ConfirmButton>
   );
 }
@@ -36,7 +36,7 @@ export function SaveSnapshot({ dc }: { readonly dc: string }) {
       const archive = await new Response(await client.peek().snapshot.save()).blob();
       download(`${dc}-${formatTimeMs(wallMs()).slice(0, 16).replace(":", "")}.snap`, archive);
     } catch (error) {
-      say(`No snapshot was saved: ${(error as Error).message}`, { isError: true });
+      say(`Couldn't save a snapshot: ${(error as Error).message}`, { isError: true });
     }
     setBusy(false);
   };

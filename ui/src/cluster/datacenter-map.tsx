@@ -17,7 +17,7 @@ export interface DatacenterMapProps {
 export function DatacenterMap({ own, others, onSelect }: DatacenterMapProps) {
   const half = Math.floor(others.length / 2);
   return (
-    <div class="datacenter-map panel" role="group" aria-label="Map of the datacenters">
+    <div class="datacenter-map panel" role="group" aria-label="Datacenter map">
       <div class="hub">
         <Site view={own} onSelect={onSelect} />
         <p class="detail">this agent</p>

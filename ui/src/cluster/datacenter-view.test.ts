@@ -4,7 +4,7 @@ import type { DatacenterFacts, Fact, Facts } from "../../../src/status/index.ts"
 import { datacentersTitle, datacenterViewOf, type DatacenterSources } from "./datacenter-view.ts";
 
 const fact = <T>(value: unknown): Fact<T> => ({ value: value as T, isPartial: false });
-const DENIED = { error: "The token may not see this", httpStatus: 403 };
+const DENIED = { error: "The token cannot see this", httpStatus: 403 };
 const LEADER = fact<string>("10.0.0.2:8300");
 
 const LINK: DatacenterFacts = {
@@ -33,7 +33,7 @@ const FACTS = {
   remoteDatacenter: "dc2",
   nowWallMs: 0,
   leader: LEADER,
-  members: { error: "Only an agent of dc2 knows this" },
+  members: { error: "Only an agent in dc2 can report this" },
   reports: fact({ Servers: [report("a", 9e9), report("b", 9e9)] }),
   catalog: fact({
     Services: [{ Name: "web", Passing: 1 }],
@@ -121,7 +121,7 @@ test("names a missing leader once, before and after the other facts have arrived
     health: { error: "Without a leader, the current state is unknown" },
   };
   expect(viewOf({ link }).problems).toMatchObject([{ Text: "dc2 has no leader" }]);
-  expect(viewOf({ link, facts }).problems).toMatchObject([{ Text: "Writes fail" }]);
+  expect(viewOf({ link, facts }).problems).toMatchObject([{ Text: "Writes are failing" }]);
 });
 
 test("calls nothing healthy that the token may not see, and still finds the leader", () => {
@@ -159,7 +159,7 @@ test("names the replicated data, and a replication that fails", () => {
   expect(viewOf({ link })).toMatchObject({
     level: "critical",
     replication: "ACLs and config entries from dc1; keys from dc3",
-    problems: [{ Text: expect.stringContaining("dc2 cannot copy ACLs from dc1") }],
+    problems: [{ Text: expect.stringContaining("dc2 cannot replicate ACLs from dc1") }],
   });
 });
 

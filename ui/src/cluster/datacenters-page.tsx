@@ -72,11 +72,11 @@ export function DatacentersPage() {
     polled((options) => client.peek().call("GET /v1/coordinate/datacenters", options)),
   );
   if (connection.value === "no-agent") {
-    return <Notice title="The datacenters cannot be shown" text="The agent does not respond." />;
+    return <Notice title="Can't load datacenters" text="The agent is not responding." />;
   }
   if (names === undefined) return <Loading title="Datacenters" />;
   if (names.error !== undefined) {
-    return <Notice title="The datacenters cannot be shown" text={names.error} />;
+    return <Notice title="Can't load datacenters" text={names.error} />;
   }
 
   const views = names.value.map((name) =>
@@ -160,8 +160,8 @@ function TokenNote() {
   return (
     <p class="token-note with-action">
       <span>
-        Your token may not see everything. That needs a global token with <code>operator:read</code>
-        , and with <code>node:read</code> and <code>service:read</code> for all names.
+        Your token can't see everything. Use a global token with <code>operator:read</code>, plus{" "}
+        <code>node:read</code> and <code>service:read</code> for all names.
       </span>
       <button type="button" onClick={() => (isLoginOpen.value = true)}>
         {token.value === "" ? "Log in" : "Use another token"}
@@ -239,7 +239,7 @@ function Servers({ view }: { readonly view: DatacenterView }) {
               ))}
               {!hasAllServers && (
                 <li>
-                  <small>and perhaps more</small>
+                  <small>and possibly more</small>
                 </li>
               )}
             </ul>
@@ -259,10 +259,10 @@ function Servers({ view }: { readonly view: DatacenterView }) {
 function SecondDatacenter() {
   return (
     <div class="panel placeholder">
-      <h2>No other datacenter</h2>
+      <h2>No other datacenters</h2>
       <p class="detail">
-        Each datacenter has its own servers, and keeps working if another one fails. Apps can look
-        up the services of all of them.
+        Each datacenter has its own servers and keeps working if another one fails. Apps can look up
+        services in any datacenter.
       </p>
       <a class="link" href={manualHref("docs/datacenters/federation.md")} target="_blank">
         Add a datacenter

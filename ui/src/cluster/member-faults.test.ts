@@ -55,7 +55,7 @@ test("the heading names such a node also if the catalog has none of its services
 test("a reason of a later version is shown as unknown", () => {
   const later = memberFaultsOf([{ Name: "a", Tags: { sync_error: "new" } }]);
   expect(unsyncedTexts(later, ["a", "a", "b"])).toEqual([
-    "The checks of a may be outdated. The agent cannot update the catalog: see its log.",
+    "Checks on a may be outdated. The agent cannot update the catalog: see its log.",
   ]);
 });
 

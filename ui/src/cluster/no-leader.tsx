@@ -38,7 +38,7 @@ export function NoLeader({ dc }: { readonly dc: string }) {
         </a>
       </PageHeader>
       <ClusterTabs />
-      <Card title="Servers" note={isPartial ? "Your token may not see all of them" : "From gossip"}>
+      <Card title="Servers" note={isPartial ? "Some may be hidden from your token" : "From gossip"}>
         {error !== undefined && <CardFailure error={error} needs="`node:read`" />}
         {value !== undefined && servers.length === 0 && (
           <Empty

@@ -75,7 +75,7 @@ function PeeringDialog({
   return (
     <Dialog title={STEPS[step]} onClose={close}>
       <DialogHeading
-        text={token === "" ? STEPS[step] : `The token for ${PeerName}`}
+        text={token === "" ? STEPS[step] : `Peering token for ${PeerName}`}
         close={close}
       />
       {token !== "" ? (
@@ -89,8 +89,8 @@ function PeeringDialog({
         >
           <p>
             {isGenerating
-              ? "The other cluster uses the token to dial the servers of this one."
-              : "This cluster dials the servers of the one that has generated the token."}
+              ? "The other cluster uses the token to dial this cluster's servers."
+              : "This cluster dials the servers in the cluster that generated the token."}
           </p>
           <label>
             Name of the other cluster
@@ -139,7 +139,7 @@ function GeneratedToken({ token }: { readonly token: string }) {
   const [isShown, setShown] = useState(false);
   return (
     <>
-      <p>It contains a secret, works once, and is not shown again.</p>
+      <p>This single-use token contains a secret and won't be shown again.</p>
       {isShown && (
         <code class="peering-token" tabIndex={0}>
           {token}
@@ -151,7 +151,7 @@ function GeneratedToken({ token }: { readonly token: string }) {
       </p>
       <p class="actions">
         <button type="button" class="primary" onClick={() => void copy(token, "Token")}>
-          Copy the token
+          Copy token
         </button>
         <button type="button" onClick={() => setShown(!isShown)}>
           {isShown ? "Hide" : "Show"}

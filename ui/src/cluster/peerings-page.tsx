@@ -31,11 +31,11 @@ const PURPOSE = "Peerings share selected services with independent clusters.";
 
 const STATES: Readonly<Record<string, readonly [Status, meaning: string]>> = {
   ACTIVE: ["passing", "The leaders of both clusters are connected."],
-  PENDING: ["none", "The peer has not connected yet. It needs the token of this cluster."],
+  PENDING: ["none", "The peer has not connected yet. It needs this cluster's peering token."],
   ESTABLISHING: ["none", "This cluster is connecting to the peer."],
   FAILING: [
     "critical",
-    "There is no connection, so imported instances keep their last status. The log of the leader has the reason.",
+    "There is no connection, so imported instances keep their last known status. Check the leader's log for the cause.",
   ],
   TERMINATED: ["warning", "The peer has deleted the peering. Delete it here too."],
   DELETING: ["none", "The servers are deleting the imported services."],
@@ -144,7 +144,7 @@ function List({
       {peerings.length === 0 ? (
         <FirstPeering />
       ) : shown.length === 0 ? (
-        <p class="empty">No peering matches.</p>
+        <p class="empty">No matching peerings.</p>
       ) : (
         <Rows
           label="Peerings"
@@ -183,7 +183,7 @@ function FirstPeering() {
   return (
     <LocalFirstStep
       title="Connect another cluster"
-      text="Generate a token in one cluster, and establish the peering with that token in the other. This command generates the token."
+      text="Generate a token in one cluster, then use it to establish the peering from the other. This command generates the token."
       command="peering generate-token"
       words={["-name=other-cluster"]}
       needs="peering:write"
@@ -237,8 +237,8 @@ function Details({
         {isWritable && (
           <ConfirmButton action="Delete" object={Name} asksName run={remove}>
             <p>
-              Both clusters delete the services that they have imported from each other. This cannot
-              be undone.
+              Both clusters delete the services they imported from each other. This cannot be
+              undone.
             </p>
           </ConfirmButton>
         )}
@@ -260,7 +260,7 @@ function Details({
             fields={[
               ["Direction", isDialer ? `${dc} dials ${Name}` : `${Name} dials ${dc}`],
               ["Addresses", addresses.join(", ")],
-              ["Its datacenter", Remote.Datacenter],
+              ["Peer datacenter", Remote.Datacenter],
               ["Last heartbeat", agoText(StreamStatus.LastHeartbeat)],
               ["Last received", agoText(StreamStatus.LastReceive)],
               ["Last sent", agoText(StreamStatus.LastSend)],

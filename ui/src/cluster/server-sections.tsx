@@ -37,7 +37,7 @@ export function Migration({ members, isPartial }: MigrationProps) {
       ))}
       <div class="pad">
         <PartialNote isPartial={isPartial} />
-        <p>Before you stop an agent, check what blocks the move, and which server is next:</p>
+        <p>Before you stop an agent, check for migration blockers and see which server is next:</p>
         <Command text="rollcall migrate check" />
       </div>
     </Card>
@@ -104,7 +104,7 @@ export function Storage() {
         <p>{text}</p>
         <Bar share={share} class={isNearlyFull ? "warning" : ""} />
         <small>
-          The servers refuse new keys at 90%, and all new data at 100%.{" "}
+          The servers reject new keys at 90% and all new data at 100%.{" "}
           <code>limits.storage_max_bytes</code> sets the quota.
         </small>
       </div>

@@ -45,7 +45,9 @@ export function TopCallers() {
       }
     >
       {result === undefined && (
-        <p class="detail pad">If the servers are slow, record who calls them.</p>
+        <p class="detail pad">
+          If the servers are slow, record their traffic to see who is calling.
+        </p>
       )}
       {result?.error && (
         <p class="field-error pad" role="alert">
@@ -93,7 +95,8 @@ function CallerTable({ by, top }: { readonly by: Group; readonly top: Top }) {
       </table>
       <p class="detail pad">
         {`Recorded on ${top.Agents?.join(", ")}.`}
-        {top.MaxMissedCalls > 0 && ` A row can lack up to ${rate(top.MaxMissedCalls)} calls/s.`}
+        {top.MaxMissedCalls > 0 &&
+          ` Each row may undercount by up to ${rate(top.MaxMissedCalls)} calls/s.`}
       </p>
       {Object.entries(top.Missing ?? {}).map(([name, reason]) => (
         <p key={name} class="warning pad">{`${name} is missing: ${reason}`}</p>

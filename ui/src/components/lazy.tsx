@@ -24,7 +24,10 @@ export function lazy<P extends object>(
           loaded = page;
           repaint((n) => n + 1);
         },
-        () => setError("Its code cannot be loaded. After an update of the agent, reload the page."),
+        () =>
+          setError(
+            "Part of the UI failed to download. If the agent was upgraded, reload the page.",
+          ),
       );
     }, []);
     if (loaded !== undefined) {
@@ -33,7 +36,7 @@ export function lazy<P extends object>(
     }
     if (error === "") return isTab ? null : <Loading title={title} />;
     return (
-      <Notice title={`${title} cannot be shown`} text={error}>
+      <Notice title={`${title} failed to load`} text={error}>
         <button type="button" onClick={() => location.reload()}>
           Reload
         </button>

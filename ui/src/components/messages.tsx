@@ -34,7 +34,9 @@ export function sayChanged(text: string, undo?: () => Promise<unknown>): void {
 
 export async function copy(text: string, what: string): Promise<void> {
   const isCopied = await copyText(text);
-  say(isCopied ? `${what} copied` : "The browser does not allow copying", { isError: !isCopied });
+  say(isCopied ? `${what} copied` : "Your browser blocked clipboard access", {
+    isError: !isCopied,
+  });
 }
 
 function add(content: Pick<Message, "text" | "isError" | "undo">): Message {
@@ -55,7 +57,7 @@ export async function undo(message: Message): Promise<void> {
     await message.undo?.();
     say(`Undone: ${message.text}`);
   } catch (error) {
-    say(`Not undone: ${(error as Error).message}`, { isError: true });
+    say(`Couldn't undo: ${(error as Error).message}`, { isError: true });
   }
 }
 

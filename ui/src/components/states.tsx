@@ -56,10 +56,10 @@ export function Failure({ title, error, needs }: FailureProps) {
     return (
       <Notice
         title={title}
-        text={`The agent ${agentSettings.node} does not respond. This page tries again by itself.`}
+        text={`The agent on ${agentSettings.node} is not responding. Retrying automatically.`}
       >
         <button type="button" onClick={checkConnection}>
-          Try now
+          Retry now
         </button>
       </Notice>
     );
@@ -70,8 +70,8 @@ export function Failure({ title, error, needs }: FailureProps) {
   if (isLate || /No path to datacenter/.test(error.message)) {
     return (
       <Notice
-        title={`The datacenter ${datacenter.value} cannot be reached`}
-        text="It does not exist, or none of its servers responds."
+        title={`Can't reach the ${datacenter.value} datacenter`}
+        text="It does not exist, or none of its servers are responding."
       >
         <a class="button" href={hrefOf({ name: "overview", dc: agentSettings.datacenter })}>
           Open {agentSettings.datacenter}
@@ -90,10 +90,10 @@ export function Failure({ title, error, needs }: FailureProps) {
 
 /** Copies a text that a user can send to an administrator. */
 export function RequestButton({ needs }: Pick<FailureProps, "needs">) {
-  const request = `My token for Rollcall in ${datacenter.value} needs ${needs.replaceAll("`", "")}, for ${location.href}`;
+  const request = `My Rollcall token in ${datacenter.value} needs ${needs.replaceAll("`", "")} to access ${location.href}`;
   return (
     <button type="button" onClick={() => void copy(request, "Request")}>
-      Copy request for an administrator
+      Copy access request
     </button>
   );
 }
@@ -138,7 +138,7 @@ export function NothingVisible({ title, needs }: Pick<FailureProps, "title" | "n
 /** Shows a note below the heading of a list that the token may read only in part. */
 export function PartialNote({ isPartial }: { readonly isPartial: boolean }) {
   return isPartial ? (
-    <p class="detail">Some entries are hidden, because your token may not read them.</p>
+    <p class="detail">Some entries are hidden because your token can't read them.</p>
   ) : null;
 }
 

@@ -233,4 +233,4 @@ export function syntaxWarning(text: string, syntax: Syntax | undefined): string 
 }
 
 const describeFault = ({ place, message }: SyntaxFault, syntax: Syntax): string =>
-  `Invalid ${syntax}${place ? ` in line ${place.line}` : ""}: ${message}`;
+  `Invalid ${syntax}${place ? ` on line ${place.line}` : ""}: ${message}`;

@@ -39,7 +39,7 @@ export function TextEditor({ id, noun, name, draft, current, write, conceal }: E
   const save = async (): Promise<void> => {
     try {
       const isWritten = !isConflict && (await write(text));
-      setRefusal(isWritten ? "" : `somebody else has changed this ${noun}.`);
+      setRefusal(isWritten ? "" : `someone else changed this ${noun}.`);
     } catch (failure) {
       setRefusal((failure as Error).message);
     }
@@ -143,7 +143,7 @@ function Conflict({ noun, draft: { text, base }, current, resolve }: ConflictPro
   return (
     <section class="finding">
       <h2>
-        This {noun} was {current === undefined ? "deleted" : "changed"} while you edited it
+        This {noun} was {current === undefined ? "deleted" : "changed"} while you were editing it
       </h2>
       {current !== undefined && <DiffView before={base?.text() ?? ""} after={theirs} />}
       <p class="actions">

@@ -36,7 +36,7 @@ export function CreateKeyPage({ page }: { readonly page: Extract<Page, { name: "
 
   return (
     <>
-      <PageHeader title="New key" detail="Each slash in the name makes a folder." />
+      <PageHeader title="New key" detail="Each slash in the name creates a folder." />
       <form
         class="card form-card"
         onSubmit={(event) => {

@@ -46,7 +46,7 @@ function parseItem({ key, flags = "0", value }: Record<string, unknown>): Export
     typeof value !== "string" ||
     typeof flags !== "string"
   ) {
-    throw new Error("An item needs a key and a value");
+    throw new Error("Each item needs a key and a value");
   }
   return { Key: key, Value: decodeBase64(value), exactFlags: BigInt(flags) };
 }

@@ -52,7 +52,7 @@ export function DeleteFolder({
       const sizeBytes = sizeOf(before);
       if (sizeBytes > UNDO_MAX_BYTES) {
         say(
-          `The folder has ${Math.round(sizeBytes / 1e6)} MB, too much for Undo. Export and delete it with the commands.`,
+          `This folder holds ${Math.round(sizeBytes / 1e6)} MB, too much for Undo. Use the CLI to export and delete it.`,
           { isError: true },
         );
         return;
@@ -72,7 +72,7 @@ export function DeleteFolder({
   return (
     <Dialog title={`Delete ${folder}`} onClose={close}>
       <h2>
-        Delete {folder} with {entries === undefined ? "its" : count} {count === 1 ? "key" : "keys"}?
+        Delete {folder} and {entries === undefined ? "its" : count} {count === 1 ? "key" : "keys"}?
       </h2>
       {error !== undefined && <p class="field-error">{error.message}</p>}
       <RecentUsers {...record} usage={usage} />
@@ -150,7 +150,7 @@ export function CopyFolder({ dc, folder, close }: CopyFolderProps) {
           onInput={(event) => setTyped(event.currentTarget.value)}
         />
       </label>
-      <p>Keys that exist there are not replaced. Locks are not copied.</p>
+      <p>Existing keys are not overwritten. Locks are not copied.</p>
       {error !== "" && (
         <p class="field-error" role="alert">
           {error}

@@ -35,9 +35,7 @@ export function FolderReaders({
       {rollouts.map((rollout) => (
         <RolloutLine key={rollout.prefix + rollout.service} folder={folder} rollout={rollout} />
       ))}
-      {error !== undefined && (
-        <div class="warning">The rollout cannot be read: {error.message}</div>
-      )}
+      {error !== undefined && <div class="warning">Can't load the rollout: {error.message}</div>}
       {names.length > 0 && rollouts.length === 0 && (
         <div>
           <Icon of={Radio} />
@@ -87,7 +85,7 @@ function RolloutLine({ folder, rollout }: Readonly<{ folder: string; rollout: Fo
     <div>
       <Icon of={Radio} />
       <p>
-        <Reader name={service} /> takes its settings from{" "}
+        <Reader name={service} /> reads its settings from{" "}
         {prefix === folder ? "this folder" : prefix}.
       </p>
       <span class="rollout-state">
@@ -111,7 +109,7 @@ export function RunStateNote({ path }: { readonly path: string }) {
   if (prefix === undefined) return null;
   return (
     <p class="finding">
-      <code>rollcall run</code> keeps the state of its rollouts here. The settings are in{" "}
+      <code>rollcall run</code> stores its rollout state here. The settings are in{" "}
       <a href={hrefOf({ name: "kv", dc: datacenter.value, path: prefix })}>{prefix}</a>.
     </p>
   );

@@ -39,7 +39,7 @@ export function FolderView({ dc, folder }: FolderProps) {
   if (error === undefined) return <Loading title={folder || "Key/Value"} />;
   return (
     <Failure
-      title="The keys cannot be shown"
+      title="Can't load keys"
       error={error}
       needs={`\`key:list\`${folder && ` on \`${folder}\``}`}
     />
@@ -175,7 +175,7 @@ function FilteredKeys(props: KeyTableProps) {
       ) : (
         (period === "" || usage !== undefined) && (
           <div class="card">
-            <Empty title="No key matches" />
+            <Empty title="No matching keys" />
           </div>
         )
       )}
@@ -215,7 +215,7 @@ function NoKeys({
                 ? "Store your first key"
                 : "This folder has no keys"
           }
-          text="Keys hold the settings that your apps read and watch. A slash in a key's name makes a folder. This command creates a key."
+          text="Keys hold the settings that your apps read and watch. A slash in a key's name creates a folder. This command creates a key."
           command={commandLine("kv put", asArguments(`${folder}greeting`, "hello"), shownTarget())}
           needs="key:write"
           guide="docs/kv/keys.md"

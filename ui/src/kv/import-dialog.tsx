@@ -19,12 +19,12 @@ const [SHOWN_MAX, OPEN_MAX] = [50, 3];
 export async function exportFolder(folder: string): Promise<void> {
   try {
     const { entries, isPartial } = await readTree(folder, { consistency: consistency.peek() });
-    if (isPartial) throw new Error("your token may not read all keys in this folder");
+    if (isPartial) throw new Error("your token can't read all keys in this folder");
     const name = [datacenter.peek(), ...folder.split("/")].filter(Boolean).join("-");
     download(`${name}.json`, new Blob([formatExport(entries)]));
     // Agents don't tell anonymous callers that keys were left out.
     if (agentSettings.hasAcls && token.peek() === "") {
-      say("Exported only the keys that are visible without a login");
+      say("Exported only the keys visible without logging in");
     }
   } catch (failure) {
     say(`Not exported: ${(failure as Error).message}`, { isError: true });
@@ -87,7 +87,7 @@ async function runImport({ changed, stored }: ImportPlan): Promise<void> {
 
   if (written.length < changed.length) {
     throw new Error(
-      `Skipped ${countOf(changed.length - written.length, "key")} that changed after the preview, or that your token may not write.`,
+      `Skipped ${countOf(changed.length - written.length, "key")} that changed after the preview or that your token can't write.`,
     );
   }
 }
@@ -115,8 +115,8 @@ export function ImportDialog({ folder, close }: Readonly<{ folder: string; close
     <Dialog title="Import keys" class="wide" onClose={close}>
       <h2>Import keys</h2>
       <p class="detail">
-        Choose a file from Export or <code>rollcall kv export</code>. Keys that are not in the file
-        stay as they are.
+        Choose a file from Export or <code>rollcall kv export</code>. Keys that aren't in the file
+        are left unchanged.
       </p>
       <input
         type="file"

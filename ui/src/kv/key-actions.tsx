@@ -122,7 +122,7 @@ function DeleteKey({ entry, close }: Readonly<{ entry: KvEntry; close: () => voi
   const remove = async (): Promise<void> => {
     const api = client.peek();
     try {
-      if (!(await deleteKey(api, entry))) throw new Error("somebody else has changed this key");
+      if (!(await deleteKey(api, entry))) throw new Error("someone else changed this key");
       sayChanged(`Deleted ${entry.Key}`, () => createKeys(api, [entry]));
     } catch (failure) {
       say(`Not deleted: ${(failure as Error).message}`, { isError: true });
@@ -134,7 +134,7 @@ function DeleteKey({ entry, close }: Readonly<{ entry: KvEntry; close: () => voi
     <Dialog title={`Delete ${entry.Key}`} onClose={close}>
       <h2>Delete {entry.Key}?</h2>
       <p>
-        Apps that watch this key see the change at once.
+        Apps that watch this key see the change immediately.
         {entry.Session !== undefined && " A session holds its lock, which Undo cannot restore."}
       </p>
       <p class="actions">

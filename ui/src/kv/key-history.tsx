@@ -54,7 +54,7 @@ export const actionOf = ({ entry, index }: KvVersion): string =>
 export function HiddenVersions({ dc, name }: Readonly<{ dc: string; name: string }>) {
   return (
     <p class="pad detail">
-      Earlier values are shown only to tokens that may write this key.{" "}
+      You need write access to this key to see earlier values.{" "}
       <a href={hrefOf({ name: "changes", dc }, { kind: "keys", filter: name, since: "30d" })}>
         See when it changed
       </a>

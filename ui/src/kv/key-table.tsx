@@ -43,7 +43,7 @@ export function KeyTable(props: KeyTableProps) {
 
   return (
     <>
-      {error !== undefined && <p class="finding">The values cannot be read: {error.message}</p>}
+      {error !== undefined && <p class="finding">Can't load values: {error.message}</p>}
       <div class="card">
         <div
           class="key-table"

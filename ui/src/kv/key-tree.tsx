@@ -143,8 +143,8 @@ function Matches({ dc, path, search }: TreeProps & { readonly search: string }) 
       <p class="detail" role="status">
         {error !== undefined && `The search failed: ${error.message}`}
         {keys?.length === SHOWN_MAX
-          ? "Type more to narrow the search."
-          : shown?.length === 0 && "No visible key matches."}
+          ? "Keep typing to narrow the search."
+          : shown?.length === 0 && "No visible keys match."}
       </p>
     </>
   );

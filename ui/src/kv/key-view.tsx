@@ -40,11 +40,7 @@ export function KeyView({ dc, name }: KeyProps) {
   if (value === undefined) {
     if (error === undefined) return <Loading title={name} />;
     return (
-      <Failure
-        title={`${name} cannot be shown`}
-        error={error}
-        needs={`\`key:read\` on \`${name}\``}
-      />
+      <Failure title={`Can't load ${name}`} error={error} needs={`\`key:read\` on \`${name}\``} />
     );
   }
   if (value.entry !== undefined) last.current = value.entry;
@@ -63,7 +59,7 @@ function NoKey({ dc, name }: KeyProps) {
     const api = client.peek();
     try {
       const created = await createKeys(api, [entry]);
-      if (created.length === 0) say(`${name} exists again`, { isError: true });
+      if (created.length === 0) say(`${name} has been recreated`, { isError: true });
       else sayChanged(`Restored ${name}`, () => deleteKeys(api, created));
     } catch (failure) {
       say(`Not restored: ${(failure as Error).message}`, { isError: true });
@@ -171,7 +167,9 @@ function Entry({ dc, name, entry, isDeleted }: EntryProps) {
         </Menu>
       </PageHeader>
       {isDeleted && (
-        <p class="finding">This key was deleted while it was open. This is its last value.</p>
+        <p class="finding">
+          This key was deleted while you were viewing it. Its last value is shown here.
+        </p>
       )}
       {source !== undefined && <Copied dc={dc} name={name} source={source} />}
       <RunStateNote path={name} />

@@ -37,9 +37,9 @@ export function saveKey(
  */
 export async function restoreValue(api: Client, before: KvEntry, written: string): Promise<void> {
   const current = await api.kv.get(before.Key);
-  if (current?.text() !== written) throw new Error(`${before.Key} has changed since`);
+  if (current?.text() !== written) throw new Error(`${before.Key} has changed since then`);
   if (!(await api.kv.cas(before.Key, before.Value, current, { flags: before.exactFlags }))) {
-    throw new Error(`${before.Key} has changed since`);
+    throw new Error(`${before.Key} has changed since then`);
   }
 }
 
@@ -175,7 +175,7 @@ async function writeBatch(
     }
     // One changed key fails the whole transaction: repeat it without that key.
     const changed = new Set(outcome.errors.map(({ OpIndex }) => OpIndex));
-    if (changed.size === 0) throw new Error("The keys cannot be written");
+    if (changed.size === 0) throw new Error("Couldn't write the keys");
     rest = rest.filter((_, i) => !changed.has(i));
   }
   return [];

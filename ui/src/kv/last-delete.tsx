@@ -13,7 +13,7 @@ export function LastDelete({
   const when = change.Time === null ? "" : `at ${momentOf(parseTimeMs(change.Time))}`;
   return (
     <p class="finding last-delete">
-      {["The keys of this folder were deleted", when, authorOf(change)].filter(Boolean).join(" ")}.
+      {["The keys in this folder were deleted", when, authorOf(change)].filter(Boolean).join(" ")}.
       <UndoButton index={change.Index} subject={folder || "the keys"} />
     </p>
   );

@@ -37,7 +37,7 @@ async function readBatch(keys: readonly string[], options: CallOptions): Promise
 
   const missing = new Set(outcome.errors.map(({ OpIndex }) => OpIndex));
   const rest = keys.filter((_, at) => !missing.has(at));
-  if (rest.length === keys.length) throw new Error("The values cannot be read");
+  if (rest.length === keys.length) throw new Error("Can't load values");
   return readBatch(rest, options);
 }
 

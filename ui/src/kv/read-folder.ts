@@ -119,7 +119,7 @@ async function readRollout(target: RolloutTarget, options: CallOptions): Promise
 
   const text = health.isPartial
     ? "unknown: your token needs service:read and node:read"
-    : "no instance is visible";
+    : "no instances are visible";
   return { ...rollout, state: "unknown", text };
 }
 

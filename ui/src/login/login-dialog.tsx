@@ -47,7 +47,7 @@ function LoginDialog() {
     <Dialog title="Log in" onClose={close}>
       <form onSubmit={submit}>
         <h2>Log in</h2>
-        {wasRejected.value && <p>The agent no longer knows your token. Log in again.</p>}
+        {wasRejected.value && <p>Your token is no longer valid. Log in again.</p>}
         {loginError.value !== "" && (
           <p class="field-error" role="alert">
             {loginError.value}
@@ -69,7 +69,7 @@ function LoginDialog() {
           </div>
         )}
         <label>
-          Secret ID of your token
+          Your token's secret ID
           <input name="token" type="password" autocomplete="off" required autofocus />
         </label>
         <label class="check">

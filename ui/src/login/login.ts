@@ -48,7 +48,7 @@ export async function logInWithSecret(secret: string, isKept: boolean): Promise<
     await client.peek().acl.token.self({ token: secret });
   } catch (error) {
     const isUnknown = error instanceof ApiError && error.message.includes("ACL not found");
-    throw isUnknown ? new Error("No token has this secret.") : error;
+    throw isUnknown ? new Error("No token matches this secret ID.") : error;
   }
   const current = currentCredential();
   switchToken(secret === current.secret ? current : { secret }, isKept);
@@ -75,13 +75,15 @@ export async function startProviderLogin(method: string, isKept: boolean): Promi
   };
   const url = new URL(await client.peek().acl.startBrowserLogin(login, LOGIN_OPTIONS));
   // The provider chooses this URL, and one with `javascript:` would run as a part of this page.
-  if (!/^https?:$/.test(url.protocol)) throw new Error("The provider's login page is no web page.");
+  if (!/^https?:$/.test(url.protocol)) {
+    throw new Error("The provider's login URL must use HTTP or HTTPS.");
+  }
 
   const state = url.searchParams.get("state") ?? "";
   const pending: PendingLogin = { method, state, clientNonce, returnHref: location.href, isKept };
   writeStorage("session", PENDING_KEY, JSON.stringify(pending));
   if (readStorage("session", PENDING_KEY) === "") {
-    throw new Error("This login needs the storage of the browser. Allow this site to store data.");
+    throw new Error("This login method requires browser storage. Allow this site to store data.");
   }
   location.assign(url);
 }
@@ -96,13 +98,14 @@ export async function completeProviderLogin(): Promise<void> {
   const pending = takePendingLogin(query.get("state") ?? "");
   replace(pending?.returnHref ?? urlOf("."));
   if (pending === undefined) {
-    loginError.value = "This login was not started in this tab, or was already used. Start again.";
+    loginError.value =
+      "This login was not started in this tab or has already been used. Log in again.";
     return;
   }
   const refusal = query.get("error");
   if (refusal !== null) {
     const reason = query.get("error_description") ?? refusal;
-    loginError.value = `The identity provider has refused the login: ${reason}`;
+    loginError.value = `The identity provider rejected the login: ${reason}`;
     return;
   }
 
@@ -119,8 +122,8 @@ function describeFailure({ message }: Error, method: string): string {
   // Each agent that forwards the login to the leader puts this prefix before the leader's error.
   const reason = message.replace(/^(rpc error making call: )+/, "");
   return reason === "Permission denied"
-    ? `The provider knows you, but you have no permissions here. Ask an administrator for a binding rule in the auth method ${method}.`
-    : `The login has failed: ${reason}`;
+    ? `You're authenticated, but you have no permissions here. Ask an administrator to add a binding rule to the ${method} auth method.`
+    : `Login failed: ${reason}`;
 }
 
 /** Returns the login with this state, and deletes it. A forged state cancels no other login. */
@@ -158,12 +161,12 @@ async function deleteIfIssued({ secret, issued }: Credential): Promise<void> {
   if (issued === undefined) return;
   try {
     await client.peek().call("POST /v1/acl/logout", { dc: issued.datacenter, token: secret });
-    say("The token of your former login was deleted");
+    say("The token from your previous login was deleted");
   } catch (error) {
     const { message } = error as Error;
     if (message.includes("ACL not found")) return;
     say(
-      `This browser no longer has the token ${issued.accessorId}, but the token stays valid until it expires or an administrator deletes it: ${message}`,
+      `Token ${issued.accessorId} was removed from this browser, but it stays valid until it expires or an administrator deletes it: ${message}`,
       { isError: true },
     );
   }

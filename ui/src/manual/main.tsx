@@ -39,7 +39,7 @@ function statusText(): string {
   if (found.value === undefined) return "Searching…";
 
   const { hits, count } = found.value;
-  if (count === 0) return "No results. Try other words, or browse the contents.";
+  if (count === 0) return "No results. Try different keywords or browse the contents.";
   if (count > hits.length) return `Top ${hits.length} of ${count} results`;
   return count === 1 ? "1 result" : `${count} results`;
 }

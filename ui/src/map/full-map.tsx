@@ -67,7 +67,7 @@ export function FullMap({ services, calls, failovers, width }: FullMapProps) {
   ];
   const linked = cards.filter(({ id }) => links.some(({ from, to }) => id === from || id === to));
   const { layout, error } = useLayout({ cards: linked, links, gap: isDetailed ? 36 : 16 });
-  if (error) return <p class="pad">The map cannot be loaded. Reload the page, or select List.</p>;
+  if (error) return <p class="pad">Can't load the map. Reload the page or select List.</p>;
   if (layout === undefined) return <div class="map-pending" aria-busy="true" />;
 
   const { size, split, boxOf, lineOf } = measure(layout, cards, width);

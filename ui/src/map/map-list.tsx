@@ -81,7 +81,7 @@ export function MapList({ entries, isOffscreen }: MapListProps) {
                   {FAILOVER_WORDS[failover.state]} {target.name}
                 </b>
                 <span class="map-count">{target.count}</span>
-                <span class="offscreen">through the prepared query {failover.name}</span>
+                <span class="offscreen">through the {failover.name} prepared query</span>
               </a>
             )}
           </li>

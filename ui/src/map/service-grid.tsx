@@ -44,7 +44,7 @@ export function ServiceGrid({ services, impaired, focus }: ServiceGridProps) {
           <SubjectLine {...serviceSubject(name)} />
         </button>
       ))}
-      {!hasSquares && impaired.length === 0 && <p>Services with a problem are listed here.</p>}
+      {!hasSquares && impaired.length === 0 && <p>Services with problems are listed here.</p>}
       {!hasSquares && (
         <MoreLink href={hrefOf({ name: "services", dc: datacenter.value })}>
           {impaired.length > listed.length

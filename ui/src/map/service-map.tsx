@@ -159,7 +159,7 @@ function FocusSearch({ names }: { readonly names: readonly string[] }) {
     const matches = text === "" ? [] : names.filter((name) => name.toLowerCase().includes(text));
     const found = matches.find((name) => name.length === text.length) ?? (isEnter && matches[0]);
     if (found) setQueryValue("focus", found);
-    input.setCustomValidity(isEnter && !found ? "No service matches." : "");
+    input.setCustomValidity(isEnter && !found ? "No matching services." : "");
     input.reportValidity();
   };
   return (

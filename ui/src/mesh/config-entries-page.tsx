@@ -61,7 +61,7 @@ export function ConfigEntriesPage({ dc }: { readonly dc: string }) {
   const { value: entries, error, isPartial } = useLive(dc, readEntries);
   if (entries === undefined) {
     if (error === undefined) return <Loading title="Config entries" />;
-    return <Failure title="Config entries cannot be shown" error={error} needs="`mesh:read`" />;
+    return <Failure title="Can't load config entries" error={error} needs="`mesh:read`" />;
   }
 
   const keyOf = ({ kind, name }: StoredEntry): string => `${kind}/${name}`;
@@ -135,7 +135,7 @@ function FirstEntry() {
   return (
     <FirstStep
       title="Configure the service mesh"
-      text="Config entries set the protocols, routes and gateways of the service mesh. This command declares that the `example` service speaks HTTP, so that its requests can be routed by their paths."
+      text="Config entries define protocols, routes and gateways for the service mesh. This command declares that the `example` service speaks HTTP, which enables path-based routing."
       command={`echo '${entry}' | ${commandLine("config write", ["-"], shownTarget())}`}
       needs="service:write"
       guide="docs/mesh/routing.md"

@@ -20,7 +20,7 @@ test("hides private keys in any field, and writes them back unchanged", () => {
 test.each([
   ["a placeholder without its key", stored.text(), undefined, "Replace (hidden private key 1)"],
   ["another name", stored.text().replace('"a"', '"b"'), stored, "cannot be changed"],
-  ["a trailing comma", '{"Sources": [1,]}', undefined, "not valid JSON. Correct the line"],
+  ["a trailing comma", '{"Sources": [1,]}', undefined, "not valid JSON. Fix the line"],
   ["no kind", "null", undefined, '"Kind" must be one of'],
   ["no name", '{"Kind": "tcp-route"}', undefined, 'needs a "Name"'],
 ])("refuses %s", (_, text, base, error) => {

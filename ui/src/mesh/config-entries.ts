@@ -16,19 +16,19 @@ const WEB = [{ Name: "web" }];
 
 export const CONFIG_KINDS: Readonly<Record<ConfigKind, KindInfo>> = {
   "proxy-defaults": {
-    purpose: "Settings of all proxies",
+    purpose: "Defaults for all proxies",
     example: { Name: "global", Config: { protocol: "http" } },
   },
   mesh: {
-    purpose: "Settings of the whole mesh",
+    purpose: "Mesh-wide settings",
     example: { TLS: { Incoming: { TLSMinVersion: "TLSv1_3" } } },
   },
   "service-defaults": {
-    purpose: "Protocol and limits of a service",
+    purpose: "A service's protocol and limits",
     example: { Name: "web", Protocol: "http" },
   },
   "service-intentions": {
-    purpose: "Sources that may connect to a service",
+    purpose: "Sources allowed to connect to a service",
     example: { Name: "db", Sources: [{ Name: "web", Action: "allow" }] },
   },
   "service-router": {
@@ -39,15 +39,15 @@ export const CONFIG_KINDS: Readonly<Record<ConfigKind, KindInfo>> = {
     },
   },
   "service-splitter": {
-    purpose: "Shares of the requests to a service",
+    purpose: "Traffic splitting for a service",
     example: { Name: "web", Splits: [{ Weight: 90 }, { Weight: 10, Service: "web-next" }] },
   },
   "service-resolver": {
-    purpose: "Subsets, redirect and failover",
+    purpose: "Subsets, redirects and failover",
     example: { Name: "web", Subsets: { v1: { Filter: "Service.Meta.version == v1" } } },
   },
   "exported-services": {
-    purpose: "Services that peers may use",
+    purpose: "Services shared with peers",
     example: { Name: "default", Services: [{ Name: "web", Consumers: [{ Peer: "west" }] }] },
   },
   "ingress-gateway": {
@@ -63,19 +63,19 @@ export const CONFIG_KINDS: Readonly<Record<ConfigKind, KindInfo>> = {
     example: { Name: "edge", Listeners: [{ Name: "http", Port: 8080, Protocol: "http" }] },
   },
   "http-route": {
-    purpose: "HTTP route of an API gateway",
+    purpose: "HTTP route for an API gateway",
     example: { Name: "web", Parents: PARENTS, Rules: [{ Services: WEB }] },
   },
   "tcp-route": {
-    purpose: "TCP route of an API gateway",
+    purpose: "TCP route for an API gateway",
     example: { Name: "db", Parents: PARENTS, Services: [{ Name: "db" }] },
   },
   "inline-certificate": {
-    purpose: "Certificate and key of an API gateway",
+    purpose: "Certificate and key for an API gateway",
     example: { Name: "site", Certificate: "", PrivateKey: "" },
   },
   "file-system-certificate": {
-    purpose: "Certificate in files of an API gateway",
+    purpose: "File-based certificate for an API gateway",
     example: {
       Name: "site",
       Certificate: "/etc/tls/site.pem",
@@ -83,7 +83,7 @@ export const CONFIG_KINDS: Readonly<Record<ConfigKind, KindInfo>> = {
     },
   },
   "jwt-provider": {
-    purpose: "Issuer of JSON Web Tokens",
+    purpose: "JSON Web Token issuer",
     example: {
       Name: "login",
       Issuer: "https://login.example",
@@ -160,7 +160,7 @@ export function parseEntry(text: string, base?: StoredEntry): ParsedEntry {
   const keys = base?.fullText.match(PRIVATE_KEY) ?? [];
   const fullText = text.replace(HIDDEN_KEY, (placeholder, number: string) => {
     const key = keys[Number(number) - 1];
-    if (key === undefined) throw new Error(`Replace ${placeholder} by the key.`);
+    if (key === undefined) throw new Error(`Replace ${placeholder} with the actual key.`);
     return key;
   });
   let fields: { Kind?: unknown; Name?: unknown } | null;
@@ -168,7 +168,7 @@ export function parseEntry(text: string, base?: StoredEntry): ParsedEntry {
     fields = JSON.parse(fullText) as typeof fields;
   } catch {
     // The browser's error can lack the line, and can quote a private key.
-    throw new Error("This is not valid JSON. Correct the line that is marked above.");
+    throw new Error("This is not valid JSON. Fix the line marked above.");
   }
   const kind = String(fields?.Kind);
   if (!isConfigKind(kind)) {
@@ -212,7 +212,7 @@ export async function replaceEntry(
     const current = written && (await readEntry(api, written));
     const isSame = current?.fullText === written?.fullText;
     if (!isSame || !(await replaceEntry(api, current, from && parseEntry(from.fullText)))) {
-      throw new Error("the entry has changed since");
+      throw new Error("the entry has changed since then");
     }
   };
 }

@@ -32,9 +32,7 @@ export function ConfigEntryPage({
 }) {
   const { dc, kind, entry } = page;
   if (!isConfigKind(kind)) {
-    return (
-      <Notice title="There is no such kind" text={`No config entry has the kind \`${kind}\`.`} />
-    );
+    return <Notice title="Unknown config entry kind" text={`\`${kind}\` is not a valid kind.`} />;
   }
   return entry === "" ? (
     <NewEntry dc={dc} kind={kind} />
@@ -58,7 +56,7 @@ function NewEntry({ dc, kind }: Omit<EntryProps, "name">) {
     const path = `${entry.kind}/${entry.name}`;
     // The servers accept an equal entry with any index, and Undo would delete it.
     const undo = !(await readEntry(api, entry)) && (await replaceEntry(api, undefined, entry));
-    if (!undo) throw new Error(`${path} exists already.`);
+    if (!undo) throw new Error(`${path} already exists.`);
     setDraft(id, undefined);
     sayChanged(`Created ${path}`, undo);
     open(hrefOf({ name: "config-entry", dc, kind: entry.kind, entry: entry.name }));
@@ -134,15 +132,13 @@ function Entry(props: EntryProps) {
 
   if (value === undefined) {
     if (error === undefined) return <Loading title={name} />;
-    return (
-      <Failure title={`${path} cannot be shown`} error={error} needs={needsOf(props, "read")} />
-    );
+    return <Failure title={`Can't load ${path}`} error={error} needs={needsOf(props, "read")} />;
   }
   const { entry } = value;
   const draft = draftOf(id);
   if (entry === undefined && draft === undefined) {
     return (
-      <Notice title={`${path} does not exist`} text="It was deleted, or never created.">
+      <Notice title={`${path} does not exist`} text="It was deleted or never existed.">
         <a class="button" href={hrefOf({ name: "config-entry", dc, kind, entry: "" })}>
           Create an entry of this kind
         </a>
@@ -159,7 +155,7 @@ function Entry(props: EntryProps) {
   };
   const remove = async (): Promise<void> => {
     const undo = await replaceEntry(client.peek(), entry, undefined);
-    if (undo === undefined) throw new Error("somebody else has changed this entry");
+    if (undo === undefined) throw new Error("someone else changed this entry");
     sayChanged(`Deleted ${path}`, undo);
     open(hrefOf({ name: "config-entries", dc }));
   };
@@ -186,7 +182,7 @@ function Entry(props: EntryProps) {
         </button>
         {isShown && isWritable && (
           <ConfirmButton action="Delete" object={path} run={remove}>
-            <p>Proxies and gateways apply the change at once.</p>
+            <p>Proxies and gateways apply the change immediately.</p>
           </ConfirmButton>
         )}
         {!isWritable && <RequestButton needs={needsOf(props, "write")} />}

@@ -19,8 +19,7 @@ interface Change {
   readonly to: Rule;
 }
 
-const CONFLICT =
-  "Somebody else has changed this intention. Look at it again, then repeat your change.";
+const CONFLICT = "Someone else changed this intention. Review it and try again.";
 const effectOf = (rule: Rule): string =>
   JSON.stringify([rule?.Action ?? "", rule?.Permissions ?? []]);
 
@@ -125,7 +124,7 @@ export function decide(
 ): Promise<boolean> {
   const from = sameConnection(intentions, connection);
   const text = `${Action === "allow" ? "Allowed" : "Denied"} ${arrow(connection)}`;
-  const note = from?.Permissions?.length ? ", and deleted its permissions" : "";
+  const note = from?.Permissions?.length ? " and deleted its permissions" : "";
   return changeIntention(text + note, {
     connection,
     from,

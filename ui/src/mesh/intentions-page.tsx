@@ -68,9 +68,7 @@ export function IntentionsPage({ page }: { readonly page: IntentionsPageOf }) {
 
   if (value === undefined) {
     if (error === undefined) return <Loading title="Intentions" />;
-    return (
-      <Failure title="The intentions cannot be shown" error={error} needs="`intentions:read`" />
-    );
+    return <Failure title="Can't load intentions" error={error} needs="`intentions:read`" />;
   }
 
   const { isAllowed } = value;
@@ -87,7 +85,7 @@ export function IntentionsPage({ page }: { readonly page: IntentionsPageOf }) {
         detail={
           isAsked && isAllowed !== undefined
             ? withCode(reason)
-            : "Intentions allow or deny connections in the service mesh. The first match decides."
+            : "Intentions allow or deny connections in the service mesh. The first match wins."
         }
       >
         {service !== "" && (
@@ -118,7 +116,7 @@ export function IntentionsPage({ page }: { readonly page: IntentionsPageOf }) {
         <div class="stack">
           {needsFilter(shown.length) && (
             <div class="filters" role="search">
-              <TextFilter label="Filter the intentions" />
+              <TextFilter label="Filter intentions" />
             </div>
           )}
           {rows.length === 0 ? (
@@ -146,7 +144,7 @@ function FirstIntention({ service }: { readonly service: string }) {
   return (
     <FirstStep
       title={service === "" ? "There are no intentions" : `There are no intentions for ${service}`}
-      text={`An intention allows or denies the connections from one service to another. Enter two services above, or run this command, which lets \`example\` connect to \`${destination}\`.`}
+      text={`An intention allows or denies connections from one service to another. Enter two services above, or run this command to let \`example\` connect to \`${destination}\`.`}
       command={commandLine("intention create", ["-allow", "example", destination], shownTarget())}
       needs="intentions:write"
       guide="docs/mesh/service-mesh.md"
@@ -268,7 +266,7 @@ function Cells({ intention, intentions, edit }: ListProps & { readonly intention
             ? button("Allow", () => decide(intentions, connection, "allow"))
             : button("Deny", () => decide(intentions, connection, "deny"))}
         {button("Delete", () =>
-          changeIntention(`Deleted the intention ${name}`, {
+          changeIntention(`Deleted the ${name} intention`, {
             connection,
             from: intention,
             to: undefined,

@@ -30,12 +30,12 @@ test("lists the intentions of a service with those for all services", () => {
 });
 
 test.each([
-  ["", "", true, [], "Every service may connect to every other"],
-  ["", "", false, LIST, "No service may connect to another, except as listed"],
-  ["", "db", false, LIST, "No service may connect to db, except as listed"],
-  ["*", "db", false, LIST.slice(1, 2), "No service may connect to db"],
-  ["", "mail", true, LIST.slice(0, 2), "Every service may connect to mail"],
-  ["web", "db", true, LIST, "Yes, web may connect to db"],
+  ["", "", true, [], "Every service can connect to every other"],
+  ["", "", false, LIST, "No service can connect to another, except as listed"],
+  ["", "db", false, LIST, "No service can connect to db, except as listed"],
+  ["*", "db", false, LIST.slice(1, 2), "No service can connect to db"],
+  ["", "mail", true, LIST.slice(0, 2), "Every service can connect to mail"],
+  ["web", "db", true, LIST, "Yes, web can connect to db"],
   ["web", "db", undefined, LIST, "3 intentions"],
 ])("%s to %s, allowed: %s", (source, destination, isAllowed, intentions, title) => {
   expect(intentionsTitle({ source, destination }, isAllowed, intentions)).toBe(title);
@@ -56,10 +56,10 @@ test("an intention with permissions decides about each request, and lists them",
     Permissions,
   } as unknown as Intention;
   expect(intentionsTitle({ source: "web", destination: "api" }, false, [intention])).toBe(
-    "Whether web may call api depends on the request",
+    "Whether web can call api depends on the request",
   );
   expect(reasonText(intention, false)).toBe(
-    "The intention `web → api` decides about each request: deny /admin; allow GET,HEAD /v1/* if x-env is test and unless x-debug is present.",
+    "The `web → api` intention is evaluated per request: deny /admin; allow GET,HEAD /v1/* if x-env is test and unless x-debug is present.",
   );
 });
 

@@ -141,14 +141,14 @@ export function intentionsTitle(
     destination: destination || ANY,
   });
   if (deciding !== undefined && verdictOf(deciding, intentions) === "per request") {
-    return `Whether ${isOne(source) ? source : "a service"} may call ${destination} depends on the request`;
+    return `Whether ${isOne(source) ? source : "a service"} can call ${destination} depends on the request`;
   }
   if (isOne(source) && isOne(destination)) {
     return isAllowed
-      ? `Yes, ${source} may connect to ${destination}`
-      : `No, ${source} may not connect to ${destination}`;
+      ? `Yes, ${source} can connect to ${destination}`
+      : `No, ${source} is not allowed to connect to ${destination}`;
   }
-  const subject = isAllowed ? "Every service may" : "No service may";
+  const subject = isAllowed ? "Every service can" : "No service can";
   const object = isOne(destination) ? destination : isAllowed ? "every other" : "another";
   const hasExceptions = intentions.some(({ SourceName, DestinationName }) =>
     isOne(destination)
@@ -160,11 +160,11 @@ export function intentionsTitle(
 
 export function reasonText(deciding: Intention | undefined, isAllowed: boolean): string {
   if (deciding === undefined) {
-    return `No intention applies, and the default ${isAllowed ? "allows" : "denies"} it.`;
+    return `No intention applies, and the default policy ${isAllowed ? "allows" : "denies"} it.`;
   }
   const [name, conditions] = [arrow(connectionOf(deciding)), conditionsOf(deciding)];
   if (conditions.length === 0) {
-    return `The intention \`${name}: ${deciding.Action ?? ""}\` decides.`;
+    return `The \`${name}: ${deciding.Action ?? ""}\` intention applies.`;
   }
-  return `The intention \`${name}\` decides about each request: ${conditions.join("; ")}.`;
+  return `The \`${name}\` intention is evaluated per request: ${conditions.join("; ")}.`;
 }

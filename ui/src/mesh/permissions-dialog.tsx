@@ -36,7 +36,7 @@ export function PermissionsDialog({ connection, intentions, close }: DialogProps
   const [permissions, setPermissions] = useState(from?.Permissions ?? [NEW_PERMISSION]);
   const [Description, setDescription] = useState(from?.Description ?? "");
   const [error, setError] = useState("");
-  const title = `Permissions of ${arrow(connection)}`;
+  const title = `Permissions for ${arrow(connection)}`;
 
   const save = (event: SubmitEvent): void => {
     event.preventDefault();
@@ -46,7 +46,7 @@ export function PermissionsDialog({ connection, intentions, close }: DialogProps
       Description,
       Permissions: permissions.map(withoutEmptyMethods),
     };
-    saveIntention(`Saved the permissions of ${arrow(connection)}`, { connection, from, to }).then(
+    saveIntention(`Saved permissions for ${arrow(connection)}`, { connection, from, to }).then(
       close,
       (failure: Error) => setError(errorText(failure, connection)),
     );
@@ -56,8 +56,7 @@ export function PermissionsDialog({ connection, intentions, close }: DialogProps
     <Dialog title={title} onClose={close} class="wide">
       <DialogHeading text={title} close={close} />
       <p class="detail">
-        The first permission that matches a request decides. If none matches, the default policy
-        decides.
+        The first permission that matches a request wins. If none match, the default policy applies.
       </p>
       <form class="permissions" onSubmit={save}>
         {permissions.map((permission, at) => (
@@ -130,7 +129,7 @@ export function PermissionsDialog({ connection, intentions, close }: DialogProps
 /** Rewords an error of the servers, which name a permission by its place in the config entry. */
 function errorText({ message }: Error, { destination }: Connection): string {
   if (/\bprotocol\b/.test(message)) {
-    return `${message}. Set Protocol = "http" in the service-defaults of ${destination}.`;
+    return `${message}. Set Protocol = "http" in the service-defaults entry for ${destination}.`;
   }
   return message.replace(
     /^.*Permissions\[(\d+)\]\.(?:HTTP[. ])?/,
@@ -172,7 +171,7 @@ function PermissionFields({ value, change }: FieldProps<Permission>) {
           change={(text) => set({ ...http, Methods: text.toUpperCase().split(/[ ,]/) })}
         />
         <Choice
-          label="Test of the path"
+          label="Path match type"
           options={PATH_TESTS}
           value={test}
           change={(next) => set({ ...withoutPath, [next]: path })}
@@ -225,7 +224,7 @@ function HeaderFields({ value, change }: FieldProps<Header>) {
       />
       <Text label="Header" value={value.Name} change={(Name) => change({ ...value, Name })} />
       <Choice
-        label="Test of the header"
+        label="Header match type"
         options={HEADER_TESTS}
         value={test}
         change={(next) => set(next as HeaderTest, text)}

@@ -41,7 +41,7 @@ export function RoutingGraph({ service, dc }: { readonly service: string; readon
     <p class="finding">
       {isDisabled
         ? "The service mesh is disabled, so no service has routes."
-        : `The routes cannot be read: ${error.message}`}
+        : `Can't load routes: ${error.message}`}
     </p>
   );
 }
@@ -73,17 +73,17 @@ async function readHealth(
       : Subset.Filter
         ? await read("connect")
         : (proxies ?? []);
-    const none = proxies?.length === 0 ? "No instance in the mesh" : "No instance";
+    const none = proxies?.length === 0 ? "No instances in the mesh" : "No instances";
     const health = targetHealth(target, instances, none);
     const isHidden =
       instances.length === 0 &&
       !Peer &&
       !(await isAllowed({ Resource: "service", Segment: path, Access: "read" }));
     return isHidden || (isPartial && health.status === "critical")
-      ? "Your token may not read all instances"
+      ? "Your token can't read all instances"
       : health;
   } catch (error) {
-    return `Health not known: ${(error as Error).message}`;
+    return `Health unknown: ${(error as Error).message}`;
   }
 }
 
@@ -139,7 +139,7 @@ function Chain({
             <p>
               <strong>{percent}%</strong> to {targetName(resolver.target, dc)}
             </p>
-            <p class="detail">{of === "" ? "Not split" : `Split of ${of}`}</p>
+            <p class="detail">{of === "" ? "Not split" : `Split for ${of}`}</p>
           </>
         ),
       })),
@@ -177,26 +177,25 @@ function Chain({
     <>
       {hasEntries && failing.length > 0 && (
         <p class="finding">
-          Requests fail for lack of a healthy instance of{" "}
+          Requests are failing because there is no healthy instance of{" "}
           {failing.map(({ target }) => targetName(target, dc)).join("; ")}.
         </p>
       )}
       <p class="detail">
-        Protocol {Protocol}. {routes.length > 1 && "The first route that matches applies."}
+        Protocol {Protocol}. {routes.length > 1 && "The first matching route applies."}
         {!hasEntries &&
-          "No service-router, service-splitter or service-resolver changes the way to this service."}
+          "No service-router, service-splitter or service-resolver affects routing to this service."}
       </p>
       {!hasEntries && (
         <p class="detail">
-          Routes apply only to connections through the service mesh, and not to lookups with DNS or
-          HTTP.{" "}
+          Routes apply only to connections through the service mesh, not to DNS or HTTP lookups.{" "}
           <a class="guide" href={manualHref("docs/mesh/routing.md")} target="_blank">
             Read the guide
           </a>
         </p>
       )}
       <Graph
-        label={`Routing of ${chain.ServiceName}`}
+        label={`Routing for ${chain.ServiceName}`}
         columns={columns.filter(({ nodes }) => nodes.length > 0)}
         edges={edges}
       />

@@ -76,7 +76,7 @@ export function routingOf(chain: CompiledDiscoveryChain): Routing {
           ? ""
           : first.of === ""
             ? targetName(first.resolver.target, Datacenter)
-            : `the split of ${first.of}`,
+            : `the split for ${first.of}`,
       splits: own.map(({ id }) => id),
     };
   });
@@ -116,7 +116,7 @@ function matchesOf({ Definition }: DiscoveryRoute): readonly string[] {
   const path = { Exact: PathExact, Prefix: PathPrefix === "/" ? "" : PathPrefix, Regex: PathRegex };
   return [
     ...(Object.values(path).some(Boolean)
-      ? [conditionText(CaseInsensitive ? "Path in any case" : "Path", path)]
+      ? [conditionText(CaseInsensitive ? "Case-insensitive path" : "Path", path)]
       : []),
     ...(Methods?.length ? [`Method is ${Methods.join(" or ")}`] : []),
     ...(Header ?? []).map((one) => conditionText(`Header ${one.Name}`, one)),

@@ -96,12 +96,12 @@ export function TopologyGraph(subject: Subject) {
       );
     }
     if (!isForbidden(error)) {
-      return <p class="finding">The topology cannot be shown: {error.message}</p>;
+      return <p class="finding">Can't load the topology: {error.message}</p>;
     }
     const needs = `\`intentions:read\` on \`${service}\``;
     return (
       <div class="empty">
-        <p>{withCode(`For the topology, your token needs ${needs}.`)}</p>
+        <p>{withCode(`To see the topology, your token needs ${needs}.`)}</p>
         <RequestButton needs={needs} />
       </div>
     );
@@ -123,7 +123,13 @@ export function TopologyGraph(subject: Subject) {
     title,
     nodes:
       mesh[side].length === 0
-        ? [{ id: side, class: "nothing", content: "None is registered or named by an intention." }]
+        ? [
+            {
+              id: side,
+              class: "nothing",
+              content: "None are registered or listed in an intention.",
+            },
+          ]
         : mesh[side]
             .filter(({ name }) => matchesFilter(name))
             .map((edge) => ({
@@ -155,7 +161,7 @@ export function TopologyGraph(subject: Subject) {
       <PartialNote isPartial={mesh.isPartial} />
       {traffic.error !== undefined && <p class="detail">{withCode(metricsFault(traffic.error))}</p>}
       {rates !== undefined && rates.downstreams.size + rates.upstreams.size === 0 && (
-        <p class="detail">Prometheus has no metrics of these connections.</p>
+        <p class="detail">Prometheus has no metrics for these connections.</p>
       )}
       <Graph
         label={`Topology of ${service}`}
@@ -188,19 +194,19 @@ function lineOf(edge: Edge): NonNullable<GraphEdge["kind"]> {
 
 function emptyText(service: string, kind: string): string {
   if (kind === "mesh-gateway") {
-    return "A mesh gateway forwards connections between datacenters and peers. They are in the topologies of their services.";
+    return "A mesh gateway forwards connections between datacenters and peers. Those connections appear in each service's topology.";
   }
   if (kind in KINDS) {
-    return `This gateway leads to no service. Its config entry of the kind \`${kind}\` sets that up.`;
+    return `This gateway doesn't route to any services. Set it up in its \`${kind}\` config entry.`;
   }
   return `${service} is not in the service mesh. Its callers are on the Summary tab. To add it, register it with \`connect { sidecar_service {} }\`.`;
 }
 
 function metricsFault(error: Error): string {
-  if (!isForbidden(error)) return `Rates and errors cannot be shown. ${error.message}`;
+  if (!isForbidden(error)) return `Can't load rates and errors. ${error.message}`;
   return error.message.includes("Permission denied")
-    ? "For rates and errors, your token needs `node:read` and `service:read` on all names."
-    : "For rates and errors, add the path of queries to `ui_config.metrics_proxy.path_allowlist`.";
+    ? "To see rates and errors, your token needs `node:read` and `service:read` on all names."
+    : "To see rates and errors, add the query path to `ui_config.metrics_proxy.path_allowlist`.";
 }
 
 function remoteHealth(records: readonly CheckServiceNode[] | undefined): Health {
@@ -245,7 +251,7 @@ function OwnCard({
 }) {
   const { status, text } = localHealth(service);
   const ways = endpoints.map(({ Service: { Kind, Service, Proxy } }) => {
-    if (Kind === "terminating-gateway") return `behind the terminating gateway ${Service}`;
+    if (Kind === "terminating-gateway") return `behind the ${Service} terminating gateway`;
     if (Kind !== "connect-proxy") return "native";
     return Proxy.Mode === "transparent" ? "transparent proxy" : "sidecar proxy";
   });

@@ -146,11 +146,11 @@ export function decisionText({
   isPreparedQuery,
 }: Edge): string {
   if (connection === undefined) {
-    if (peer) return "The intentions of the peer decide";
-    return `The intentions of ${isPreparedQuery ? "the service that it finds" : "its callers"} decide`;
+    if (peer) return "The peer's intentions apply";
+    return `Depends on the intentions for ${isPreparedQuery ? "the service it resolves to" : "its callers"}`;
   }
-  if (verdict === undefined) return "The default policy decides";
-  const rule = intention ? `the intention ${arrow(connectionOf(intention))}` : "the default policy";
+  if (verdict === undefined) return "The default policy applies";
+  const rule = intention ? `the ${arrow(connectionOf(intention))} intention` : "the default policy";
   return `${VERDICT_WORDS[verdict]} by ${rule}`;
 }
 
@@ -191,7 +191,7 @@ export function topologyFindings(
     return new Intl.ListFormat("en").format([...names.slice(0, NAMES_MAX), ...rest]);
   });
   return [
-    ...(from ? [`${from} may not connect to ${service}.`] : []),
-    ...(to ? [`${service} may not connect to ${to}.`] : []),
+    ...(from ? [`${from} is not allowed to connect to ${service}.`] : []),
+    ...(to ? [`${service} is not allowed to connect to ${to}.`] : []),
   ];
 }

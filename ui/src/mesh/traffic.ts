@@ -92,6 +92,6 @@ export function trafficText(rates: Rates): Readonly<Record<"rate" | "errors", st
     requests > 0 ? [requests, errors, "requests"] : [connections, failures, "connections"];
   return {
     rate: `${formatNumber(total)} ${unit}/s`,
-    errors: failed === 0 ? "" : `${formatNumber((100 * failed) / total)} % errors`,
+    errors: failed === 0 ? "" : `${formatNumber((100 * failed) / total)}% errors`,
   };
 }

@@ -81,7 +81,7 @@ export function NodePage({ page }: { readonly page: Extract<Page, { name: "node"
   }
   if (value === undefined || faults.value === undefined) {
     if (error === undefined) return <Loading title={node} />;
-    return <Failure title={`${node} cannot be shown`} error={error} needs={needs} />;
+    return <Failure title={`Can't load ${node}`} error={error} needs={needs} />;
   }
   return (
     <>
@@ -157,7 +157,7 @@ function NodeSections({
           ...conflictTexts(reported, name),
           ...unsyncedTexts(reported, [name]),
           ...(reported.denied.get(name) ?? []).map(
-            (service) => `The token of ${service} is denied, so its checks here may be outdated.`,
+            (service) => `The token for ${service} is denied, so its checks here may be outdated.`,
           ),
           ...indirectTexts(reported, name),
           ...clockTexts(reported, name),
@@ -276,8 +276,8 @@ function titleOf({ Node, Checks: all }: NodeInfo, { unsynced }: MemberFaults): s
   }
   if (active.length === 0) return `${Node} has no checks`;
   return active.length === 1
-    ? `${Node}: its check passes`
-    : `${Node}: all ${active.length} checks pass`;
+    ? `${Node}: its only check is passing`
+    : `${Node}: all ${active.length} checks are passing`;
 }
 
 function RemoveNode({ name }: { readonly name: string }) {
@@ -288,8 +288,8 @@ function RemoveNode({ name }: { readonly name: string }) {
   return (
     <ConfirmButton action="Remove" object={name} asksName run={remove}>
       <p>
-        Its services leave the catalog, and its sessions end. If its agent still runs, the node
-        joins again by itself.
+        This deregisters its services and invalidates its sessions. If its agent is still running,
+        the node rejoins automatically.
       </p>
     </ConfirmButton>
   );
@@ -357,8 +357,7 @@ function Sessions({ node }: { readonly node: string }) {
 
 function SessionRow({ session }: { readonly session: Session }) {
   const { ID, Name, TTL, Behavior } = session;
-  const atEnd =
-    Behavior === "delete" ? "deletes the keys that it has locked" : "releases its locks";
+  const atEnd = Behavior === "delete" ? "deletes its locked keys" : "releases its locks";
   const destroy = async (): Promise<void> => {
     await client.peek().session.destroy(ID);
     sayChanged(`Destroyed session ${Name || ID}`);
@@ -372,7 +371,7 @@ function SessionRow({ session }: { readonly session: Session }) {
         </small>
       </p>
       <ConfirmButton action="Destroy" object={`session ${Name || ID}`} isPlain run={destroy}>
-        <p>This {atEnd}. The app that created it must create another one.</p>
+        <p>This {atEnd}. The app that created it will need a new session.</p>
       </ConfirmButton>
     </li>
   );

@@ -41,7 +41,7 @@ export function NodesPage() {
 
   if (value === undefined || reported === undefined) {
     if (error === undefined) return <Loading title="Nodes" />;
-    return <Failure title="The nodes cannot be shown" error={error} needs="`node:read`" />;
+    return <Failure title="Can't load nodes" error={error} needs="`node:read`" />;
   }
   if (nodes.length === 0) {
     return <NothingVisible title="No nodes are visible" needs="`node:read`" />;
@@ -75,7 +75,7 @@ export function NodesPage() {
           />
         </div>
       )}
-      {shown.length === 0 && <p class="empty">No node matches.</p>}
+      {shown.length === 0 && <p class="empty">No matching nodes.</p>}
       <div {...held.handlers}>
         {held.movedCount > 0 && (
           <button type="button" class="moved" onClick={held.sortAgain}>

@@ -75,7 +75,7 @@ export function ChangesCard({ dc, reloadKey }: Readonly<{ dc: string; reloadKey:
 
   const note =
     value?.server === ""
-      ? "These servers keep no history of changes."
+      ? "These servers don't record change history."
       : !readsKeys
         ? "Changes that your token cannot read are hidden."
         : value && rows.length === 0 && "Edits and registrations appear here.";

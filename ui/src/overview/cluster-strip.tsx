@@ -64,7 +64,7 @@ function unknownCell(title: string, fact: Fact<unknown> | undefined): Cell {
 
 function serversCell(dc: string, facts: Facts | undefined): Cell {
   if (facts?.leader.value === "") {
-    return { level: "critical", title: `${dc}: no leader`, text: "Writes fail" };
+    return { level: "critical", title: `${dc}: no leader`, text: "Writes are failing" };
   }
   if (facts?.health.value === undefined) return unknownCell("Servers", facts?.health);
 
@@ -138,8 +138,8 @@ function datacentersCell(
   const replication = {
     ok: copies ? " · replicating" : "",
     unknown: " · replication unknown",
-    warning: " · replication lags",
-    critical: " · replication fails",
+    warning: " · replication lagging",
+    critical: " · replication failing",
   }[levelOf("Replication")];
   return { level, title, text: distance + replication };
 }

@@ -149,7 +149,7 @@ function blindSpots() {
   const texts = blind.flatMap(({ Problems }) =>
     Problems.filter(({ Status }) => Status === "unknown").map(({ Text }) => Text),
   );
-  const isDenial = (text: string): boolean => text.includes("token may not");
+  const isDenial = (text: string): boolean => text.includes("token cannot see");
   const needed = new Set(
     texts
       .filter(isDenial)

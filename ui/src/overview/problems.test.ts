@@ -24,7 +24,7 @@ test("lists each problem once, the worst first, and causes before their effects"
   });
   const Problems = [
     problem("backups:failed", "warning", "The last backup failed. The disk is full"),
-    problem("servers:too-few", "warning", "The cluster stops if one server fails"),
+    problem("servers:too-few", "warning", "Losing one server would cause an outage"),
     problem("members/n1", "warning", "n1 (10.0.0.1) is unreachable"),
     problem("servers/s1", "critical", "s1 is stalled: its disk is slow"),
     problem("disks:unknown", "unknown", "No response"),
@@ -54,7 +54,7 @@ test("lists each problem once, the worst first, and causes before their effects"
     "s2 is unreachable",
     "web is degraded",
     "mail is in maintenance in dc1",
-    "The cluster stops if one server fails",
+    "Losing one server would cause an outage",
   ]);
 });
 
@@ -109,5 +109,5 @@ test("lists a stopped rollout once, and does not say that it has failed over", (
     lastResolvedMs: undefined,
     nowMs: 0,
   });
-  expect(title).toBe("The rollout of web has stopped");
+  expect(title).toBe("The web rollout has stopped");
 });

@@ -102,7 +102,7 @@ function clusterProblem(problem: Problem, dc: string, summary = ""): OpenProblem
     const page = { name: "service", dc, service } as const;
     const detail = capitalize(Text.replace(`${service}: `, "").replace(/^rollout /, ""));
     const title = id.startsWith("rollouts/")
-      ? `The rollout of ${service} has stopped`
+      ? `The ${service} rollout has stopped`
       : `${service} cannot update the catalog`;
     return id.startsWith("services/")
       ? [{ ...common, page, service, detail, state: "down", title: `${service} is down in ${dc}` }]

@@ -34,11 +34,11 @@ const listOf = (all: readonly string[]): string => all.join(", ").replace(/, ([^
 export function verdictOf(sources: VerdictSources): Verdict {
   const { problems, connection, unknown, isDenied, counts, lastResolvedMs, nowMs } = sources;
   if (connection === "no-agent") {
-    const detail = "The agent does not respond. This page shows the last state that it received.";
+    const detail = "The agent is not responding. This page shows the last known state.";
     return { status: "none", title: "The current state is unknown", detail };
   }
   if (connection === "no-leader") {
-    const detail = "Writes fail, and the health of services may be outdated.";
+    const detail = "Writes are failing, and service health may be outdated.";
     return { status: "critical", title: "The cluster has no leader", detail };
   }
 
@@ -54,7 +54,7 @@ export function verdictOf(sources: VerdictSources): Verdict {
   }
   if (unknown.length > 0) {
     const title = isDenied
-      ? "Your token sees only part of the cluster"
+      ? "Your token can only see part of the cluster"
       : "Part of the cluster's state is unknown";
     const detail = sentences(
       `No problems found in ${size}`,
@@ -66,8 +66,8 @@ export function verdictOf(sources: VerdictSources): Verdict {
   const { maintenance } = counts;
   const detail = sentences(
     size,
-    maintenance > 0 && `Maintenance is under way in ${countOf(maintenance, "service")}`,
-    lastResolvedMs !== undefined && `The last problem ended ${agoOf(lastResolvedMs, nowMs)}`,
+    maintenance > 0 && `Maintenance is underway for ${countOf(maintenance, "service")}`,
+    lastResolvedMs !== undefined && `The last problem was resolved ${agoOf(lastResolvedMs, nowMs)}`,
   );
   const title = maintenance > 0 ? "Nothing needs attention" : "Everything is healthy";
   return { status: "passing", title, detail };
@@ -82,9 +82,9 @@ function problemVerdict(worst: OpenProblem, sources: VerdictSources): Verdict {
     sinceMs > 0 && `${since} ${clockOf(sinceMs, sources.nowMs)}`,
     (state === undefined || sinceMs === 0) && worst.detail,
     target && `Callers that use its prepared query now reach ${target}`,
-    failover?.state === "exhausted" && "Its prepared query finds no healthy instance anywhere",
+    failover?.state === "exhausted" && "Its prepared query can't find a healthy instance anywhere",
     othersText(sources.problems.slice(1), state === undefined ? "" : "other "),
-    sources.isDenied && "Your token sees only part of the cluster",
+    sources.isDenied && "Your token can only see part of the cluster",
   );
   return {
     status,

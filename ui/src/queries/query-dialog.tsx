@@ -59,7 +59,7 @@ export function QueryDialog({ query, onSaved, close }: QueryDialogProps) {
           </label>
           <label>
             DNS TTL
-            <input {...bind("ttl")} placeholder="Such as 10s" />
+            <input {...bind("ttl")} placeholder="For example, 10s" />
           </label>
         </div>
         <label class="check">

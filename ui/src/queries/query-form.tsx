@@ -59,7 +59,7 @@ export function QueryForm({ stored, draft, onSaved, onCancel, children }: QueryF
         <button type="button" onClick={onCancel}>
           Cancel
         </button>
-        {stored !== undefined && <small class="end">Query edits have no Undo.</small>}
+        {stored !== undefined && <small class="end">Query edits can't be undone.</small>}
       </div>
     </form>
   );

@@ -43,7 +43,7 @@ export function QueryPage({ dc, id }: Readonly<{ dc: string; id: string }>) {
   );
   if (value === undefined) {
     if (error === undefined) return <Loading title="Prepared query" />;
-    return <Failure title="The query cannot be shown" error={error} needs="`query:read`" />;
+    return <Failure title="Can't load this query" error={error} needs="`query:read`" />;
   }
   if (value.query !== undefined) return <Query dc={dc} query={value.query} />;
 

@@ -79,7 +79,7 @@ export function AgentFailure({
       <p class="field-error">{error.message.replace(/^(rpc error making call: )+/, "")}.</p>
       {!isDenied && (
         <>
-          <p>To do it there, run on {node}:</p>
+          <p>Run this on {node} instead:</p>
           <Command text={command} />
         </>
       )}
@@ -109,7 +109,7 @@ export function Maintenance({ target, checks, close, cancel }: MaintenanceProps)
   if (active !== undefined) {
     const end = async (): Promise<void> => {
       await endMaintenance(target);
-      sayChanged(`Ended maintenance of ${name}`, () => startMaintenance(active.Notes)(target));
+      sayChanged(`Ended maintenance on ${name}`, () => startMaintenance(active.Notes)(target));
       close();
     };
     return (
@@ -129,7 +129,7 @@ export function Maintenance({ target, checks, close, cancel }: MaintenanceProps)
 
   const start = async (): Promise<void> => {
     await startMaintenance(reason)(target);
-    sayChanged(`Started maintenance of ${name}`, () => endMaintenance(target));
+    sayChanged(`Started maintenance on ${name}`, () => endMaintenance(target));
     close();
   };
   return (
@@ -143,8 +143,8 @@ export function Maintenance({ target, checks, close, cancel }: MaintenanceProps)
       cancel={cancel}
     >
       <p>
-        Clients no longer get {serviceId === "" ? `the instances on ${node}` : "this instance"}{" "}
-        until you end it.
+        Lookups skip {serviceId === "" ? `the instances on ${node}` : "this instance"} until you end
+        maintenance.
       </p>
       <label>
         Reason

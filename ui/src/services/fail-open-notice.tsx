@@ -11,7 +11,7 @@ const TEXTS = {
   off: "If the check is wrong and the instances still work, fail open: DNS then returns failing instances while none is healthy. Never do this for a check that selects a database's primary.",
   on: "Fail-open is on: if no instance is healthy, DNS returns failing ones.",
   active:
-    "This service fails open: no instance is healthy, so DNS returns failing ones. The service mesh does not use them.",
+    "This service is failing open: no instance is healthy, so DNS returns failing ones. The service mesh does not use them.",
 } as const;
 
 export interface FailOpenSwitch {

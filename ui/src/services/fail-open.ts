@@ -71,7 +71,7 @@ export async function setFailOpen(Name: string, viewed: string, isOn: boolean): 
   reloadQueries();
   if (!isWritten) {
     throw new Error(
-      `Its ${Kind} have changed meanwhile: try again. For another datacenter, use the UI of an agent there.`,
+      `Its ${Kind} entry changed in the meantime. Try again. For another datacenter, open the UI on one of its agents.`,
     );
   }
 }

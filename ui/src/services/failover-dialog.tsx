@@ -68,7 +68,7 @@ function Targets({ view, queries, stored, force, close }: TargetsProps) {
           stored === undefined ? failover.doubt : "",
           isShared ? "This query is a template, so changes affect every service it matches." : "",
           replaced && isTemplate(replaced)
-            ? `The ${labelOf(replaced)} template answers for this name now. A new query takes its place, without its filters or token.`
+            ? `The ${labelOf(replaced)} template currently handles this name. A new query takes its place, without its filters or token.`
             : "",
         ]}
       />
@@ -93,7 +93,7 @@ function findObstacle({ dc, instances, failover: { value } }: ServiceView): stri
   if (
     !value?.targets.some((target) => target.instances?.some((one) => selects(value.query, one)))
   ) {
-    return "No target is known to have a healthy instance that the query selects.";
+    return "No target is known to have a healthy instance that matches the query.";
   }
   return instances.filter(isServing).every(hasLiveAgent)
     ? ""

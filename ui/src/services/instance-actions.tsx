@@ -88,7 +88,7 @@ function Deregistration({ instance, close }: ActionsProps) {
     >
       <p>
         Removes {id} at {instance.address} on {node} from the catalog.
-        {!isExternal && " To add it again, its owner must register it."}
+        {!isExternal && " To bring it back, its owner must register it again."}
       </p>
     </AgentForm>
   );

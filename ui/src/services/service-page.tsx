@@ -73,7 +73,7 @@ export function ServicePage({ page }: PageProps) {
   if (records === undefined || endpoints === undefined || faults.value === undefined) {
     if (error === undefined) return <Loading title={service} />;
     const needs = `\`service:read\` on \`${service}\``;
-    return <Failure title={`${service} cannot be shown`} error={error} needs={needs} />;
+    return <Failure title={`Can't load ${service}`} error={error} needs={needs} />;
   }
 
   // The page stays when the last instance leaves, but not when another token hides them all.

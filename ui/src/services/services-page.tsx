@@ -77,7 +77,7 @@ export function ServicesPage() {
   const { error } = catalog.value;
   if (found === undefined) {
     if (error === undefined) return <Loading title="Services" />;
-    return <Failure title="The services cannot be shown" error={error} needs="`service:read`" />;
+    return <Failure title="Can't load services" error={error} needs="`service:read`" />;
   }
   if (found.total === 0) return <NoServices />;
 
@@ -113,7 +113,7 @@ function FirstService() {
   return (
     <LocalFirstStep
       title="Register your first service"
-      text="This page lists your apps and databases with their health. The `consul` service stands for Rollcall's servers. This command registers a service named `web`."
+      text="This page lists your apps and databases with their health. The `consul` service represents Rollcall's servers. This command registers a service named `web`."
       command="services register"
       words={["-name=web", "-port=8080"]}
       needs="service:write"
@@ -250,7 +250,7 @@ function FailingOpen({
   if (names.length === 0) return null;
   return (
     <p class="finding with-action">
-      <span>No instance is healthy, so DNS returns failing ones of:</span>
+      <span>DNS is returning failing instances for these services because none are healthy:</span>
       {names.map((service) => (
         <a key={service} class="button" href={hrefOf({ name: "service", dc, service })}>
           {service}
@@ -385,7 +385,7 @@ function Cells({ item, dc, failOpen, failover }: CellsProps) {
         </a>
         {failOpen !== undefined && (
           <small class={`fail-open ${failOpen}`}>
-            {failOpen === "active" ? "fails open" : "fail-open is on"}
+            {failOpen === "active" ? "failing open" : "fail-open is on"}
           </small>
         )}
       </span>
@@ -419,7 +419,7 @@ function NoMatch({ filter }: { readonly filter: string }) {
     for (const name of ["filter", "status", "source", "unused"]) setQueryValue(name, "");
   };
   return (
-    <Empty title={filter === "" ? "No service matches." : `No service matches "${filter}".`}>
+    <Empty title={filter === "" ? "No matching services." : `No services match "${filter}".`}>
       <button type="button" onClick={clear}>
         Clear
       </button>

@@ -19,7 +19,7 @@ export function UnusedFilter() {
   return (
     <Choice
       name="unused"
-      label="Use"
+      label="Usage"
       options={periods.map((period) => [period, `unused for ${periodText(period)}`])}
     />
   );
@@ -44,7 +44,7 @@ export function UnknownNote({ usage, verdicts, noun }: UnknownNoteProps) {
   if (usage === undefined) {
     return isFiltered ? (
       <p class="usage-note detail" aria-busy="true">
-        Asking the servers
+        Checking usage
       </p>
     ) : null;
   }
@@ -58,7 +58,7 @@ export function UnknownNote({ usage, verdicts, noun }: UnknownNoteProps) {
     <div class={isFiltered ? "usage-note finding" : "usage-note detail"} role="status">
       {reasons.map(([reason, count]) => (
         <p key={reason}>
-          The use of {count.toLocaleString("en")} {noun[count === 1 ? 0 : 1]} is unknown
+          Usage of {count.toLocaleString("en")} {noun[count === 1 ? 0 : 1]} is unknown
           {isFiltered && ", so the filter hides " + (count === 1 ? "it" : "them")}.{" "}
           {withCode(reason)}
         </p>

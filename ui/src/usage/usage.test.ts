@@ -16,10 +16,10 @@ test.each([
   ["used", "2027-01-31T11:59:00Z", "used just now"],
   ["used", "2027-01-25T12:00:00Z", "used 6 days ago"],
   ["unused", null, "unused for 30 days"],
-  ["unused", "2026-12-22T12:00:00Z", "unused, last use 40 days ago"],
-  ["unknown", null, "use unknown"],
-  ["unknown", "2026-12-22T12:00:00Z", "use unknown, last seen 40 days ago"],
-  ["a verdict of a later version", null, "use unknown"],
+  ["unused", "2026-12-22T12:00:00Z", "unused, last used 40 days ago"],
+  ["unknown", null, "usage unknown"],
+  ["unknown", "2026-12-22T12:00:00Z", "usage unknown, last seen 40 days ago"],
+  ["a verdict of a later version", null, "usage unknown"],
 ])("words the verdict %s with the last use %s", (state, lastUse, text) => {
   expect(lastUseText(verdict("a", state, lastUse), { Now: "2027-01-31T12:00:00Z" }, "30d")).toBe(
     text,

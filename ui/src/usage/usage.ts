@@ -25,7 +25,7 @@ export const unknown = (Reason: string): Verdict => ({
   LastUse: null,
   LastNode: "",
 });
-export const NO_VERDICT = unknown("The servers give no verdict on it.");
+export const NO_VERDICT = unknown("The servers did not report on it.");
 
 /** Returns `used`, `unused` or `unknown`. A verdict that a later server may add is unknown here. */
 export const stateOf = ({ Verdict: state }: Verdict) =>
@@ -41,7 +41,7 @@ export function failureReason(error: Error, needs: string): string {
   if (status === 403 && error.message.includes("Permission denied")) {
     return `Your token needs ${needs}.`;
   }
-  if (status === 404) return "This agent has no record of usage. Upgrade the agent.";
+  if (status === 404) return "This agent doesn't track usage. Upgrade the agent.";
   return `${error.message.replace(/\.$/, "")}.`;
 }
 
@@ -63,8 +63,8 @@ export function lastUseText(
   const ago = verdict.LastUse === null ? "" : agoText(verdict.LastUse, report);
   const state = stateOf(verdict);
   if (state === "used") return `used ${ago}`;
-  if (state === "unknown") return ago === "" ? "use unknown" : `use unknown, last seen ${ago}`;
-  return ago === "" ? `unused for ${periodText(period)}` : `unused, last use ${ago}`;
+  if (state === "unknown") return ago === "" ? "usage unknown" : `usage unknown, last seen ${ago}`;
+  return ago === "" ? `unused for ${periodText(period)}` : `unused, last used ${ago}`;
 }
 
 /**

@@ -67,13 +67,13 @@ export function UsedBy(record: UsedRecord) {
     <section class="used-by" aria-label="Used by">
       <Summary record={record} usage={usage} period={period} />
       <div class="filters" role="search">
-        {needsFilter(all.length) && <TextFilter label="Filter the uses" />}
+        {needsFilter(all.length) && <TextFilter label="Filter usage" />}
         <PeriodSelect />
       </div>
       {report !== undefined && (
         <>
           <UseTable record={record} report={report} uses={uses.slice(0, shownMax)} />
-          {uses.length === 0 && all.length > 0 && <p>No use matches the filter.</p>}
+          {uses.length === 0 && all.length > 0 && <p>Nothing matches the filter.</p>}
           {uses.length > shownMax && (
             <button type="button" onClick={() => setShownMax(Infinity)}>
               Show all {uses.length.toLocaleString("en")}
@@ -105,7 +105,7 @@ export function RecentUsers({
           <UseTable record={record} report={report} uses={uses.slice(0, DIALOG_ROWS_MAX)} />
           {uses.length > DIALOG_ROWS_MAX && (
             <p>
-              These are the latest {DIALOG_ROWS_MAX} of {uses.length.toLocaleString("en")} uses.
+              Showing the latest {DIALOG_ROWS_MAX} of {uses.length.toLocaleString("en")} uses.
             </p>
           )}
           <p class="detail">
@@ -139,7 +139,7 @@ function Summary({ record: { question, name }, usage, period }: SummaryProps) {
   if (usage === undefined) {
     return (
       <p class="detail" aria-busy="true">
-        Asking the servers who has used it
+        Checking recent usage
       </p>
     );
   }
@@ -157,14 +157,14 @@ function Summary({ record: { question, name }, usage, period }: SummaryProps) {
     question !== "token" && uses.length > 0 && uses.every(({ AccessorID }) => AccessorID === ownId);
   // The servers give the reasons for doubt only with the verdict "unknown". The user's own write or
   // command replaces that verdict by "used".
-  const doubt = `That does not prove that nothing else needs it: programs may have the same token, and ${question === "service" ? "gateways and peered clusters can be missing from the record" : "the record can be incomplete"}.`;
+  const doubt = `Something else may still need it: apps may share your token, and ${question === "service" ? "gateways and peered clusters may be missing from the record" : "the record may be incomplete"}.`;
   const [title, text] = {
     used: [
-      isOnlyOwn ? `All recorded uses ${when} are those of your own token.` : `Used ${when}.`,
+      isOnlyOwn ? `All recorded uses ${when} came from your own token.` : `Used ${when}.`,
       `${isOnlyOwn ? doubt : ""} ${last}`.trim(),
     ],
     unused: [`Not used ${when}.`, last],
-    unknown: [`It is unknown whether it was used ${when}.`, `${verdict.Reason} ${last}`],
+    unknown: [`Usage ${when} is unknown.`, `${verdict.Reason} ${last}`],
   }[state];
 
   return (
@@ -187,7 +187,7 @@ function describeRecord({ RecordedSince, Servers, ServerCount }: UsageReport): s
 /** Returns what the report may lack, except for the gap that its verdict already mentions. */
 function describeGaps({ Gaps, Verdicts }: UsageReport): string {
   const gaps = (Gaps ?? []).filter((gap) => gap !== Verdicts?.[0]?.Reason);
-  return gaps.length === 0 ? "" : `Uses may be missing. ${gaps.join(" ")}`;
+  return gaps.length === 0 ? "" : `Usage data may be incomplete. ${gaps.join(" ")}`;
 }
 
 const subjectOf = ({ Kind, Name, IsPrefix }: Use): string =>
@@ -229,7 +229,7 @@ function UseTable({ record: { question, name }, report, uses }: UseTableProps) {
             {hasToken && <th scope="col">Token</th>}
             {hasSubject && <th scope="col">Used for</th>}
             <th scope="col">Via</th>
-            <th scope="col">Last use</th>
+            <th scope="col">Last used</th>
             <th scope="col">Days used</th>
           </tr>
         </thead>

@@ -77,7 +77,7 @@ export function LookupPage({ page }: { readonly page: Extract<Page, { name: "loo
     if (error === undefined) return <Loading title={service} />;
     return (
       <Failure
-        title={`${service} cannot be looked up`}
+        title={`Can't look up ${service}`}
         error={error}
         needs={`\`service:read\` on \`${service}\``}
       />

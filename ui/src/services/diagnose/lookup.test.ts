@@ -19,9 +19,12 @@ test.each([
     { Kind: "maintenance", CheckID: "_node_maintenance", Notes: "new disk" },
     "Maintenance mode is on: new disk",
   ],
-  [{ Kind: "tag", Tag: "v2" }, "It does not have the tag v2. Its tags: v1, canary"],
+  [{ Kind: "tag", Tag: "v2" }, "It does not have the v2 tag. Its tags: v1, canary"],
   [{ Kind: "filter", Filter: 'a == "b"' }, 'It does not match the filter a == "b"'],
-  [{ Kind: "node-meta", Key: "zone", Value: "b" }, "Its node does not have the metadata zone=b."],
+  [
+    { Kind: "node-meta", Key: "zone", Value: "b" },
+    "Its node does not have zone=b in its metadata.",
+  ],
   [{ Kind: "truncation", Limit: "3 addresses" }, "The DNS response is full: 3 addresses"],
   [{ Kind: "dns-token", Error: "The token lacks node:read" }, "The token lacks node:read."],
 ])("explains %o", (reason, expected) => {
@@ -34,7 +37,9 @@ test("says so if no instance has the tag", () => {
   const Excluded = ["web1", "web2"].map((ServiceID) => ({ Node: "n1", ServiceID, Reasons: [] }));
   const all = [record("web1", ["v2"]), record("web2", ["v1", "canary"])];
   const none = lookupResult({ Instances: [], Excluded }, all);
-  expect(tagFinding("v3", none)).toBe("No instance has the tag v3. Their tags: canary, v1, v2.");
+  expect(tagFinding("v3", none)).toBe(
+    "No instance has the v3 tag. Available tags: canary, v1, v2.",
+  );
   expect(tagFinding("v2", none)).toBe("");
   expect(tagFinding("", none)).toBe("");
 });
@@ -45,10 +50,10 @@ test("copies the result as text, with the addresses of excluded instances", () =
   const result = lookupResult({ Instances: all.slice(1), Excluded }, all);
   expect(lookupTitle("web", result)).toBe("Clients get 1 of 2 instances of web");
   expect(lookupText(request, result, "http://a/ui"))
-    .toBe(`Clients get 1 of 2 instances of web in dc1, over HTTP, passing only, with the tag v2
+    .toBe(`Clients get 1 of 2 instances of web in dc1, over HTTP, passing only, with the v2 tag
   returned      10.0.0.1:80 on n1
   not returned  10.0.0.1:80 on n1
-                It does not have the tag v2. It has no tags.
+                It does not have the v2 tag. It has no tags.
 http://a/ui`);
 });
 

@@ -77,12 +77,12 @@ function sentence(reason: Reason, { record: { Checks, Service } }: Instance): st
     case "tag": {
       const tags = Service.Tags ?? [];
       const own = tags.length === 0 ? "It has no tags." : `Its tags: ${tags.join(", ")}`;
-      return `It does not have the tag ${reason.Tag}. ${own}`;
+      return `It does not have the ${reason.Tag} tag. ${own}`;
     }
     case "filter":
       return `It does not match the filter ${reason.Filter}`;
     case "node-meta":
-      return `Its node does not have the metadata ${reason.Key}=${reason.Value}.`;
+      return `Its node does not have ${reason.Key}=${reason.Value} in its metadata.`;
     case "truncation":
       return `The DNS response is full: ${reason.Limit}`;
     case "dns-token":
@@ -102,7 +102,7 @@ export function lookupTitle(
   subject = "Clients",
 ): string {
   const total = returned.length + excluded.length;
-  if (returned.length === 0) return `${subject} get no instance of ${service}`;
+  if (returned.length === 0) return `${subject} get no instances of ${service}`;
   if (total === 1) return `${subject} get the only instance of ${service}`;
   const count = excluded.length === 0 ? `all ${total}` : `${returned.length} of ${total}`;
   return `${subject} get ${count} instances of ${service}`;
@@ -111,16 +111,16 @@ export function lookupTitle(
 /** Returns which clients the heading is about: permissions decide what a client gets. */
 export const lookupBasis = ({ as }: LookupRequest): string =>
   as === "dns"
-    ? "This is the DNS answer of the agent that serves this page, with its DNS token. Other agents can have other tokens."
-    : "This is the answer for your token. A client whose token may read less gets fewer instances.";
+    ? "This is the DNS answer from the agent serving this page, using its DNS token. Other agents may use different tokens."
+    : "This is the answer for your token. Clients with more restricted tokens may see fewer instances.";
 
 /** Returns a sentence if no instance has the requested tag: often a typing error. */
 export function tagFinding(tag: string, { returned, excluded }: LookupResult): string {
   if (tag === "" || returned.length > 0) return "";
   const tags = new Set(excluded.flatMap(({ instance }) => instance.record.Service.Tags ?? []));
   if (tags.has(tag)) return "";
-  if (tags.size === 0) return `No instance has the tag ${tag}. They have no tags.`;
-  return `No instance has the tag ${tag}. Their tags: ${[...tags].toSorted().join(", ")}.`;
+  if (tags.size === 0) return `No instance has the ${tag} tag or any other tag.`;
+  return `No instance has the ${tag} tag. Available tags: ${[...tags].toSorted().join(", ")}.`;
 }
 
 /** Returns the result as text for a chat or a ticket. */
@@ -132,7 +132,7 @@ export function lookupText(
 ): string {
   const { as, tag, dc } = request;
   const lines = [
-    `${title} in ${dc}, over ${ASK_AS[as]}${tag === "" ? "" : `, with the tag ${tag}`}`,
+    `${title} in ${dc}, over ${ASK_AS[as]}${tag === "" ? "" : `, with the ${tag} tag`}`,
     ...result.returned.map(({ address, node }) => `  returned      ${address} on ${node}`),
     ...result.excluded.flatMap(({ instance: { address, node }, reasons }) => [
       `  not returned  ${address} on ${node}`,

@@ -23,7 +23,7 @@ interface Question {
   readonly peer: string;
 }
 
-const DETAIL = "Follows a request step by step, and shows where it would fail.";
+const DETAIL = "Traces a request step by step to show where it would fail.";
 
 const LOOKS: Readonly<Record<string, readonly [icon: Status, word: string]>> = {
   passed: ["passing", "passed"],
@@ -78,7 +78,7 @@ function Answer(question: Question) {
       </PageHeader>
       <DiagnoseTabs service={source} />
       <Form {...question} />
-      <ol class="card request-steps" aria-label="Steps of a request">
+      <ol class="card request-steps" aria-label="Request steps">
         {value.Steps?.map((step) => (
           <Step key={step.Name} {...step} />
         ))}

@@ -43,6 +43,6 @@ export async function confirmTarget(
     `${effect}.\nTarget: datacenter ${datacenter}, through the agent at ${api.origin}\nType "yes" to continue: `,
   );
   if ((await context.readLine()).trim() !== "yes") {
-    throw new Failure("\nNothing was changed. In a script, -yes skips the question.");
+    throw new Failure("\nNothing was changed. In a script, pass -yes to skip the prompt.");
   }
 }

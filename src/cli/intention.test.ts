@@ -16,15 +16,15 @@ const explain = (source: string, Allowed: boolean, match: { status: number; body
   });
 
 test.each([
-  ["WEB", true, MATCHES, "Allowed\nThe intention web => db (allow) decides, with precedence 9.\n"],
-  ["shop", false, MATCHES, "Denied\nThe intention * => * (deny) decides, with precedence 5.\n"],
-  ["shop", true, null, "Allowed\nNo intention matches, so the default policy decides.\n"],
+  ["WEB", true, MATCHES, "Allowed\nMatched intention web => db (allow) with precedence 9.\n"],
+  ["shop", false, MATCHES, "Denied\nMatched intention * => * (deny) with precedence 5.\n"],
+  ["shop", true, null, "Allowed\nNo intention matches, so the default policy applies.\n"],
   [
     "api",
     false,
     MATCHES,
-    "Denied\nThe intention api => db (1 permission) decides, with precedence 9.\n" +
-      "Its permissions decide about single HTTP requests. Other connections are denied.\n",
+    "Denied\nMatched intention api => db (1 permission) with precedence 9.\n" +
+      "Its permissions apply to individual HTTP requests. Other connections are denied.\n",
   ],
 ])("check -explain names the reason for %s, allowed: %s", async (source, isAllowed, db, stdout) => {
   const result = await explain(source, isAllowed, { status: 200, body: JSON.stringify({ db }) });
@@ -55,7 +55,7 @@ test("names can have the default namespace and partition", async () => {
   const deleted = await run(["delete"], true);
   expect(deleted.requests[0]?.request).toMatch(/\/exact\?destination=b&source=a$/);
   const explained = await run(["check", "-explain"], { Allowed: false }, { b: STORED });
-  expect(explained.stdout).toContain("The intention a => b (deny) decides");
+  expect(explained.stdout).toContain("Matched intention a => b (deny) with precedence");
 });
 
 test.each([

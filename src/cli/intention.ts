@@ -392,11 +392,11 @@ async function explain(api: ApiClient, { SourceName, DestinationName }: Services
   ] as const;
   const matches = decodeMatches(await api.fetch("GET", `${PATH}/match`, { query }));
   const deciding = decidingIntention(matches?.[DestinationName] ?? [], SourceName, DestinationName);
-  if (deciding === undefined) return "No intention matches, so the default policy decides.\n";
+  if (deciding === undefined) return "No intention matches, so the default policy applies.\n";
   const note = deciding.Permissions?.length
-    ? "Its permissions decide about single HTTP requests. Other connections are denied.\n"
+    ? "Its permissions apply to individual HTTP requests. Other connections are denied.\n"
     : "";
-  return `The intention ${describe(deciding)} decides, with precedence ${deciding.Precedence}.\n${note}`;
+  return `Matched intention ${describe(deciding)} with precedence ${deciding.Precedence}.\n${note}`;
 }
 
 export const intentionCheck: Command = {

@@ -84,7 +84,7 @@ Usage: rollcall members [options]
     );
     // An agent is always a member itself, so an empty list means that ACLs have hidden all members.
     if (all?.length === 0 && !flags.has("filter")) {
-      context.stderr("The token may read no member. It needs node:read.\n");
+      context.stderr("Your token can't see any members. It needs node:read.\n");
     }
 
     const listed = (all ?? [])

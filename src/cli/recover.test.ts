@@ -84,10 +84,10 @@ test("describes each directory, the safest one, and divergent entries", async ()
 
 Safest: /two, with the most recent log: index 3 of term 3.
 
-These directories are a majority of the servers. Start the servers together: they elect a
-leader without any loss. Recover only if that fails.
+These directories cover a majority of the servers. Start those servers together to elect a
+leader with no data loss. Recover only if that fails.
 
-No acknowledged write is lost.
+No acknowledged writes will be lost.
 
 Only /one has entries 3 to 4. A later leader continued without them, so they were never acknowledged:
   3 of term 2: KVS set key3
@@ -149,8 +149,8 @@ test("reports missing arguments and files", async () => {
   await platform.clock.until(writeDataDir(platform, "one", [2]));
   await platform.disk.remove("/one/node-id");
   const { stderr } = await recover(platform, ["-apply", "-yes", "/one"]);
-  expect(stderr).toContain('the file "node-id" is missing');
+  expect(stderr).toContain('the "node-id" file is missing');
   await platform.disk.replace("/one/node-id", new Uint8Array(36));
   const empty = await recover(platform, ["-apply", "-yes", "-address=10.0.0.1:8300", "/one"]);
-  expect(empty.stderr).toContain('the file "node-id" is missing or empty');
+  expect(empty.stderr).toContain('the "node-id" file is missing or empty');
 });

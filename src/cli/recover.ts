@@ -96,7 +96,7 @@ async function apply(
   const { flags, platform, stdout, readLine } = context;
   if (nodeId === undefined) {
     throw new Failure(
-      `Error recovering ${dataDir}: the file "node-id" is missing or empty; copy it too`,
+      `Error recovering ${dataDir}: the "node-id" file is missing or empty; copy it too`,
     );
   }
   const known = content?.configuration.servers.find(({ id }) => id === nodeId)?.address ?? "";
@@ -107,8 +107,9 @@ async function apply(
   if (!flags.bool("yes")) {
     stdout(
       `\nThis makes ${dataDir} a new cluster with one server: ${nodeId} at ${address}.\n` +
-        `Stop all servers of the old cluster first. Never start the others again with their old data.\n` +
-        `Type "yes" to continue: `,
+        "Stop all servers in the old cluster first. Never start the others again with their " +
+        "old data.\n" +
+        'Type "yes" to continue: ',
     );
     if ((await readLine()).trim() !== "yes") {
       stdout("\nNothing was changed.\n");
@@ -126,7 +127,7 @@ async function apply(
 
 function describe({ dataDir, nodeId, content, faults }: DataDirInspection): string {
   const rows: [string, string][] = [
-    ["Server", nodeId ?? "unknown: the file node-id is missing or empty"],
+    ["Server", nodeId ?? "unknown: the node-id file is missing or empty"],
   ];
   if (content !== undefined) {
     const { firstIndex, last, snapshot, configuration, configurationIndex } = content;
@@ -163,8 +164,9 @@ function describeComparison(
   ];
   if (hasMajority) {
     parts.push(
-      "These directories are a majority of the servers. Start the servers together: they elect a\n" +
-        "leader without any loss. Recover only if that fails.",
+      "These directories cover a majority of the servers. Start those servers together to " +
+        "elect a\n" +
+        "leader with no data loss. Recover only if that fails.",
     );
   }
   const unusable = inspections.filter(({ isUsable }) => !isUsable);
@@ -179,7 +181,7 @@ function describeComparison(
     parts.push(
       `Possible losses, including acknowledged writes:\n${losses.map((loss) => `  - ${loss}`).join("\n")}`,
     );
-  } else parts.push("No acknowledged write is lost.");
+  } else parts.push("No acknowledged writes will be lost.");
   parts.push(...divergent.map(describeDivergentEntries));
   return parts.join("\n\n");
 }

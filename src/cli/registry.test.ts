@@ -242,7 +242,7 @@ test("each task of the main help has a valid example of one of its commands", as
 test.each(["resource", "operator utilization"])(
   "%s: says why the command is not supported",
   async (name) => {
-    const message = `The command "${name}" is not supported: ${UNSUPPORTED_COMMANDS[name]}.\n`;
+    const message = `The "${name}" command is not supported: ${UNSUPPORTED_COMMANDS[name]}.\n`;
     for (const rest of [[], ["-h"], ["list", "-http-addr=x"]]) {
       const args = [...name.split(" "), ...rest];
       const { exitCode, stdout, stderr } = await runScripted({ args });

@@ -124,7 +124,7 @@ async function dispatch(line: Line, host: CliHost): Promise<number> {
   const unsupported = unsupportedCommand([...(line.name?.split(" ") ?? []), ...line.rest]);
   if (unsupported !== undefined) {
     throw new Failure(
-      `The command "${unsupported}" is not supported: ${UNSUPPORTED_COMMANDS[unsupported]}.`,
+      `The "${unsupported}" command is not supported: ${UNSUPPORTED_COMMANDS[unsupported]}.`,
     );
   }
 

@@ -24,7 +24,7 @@ Between servers  2.0      0           0        0
 
 Recorded for 5.0s on s1, s2
 Missing: s3: it runs Consul
-A row can lack up to 0.4 calls/s. The total is exact.
+Each row may undercount by up to 0.4 calls/s. The total is exact.
 `);
 });
 

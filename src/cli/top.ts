@@ -33,7 +33,9 @@ Usage: rollcall top [options]
     const { flags, stdout } = context;
     checkArgumentCount(context.args, 0);
     const isOfAgent = flags.bool("agent");
-    if (isOfAgent && flags.has("datacenter")) throw new Failure("-agent cannot have -datacenter");
+    if (isOfAgent && flags.has("datacenter")) {
+      throw new Failure("-agent can't be combined with -datacenter");
+    }
     const by = flags.text("by") || "source";
     const query: [string, string][] = [["by", by]];
     if (flags.has("source")) query.push(["source", flags.text("source")]);
@@ -69,7 +71,9 @@ function formatTop(top: Top, by: string): string {
     ...Object.entries(Missing ?? {}).map(([name, why]) => printable(`Missing: ${name}: ${why}`)),
   ];
   if (MaxMissedCalls > 0) {
-    lines.push(`A row can lack up to ${rate(MaxMissedCalls)} calls/s. The total is exact.`);
+    lines.push(
+      `Each row may undercount by up to ${rate(MaxMissedCalls)} calls/s. The total is exact.`,
+    );
   }
   return `${lines.join("\n")}\n`;
 }

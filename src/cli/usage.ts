@@ -45,7 +45,7 @@ export async function fetchLastUses(api: ApiClient): Promise<ReadonlyMap<string,
   const report = await prefixErrors("Error reading the usage", request.then(decodeReport));
   const describe = (one: UsageVerdict): string =>
     printable(
-      lastUseOf(one, report) + (one.Reason ? ` (a later use is possible: ${one.Reason})` : ""),
+      lastUseOf(one, report) + (one.Reason ? ` (may have been used since: ${one.Reason})` : ""),
     );
   return new Map(report.Verdicts?.map((one) => [one.Name, describe(one)]));
 }
@@ -96,9 +96,9 @@ function formatUses(report: UsageReport, since: string): string[] {
   const { Kind, Name, Description, Verdict, Reason } = verdict;
   const name = `${Kind === "key" ? "key prefix" : Kind} ${JSON.stringify(Description || Name)}`;
   const sentence = {
-    used: `Used: the ${name} was used in the last ${since}.`,
-    unused: `Unused: no call has used the ${name} in the last ${since}. Last use: ${lastUseOf(verdict, report)}.`,
-    unknown: `Unknown: the ${name} has no recorded use in the last ${since}, but one may be missing. ${Reason}`,
+    used: `Used: ${name} was used in the last ${since}.`,
+    unused: `Unused: ${name} was not used in the last ${since}. Last use: ${lastUseOf(verdict, report)}.`,
+    unknown: `Unknown: ${name} has no recorded use in the last ${since}, but the records may be incomplete. ${Reason}`,
   }[Verdict];
   return [...formatUseTable(report), printable(sentence), ...footerOf(report)];
 }

@@ -39,7 +39,7 @@ export class DemoCluster implements AsyncDisposable {
     for (const server of SERVERS) await this.startAgent(server);
 
     const { acl } = this.connect("server-1", this.#managementToken);
-    await waitUntil(context, "the servers of dc1 have elected a leader", () =>
+    await waitUntil(context, "the servers in dc1 have elected a leader", () =>
       acl.token.update(ANONYMOUS_ACCESSOR_ID, {
         Description: "operator",
         Policies: [{ Name: "global-management" }],
@@ -67,8 +67,8 @@ export class DemoCluster implements AsyncDisposable {
       readWebUi,
       log: (line) => log(`${node}: ${line}`),
       onEnd: (end) => {
-        const reason = end.kind === "left" ? "has left the cluster" : `has failed: ${end.message}`;
-        onFailure(new Error(`The agent ${node} ${reason}`));
+        const reason = end.kind === "left" ? "left the cluster" : `failed: ${end.message}`;
+        onFailure(new Error(`Agent ${node} ${reason}`));
       },
     });
     this.#agents.set(node, agent);
@@ -80,7 +80,7 @@ export class DemoCluster implements AsyncDisposable {
 
   agent(node: NodeName): EmbeddedAgent {
     const agent = this.#agents.get(node);
-    if (agent === undefined) throw new Error(`The agent ${node} has not started`);
+    if (agent === undefined) throw new Error(`Agent ${node} has not started`);
     return agent;
   }
 

@@ -48,11 +48,11 @@ function instanceCrash(parts: Parts): Incident {
   const cause: Step = {
     label: "Crash an instance",
     async *run() {
-      yield "Crashing products-2, one of the two instances of the service products";
+      yield "Crashing products-2, one of the two instances of the products service";
       await shop.crashInstance("products-2");
       await shop.waitForCheck("products-2", "critical");
       await waitForOrder(parts, "uses products-1", ({ products }) => products === "products-1");
-      yield "Its health check has failed, so lookups return only products-1.";
+      yield "Its health check failed, so lookups return only products-1.";
     },
   };
   const repair: Step = {
@@ -61,7 +61,7 @@ function instanceCrash(parts: Parts): Incident {
       yield "Restarting products-2 on another port";
       await shop.restartInstance("products-2");
       await waitForOrder(parts, "uses products-2", ({ products }) => products === "products-2");
-      yield "Its check passes, and checkout has found its new port.";
+      yield "Its check is passing, and checkout has found its new port.";
     },
   };
   return { nextStep: () => (shop.isRunning("products-2") ? cause : repair) };
@@ -85,19 +85,19 @@ function leaderCrash(parts: Parts): Incident {
       yield `Crashing ${crashed}, the leader of the three servers in dc1`;
       await cluster.agent(crashed).close();
       await waitForOrder(parts, "is served", () => true);
-      yield "The shop still serves orders.";
+      yield "The shop is still serving orders.";
 
       const leader = await waitForLeader();
       await waitUntil(parts, "a write succeeds", () =>
         kv.put(ELECTED_KEY, leader).then(() => true),
       );
-      yield `The other two have elected ${leader}, and writes work again.`;
+      yield `The other two elected ${leader}, and writes work again.`;
     },
   };
   const repair = (server: NodeName): Step => ({
     label: `Restart ${server}`,
     async *run() {
-      yield `Restarting ${server} from its files`;
+      yield `Restarting ${server} from its data directory`;
       await cluster.startAgent(server);
       crashed = undefined;
 
@@ -109,7 +109,7 @@ function leaderCrash(parts: Parts): Incident {
         const voters = (Servers ?? []).filter(({ Healthy, Voter }) => Healthy && Voter);
         return stored?.text() === expected?.text() && voters.length === SERVERS.length;
       });
-      yield "It has the write that it missed, and all servers are healthy.";
+      yield "It caught up on the write it missed, and all servers are healthy.";
     },
   });
   return { nextStep: () => (crashed === undefined ? cause : repair(crashed)) };
@@ -121,7 +121,7 @@ function serviceOutage(parts: Parts): Incident {
   const cause: Step = {
     label: "Fail payments over to dc2",
     async *run() {
-      yield "Crashing all instances of the service payments in dc1";
+      yield "Crashing all instances of the payments service in dc1";
       for (const id of instances) await shop.crashInstance(id);
       await waitForOrder(parts, "is paid in dc2", ({ payments }) => payments === "payments-dc2");
       yield "payments.query.consul has failed over: orders are paid in dc2.";
@@ -146,10 +146,10 @@ function wrongSetting(parts: Parts): Incident {
   const cause: Step = {
     label: "Mistype a setting",
     async *run() {
-      yield `Setting the key ${DISCOUNT_KEY} to 100 instead of 10`;
+      yield `Setting ${DISCOUNT_KEY} to 100 instead of 10`;
       await kv.put(DISCOUNT_KEY, "100");
       const { total } = await waitForOrder(parts, "is free", isFree);
-      yield `checkout has reloaded the key, and a teapot now costs ${total}.`;
+      yield `checkout reloaded the key, and a teapot now costs ${total}.`;
     },
   };
   const repair: Step = {
@@ -159,10 +159,10 @@ function wrongSetting(parts: Parts): Incident {
         const { Changes } = await history.list({ kind: "key", prefix: DISCOUNT_KEY });
         return Changes?.find(({ Name }) => Name === DISCOUNT_KEY);
       });
-      yield `Undoing the last change of ${DISCOUNT_KEY}, as "rollcall undo ${Index}" does`;
+      yield `Undoing the last change to ${DISCOUNT_KEY}, as "rollcall undo ${Index}" does`;
       await history.undo(await history.planUndo(Index));
       const { total } = await waitForOrder(parts, "has a price", (order) => !isFree(order));
-      yield `The history had the old value, so a teapot costs ${total} again.`;
+      yield `The old value is back, so a teapot costs ${total} again.`;
     },
   };
   // The last order decides, because users can also undo the mistake themselves.
@@ -212,7 +212,7 @@ function rejectedRollout(parts: Parts): Incident {
       const { id } = await waitUntil(parts, "an instance applies it", async () =>
         (await readRollout()).instances.find(({ isCurrent }) => isCurrent),
       );
-      yield `${id} has restarted with it, and stays healthy.`;
+      yield `${id} restarted with the new setting and stayed healthy.`;
 
       const { text } = await waitUntil(parts, "all instances apply it", async () => {
         const rollout = await readRollout();

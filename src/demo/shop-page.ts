@@ -98,7 +98,7 @@ export const shopPage = (uiUrl: string): string => `<!doctype html>
       <h2>Your orders</h2>
       <label><input id="repeat" type="checkbox" checked> Order every second</label>
     </header>
-    <p class="note">Cause a failure in the demo's terminal, and watch other instances take over.</p>
+    <p class="note">Trigger a failure in the demo's terminal and watch other instances take over.</p>
     <table>
       <thead><tr><th>Time<th>Total<th>Checkout<th>Products<th>Payments</thead>
       <tbody id="orders"></tbody>

@@ -89,7 +89,7 @@ export class Shop implements AsyncDisposable {
   async waitForCheck(id: InstanceId, status: "passing" | "critical"): Promise<void> {
     const { node } = INSTANCES[id];
     const { health } = this.#cluster.connect(node);
-    await waitUntil(this.#context, `the check of ${id} is ${status}`, async () =>
+    await waitUntil(this.#context, `the check for ${id} is ${status}`, async () =>
       (await health.node(node)).some((check) => check.ServiceID === id && check.Status === status),
     );
   }
@@ -105,7 +105,7 @@ export class Shop implements AsyncDisposable {
       .fetch(this.url, {})
       .then(readResponse<Order>)
       .catch((error: unknown) => {
-        log(`An order has failed: ${messageOf(error)}`);
+        log(`An order failed: ${messageOf(error)}`);
         return undefined;
       });
     this.orders[order === undefined ? "failedCount" : "servedCount"] += 1;
@@ -141,7 +141,7 @@ export class Shop implements AsyncDisposable {
     this.#scopes.set(id, scope);
 
     // The token is new, so a server may not have it yet.
-    await waitUntil(this.#context, `${node} knows the token of ${id}`, () =>
+    await waitUntil(this.#context, `${node} has the token for ${id}`, () =>
       client.acl.token.self(),
     );
     const compute = await SHOP_SERVICES[service]({ platform, signal, scope, id, client });

@@ -33,7 +33,7 @@ export class AgentApi {
     using deadline = deadlineSignal(platform.clock, timeoutMs, { signal: call.signal });
     const { signal } = deadline;
     const response = await send({ token: this.token, ...call, signal }).catch((error: unknown) => {
-      const cause = signal.aborted ? "no response in time" : messageOf(error);
+      const cause = signal.aborted ? "the request timed out" : messageOf(error);
       throw new RunError(`cannot reach the agent: ${cause}`, { isTransient: true });
     });
 

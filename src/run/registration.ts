@@ -138,9 +138,11 @@ export class Registration {
         signal,
       });
       if (status === 404) this.#registeredMeta = undefined;
-      this.#updateWarning.clear("The agent accepts health updates again");
+      this.#updateWarning.clear("The agent is accepting health updates again");
     } catch (error) {
-      if (!signal.aborted) this.#updateWarning.raise(`health updates fail: ${messageOf(error)}`);
+      if (!signal.aborted) {
+        this.#updateWarning.raise(`health updates are failing: ${messageOf(error)}`);
+      }
     }
   }
 

@@ -118,7 +118,7 @@ export class RolloutStore {
 /** Returns a problem if the settings could not be saved as the last healthy ones. */
 export function validateCopySize(settings: Settings): string | undefined {
   if (Buffer.byteLength(encodeCopy(settings)) <= COPY_BYTES) return undefined;
-  return `the settings are too large: their base64 copy must fit into ${COPY_BYTES / 1024} KiB`;
+  return `the settings are too large: their base64 copy must fit in ${COPY_BYTES / 1024} KiB`;
 }
 
 const fromBase64 = (text: string): Buffer => Buffer.from(text, "base64");

@@ -113,7 +113,7 @@ export class Rollout {
       await this.#endOwnTurn(store, await store.read());
     } catch (error) {
       if (!(error instanceof RunError)) throw error;
-      this.#options.log(`Warning: cannot end the turn: ${error.message}`);
+      this.#options.log(`Warning: cannot release this instance's rollout turn: ${error.message}`);
     }
   }
 

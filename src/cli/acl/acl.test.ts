@@ -66,7 +66,7 @@ test.each([
   ["acl token create -templated-policy=builtin/node -var=web", 'Malformed -var argument: "web"'],
   [
     "acl token create -templated-policy=builtin/node -var=port:1",
-    "Unknown variable of templated policies: port",
+    "Unknown templated policy variable: port",
   ],
   ["acl token create -var=name:web", "Cannot use -var without -templated-policy"],
   [

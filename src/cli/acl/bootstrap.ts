@@ -56,9 +56,9 @@ function addResetSteps(error: unknown): never {
   throw new Failure(`${messageOf(error)}
 
 If you have lost all management tokens, allow one more bootstrap:
-  1. Find the leader. GET /v1/status/leader returns its address, and needs no token.
+  1. Find the leader. GET /v1/status/leader returns its address and doesn't require a token.
   2. On the leader, run: echo ${index} > DATA_DIR/acl-bootstrap-reset
-     DATA_DIR is the setting data_dir of that server.
-  3. Run this command again at once, because any caller can now get the new token.
-The existing tokens stay valid. See docs/runbooks/tokens.md.`);
+     DATA_DIR is that server's data_dir setting.
+  3. Run this command again immediately, because anyone can now claim the new token.
+Existing tokens stay valid. See docs/runbooks/tokens.md.`);
 }

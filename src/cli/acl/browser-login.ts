@@ -46,7 +46,7 @@ export async function loginWithBrowser(
 ): Promise<AclToken> {
   const { platform, stderr } = context;
   const [, host = "", port = ""] = /^(.+):(\d+)$/.exec(address) ?? [];
-  if (host === "") throw new Failure(`Invalid address for the callback: ${address}`);
+  if (host === "") throw new Failure(`Invalid callback address: ${address}`);
   const ClientNonce = createUuid(platform.random.bytes(16));
   using interrupted = abortOnSignal(context);
   let resolve: (token: AclToken) => void = () => {};
@@ -84,7 +84,7 @@ export async function loginWithBrowser(
       await respond(200, "You are logged in. You can close this page.");
       resolve(token);
     } catch (error) {
-      await respond(500, "The login failed. See the output of the command.");
+      await respond(500, "Login failed. Check your terminal for details.");
       reject(error);
     }
   };

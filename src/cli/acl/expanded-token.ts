@@ -52,7 +52,7 @@ export async function readExpandedToken(api: ApiClient, id: string): Promise<Exp
   const reading = api.fetch("GET", `/v1/acl/token/${id}`, { query: [["expanded", "true"]] });
   const token = await prefixErrors(`Error reading token "${id}"`, reading.then(decodeExpanded));
   if (token.ResolvedByAgent !== "") return token;
-  throw new Failure("-expanded needs an agent of Rollcall, or of Consul 1.12 or later");
+  throw new Failure("-expanded requires an agent running Rollcall, or Consul 1.12 or later");
 }
 
 export function formatExpandedToken(token: ExpandedToken, withMetadata: boolean): string {
@@ -74,14 +74,15 @@ export function formatExpandedToken(token: ExpandedToken, withMetadata: boolean)
     ),
     "=== End of Authorizer Layer 0: Token ===",
     "=== Start of Authorizer Layer 2: Agent Configuration Defaults (Inherited) ===",
-    "Description: Settings of the agent that resolved the token. Other agents can have others.",
+    "Description: Settings from the agent that resolved the token. Other agents may be " +
+      "configured differently.",
     `Resolved By Agent: "${token.ResolvedByAgent}"`,
     "",
     `Default Policy: ${token.AgentACLDefaultPolicy}`,
-    "\tDescription: Decides if no rule above matches (acl.default_policy).",
+    "\tDescription: Applies if no rule above matches (acl.default_policy).",
     "",
     `Down Policy: ${token.AgentACLDownPolicy}`,
-    "\tDescription: Decides while the token cannot be read from the servers (acl.down_policy).",
+    "\tDescription: Applies when the token cannot be read from the servers (acl.down_policy).",
     "",
     "",
   ].join("\n");

@@ -21,7 +21,7 @@ test("prints the decision, and the rule that decides", async () => {
 
   const denied = await run("-accessor=5e551011 operator read", DENIED);
   expect(denied.stdout).toContain("Denied:   operator:read\n");
-  expect(denied.stdout).toContain("the default policy decides");
+  expect(denied.stdout).toContain("the default policy applies");
   expect(denied.exitCode).toBe(2);
   expect(denied.requests[0]?.request).toBe(
     "GET /v1/acl/explain?access=read&accessor=5e551011&name=&resource=operator",
@@ -37,6 +37,6 @@ test("-who lists the tokens that allow the access", async () => {
 
 test("rejects a wrong number of arguments", async () => {
   const { stderr, exitCode, requests } = await run("key", ALLOWED);
-  expect(stderr).toContain("Expected a resource, its name and an access");
+  expect(stderr).toContain("Expected a resource, its name and an access level");
   expect([exitCode, requests]).toEqual([1, []]);
 });

@@ -40,13 +40,17 @@ Usage: rollcall acl explain [options] RESOURCE [NAME] ACCESS
     const { args, flags, stdout } = context;
     const [resource, access] = [args[0], args.at(-1)];
     if (args.length < 2 || args.length > 3 || resource === undefined || access === undefined) {
-      return failWithUsage(context, aclExplain, "Expected a resource, its name and an access");
+      return failWithUsage(
+        context,
+        aclExplain,
+        "Expected a resource, its name and an access level",
+      );
     }
     const name = args.length === 3 ? (args[1] ?? "") : "";
     using api = await createApiClient(context);
     const get = (path: string, query: readonly (readonly [string, string])[] = []) =>
       prefixErrors(
-        "Failed to explain the access",
+        "Failed to explain the permission",
         api.fetch("GET", path, {
           query: [["resource", resource], ["name", name], ["access", access], ...query],
         }),
@@ -73,4 +77,4 @@ const describeToken = ({ AccessorID, Description }: AclExplanation): string =>
   Description === "" ? AccessorID : `${AccessorID} (${Description})`;
 
 const describeReason = ({ Policy, Rule }: AclExplanation): string =>
-  Rule === "" ? "no rule applies: the default policy decides" : `${Rule} in policy ${Policy}`;
+  Rule === "" ? "no rule matches, so the default policy applies" : `${Rule} in policy ${Policy}`;

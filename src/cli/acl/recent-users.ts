@@ -60,7 +60,7 @@ export async function describeUsers(
   api: ApiClient,
   record: AclRecord,
 ): Promise<Readonly<{ warning: string; isUsed: boolean }>> {
-  const timeoutError = () => refused("The servers did not answer in time.");
+  const timeoutError = () => refused("The servers did not respond in time.");
   using deadline = deadlineSignal(platform.clock, TIMEOUT_MS, { timeoutError });
   const { signal } = deadline;
   const get: Get = async (path, query = []) => {

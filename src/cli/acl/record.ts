@@ -74,7 +74,7 @@ Usage: rollcall acl record -accessor=ID [options]
         await request(api, accessor, recording);
       } catch (error) {
         if (!(error instanceof RollcallError)) throw error;
-        recording.missing.set("the agent of this command", messageOf(error));
+        recording.missing.set("the agent you're connected to", messageOf(error));
         stderr(`Failed to read the recording, continuing: ${messageOf(error)}\n`);
       }
     }

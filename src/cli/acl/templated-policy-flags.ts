@@ -99,7 +99,7 @@ function variablesOf(pairs: readonly (readonly [name: string, value: Plain])[]):
   let Name = "";
   for (const [name, value] of pairs) {
     if (name.toLowerCase() !== "name" || typeof value !== "string") {
-      throw new Failure(`Unknown variable of templated policies: ${name}`);
+      throw new Failure(`Unknown templated policy variable: ${name}`);
     }
     Name = value;
   }

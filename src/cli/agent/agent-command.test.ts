@@ -245,7 +245,7 @@ test("keeps running if no agent of -join responds, and joins one that starts lat
   const flags = ["-data-dir=/data", "-join=127.0.0.2", "-retry-interval=5s"];
   const { output, signals, exitCode, waitUntilRunning } = start(platform, ...flags);
   await waitUntilRunning();
-  expect(output.stdout).toContain("Join failed, and is retried");
+  expect(output.stdout).toContain("Join failed and will be retried");
   const argv = ["-dev", "-bind=127.0.0.2", "-client=127.0.0.2", "-node=n2"];
   await using _later = await startTestAgent("", { platform, argv });
   await platform.clock.run(6000);

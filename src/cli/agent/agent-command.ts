@@ -255,7 +255,7 @@ async function joinConfigured(running: Agent, output: AgentOutput): Promise<void
         output.print(`    Join completed. Synced with ${joined} initial agents`);
       }
     } catch (error) {
-      output.print(`    Join failed, and is retried: ${messageOf(error)}`);
+      output.print(`    Join failed and will be retried: ${messageOf(error)}`);
     }
   }
 }

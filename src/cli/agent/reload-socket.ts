@@ -37,7 +37,7 @@ export async function openReloadSocket(
       stream.once("data", () => void respond(stream));
     });
   } catch (error) {
-    logger.error("Failed to open the socket for reloads", { path, error: messageOf(error) });
+    logger.error("Failed to open the reload socket", { path, error: messageOf(error) });
     return undefined;
   }
 }

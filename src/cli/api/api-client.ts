@@ -306,7 +306,7 @@ async function readText({ body }: HttpResponse): Promise<string> {
     for await (const chunk of body) {
       sizeBytes += chunk.byteLength;
       if (sizeBytes > BODY_MAX_BYTES) {
-        throw failed(`the response has more than ${BODY_MAX_BYTES} bytes`);
+        throw failed(`the response exceeds ${BODY_MAX_BYTES} bytes`);
       }
       chunks.push(chunk);
     }
@@ -363,7 +363,7 @@ function withTlsAdvice(message: string, tls: ApiConfig["tls"]): string {
     return `${message}. If the agent requires a client certificate, set -client-cert and -client-key`;
   }
   if (ca === undefined && message.endsWith("certificate signed by unknown authority")) {
-    return `${message}. Set -ca-file to the authority of the agent's certificate`;
+    return `${message}. Set -ca-file to the CA that signed the agent's certificate`;
   }
   return message;
 }

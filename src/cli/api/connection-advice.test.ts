@@ -7,7 +7,7 @@ test.each(["members", "join a b", "health", "status", "snapshot save a"])(
   async (line) => {
     const env = { CONSUL_HTTP_ADDR: "127.0.0.1:1" };
     const { stderr } = await runScripted({ args: line.split(" "), env });
-    expect(stderr.match(/^No agent listens at this address/gm)).toHaveLength(1);
+    expect(stderr.match(/^No agent is listening at this address/gm)).toHaveLength(1);
   },
 );
 

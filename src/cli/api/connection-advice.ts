@@ -11,16 +11,16 @@ const ADVICE: readonly (readonly [message: RegExp, advice: string])[] = [
   ],
   [
     /connection refused|no such file/,
-    `No agent listens at this address. Start one, for example with\n"rollcall agent -dev", or name another with ${SETTING}.`,
+    `No agent is listening at this address. Start one, for example with\n"rollcall agent -dev", or specify another with ${SETTING}.`,
   ],
   [
     /^dial unix .*permission denied/,
-    "Run the command as a user who may write to the agent's socket.",
+    "Run the command as a user with write access to the agent's socket.",
   ],
-  [/\blookup /, `The name of the host cannot be resolved. Check ${SETTING}.`],
+  [/\blookup /, `The hostname cannot be resolved. Check ${SETTING}.`],
   [
     /^dial |i\/o timeout/,
-    `The agent cannot be reached. Check that its machine runs, that firewalls allow\nthe port, and that ${SETTING} is right.`,
+    `The agent cannot be reached. Check that its machine is up, that firewalls allow\nthe port, and that ${SETTING} is correct.`,
   ],
   [
     /HTTP response to HTTPS|not look like a TLS|wrong version number/,
@@ -40,7 +40,7 @@ export function connectionAdvice(
   const [, advice] = ADVICE.find(([pattern]) => pattern.test(message)) ?? [];
   if (advice !== undefined || !/EOF|malformed HTTP|connection reset/.test(message)) return advice;
 
-  const closed = `The connection ended without a valid response. Read the agent's log, and check\nthat ${SETTING} names its HTTP API.`;
+  const closed = `The connection closed without a valid response. Check the agent's log and verify\nthat ${SETTING} points to its HTTP API.`;
   return tls === undefined
     ? `${closed}\nIf that port uses TLS, begin the address with https://.`
     : closed;

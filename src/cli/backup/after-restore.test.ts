@@ -54,7 +54,7 @@ test("the leader saves a backup right after a restore, and keeps the one from be
   const { cluster, leader, empty, readStatus } = await startBackedUpCluster(1);
   await using _running = cluster;
   expect(await runOn(leader, "backup restore")).toContain(
-    "has no keys, services or config entries",
+    "contains no keys, services or config entries",
   );
 
   await restoreOn(leader);

@@ -70,22 +70,24 @@ function ofLeader(backups: readonly BackupName[], { Newest }: BackupStatus): rea
 function describeDoubt(status: BackupStatus, index: number): string | undefined {
   const { Location, Newest, Index, RestoredIndex } = status;
   if (Index > index) {
-    return `the newest backup of the leader is ${Newest}, which is not in ${Location} on this machine`;
+    return `the leader's newest backup is ${Newest}, which is not in ${Location} on this machine`;
   }
   if (Index < RestoredIndex) {
-    return "the leader has restored a snapshot, and has no backup of that data yet";
+    return "the leader restored a snapshot and hasn't backed up that data yet";
   }
   return Index > 0 && Index < index
-    ? `the newest backup of the leader is ${Newest}, but ${Location} has one with a higher index, from a lost cluster or from another one`
+    ? `the leader's newest backup is ${Newest}, but ${Location} has one with a higher index, from a lost or different cluster`
     : undefined;
 }
 
 async function fetchStatus(context: CommandContext): Promise<BackupStatus> {
   using api = await createApiClient(context);
   const request = api.fetch("GET", "/v1/operator/backup").then(decodeStatus);
-  const status = await prefixErrors("Error asking the servers for their backups", request);
+  const status = await prefixErrors("Error querying the servers' backup status", request);
   if (status.Location !== "") return status;
-  throw new Failure("The servers make no backups. Pass -from=DIRECTORY or -from=s3://BUCKET");
+  throw new Failure(
+    "Backups aren't configured on the servers. Pass -from=DIRECTORY or -from=s3://BUCKET",
+  );
 }
 
 export interface SelectedBackup

@@ -92,7 +92,7 @@ test("restore: does not choose the backup of an empty cluster", async () => {
   expect(await restore()).toMatchObject({
     exitCode: 1,
     requests: [],
-    stderr: expect.stringContaining(`${NEW} has no keys, services or config entries`),
+    stderr: expect.stringContaining(`${NEW} contains no keys, services or config entries`),
   });
   expect(await restore(NEW)).toMatchObject({ exitCode: 0 });
 });
@@ -141,7 +141,9 @@ test.each([
 
 test("explains what to do if the servers make no backups", async () => {
   const { stderr } = await run(["list"], [{ status: 200, body: '{"Location":""}' }]);
-  expect(stderr).toBe("The servers make no backups. Pass -from=DIRECTORY or -from=s3://BUCKET\n");
+  expect(stderr).toBe(
+    "Backups aren't configured on the servers. Pass -from=DIRECTORY or -from=s3://BUCKET\n",
+  );
 });
 
 test("restore: does not choose between the backups of several datacenters", async () => {

@@ -86,7 +86,7 @@ async function readBackup(context: CommandContext): Promise<VerifiedBackup> {
 
   if (!hasData && args.length === 0) {
     throw new Failure(
-      `Nothing was restored: ${name} has no keys, services or config entries, like the first backup of new servers. Pass -from to use other backups, or pass its name to restore it anyway.`,
+      `Nothing was restored: ${name} contains no keys, services or config entries, so it may be a new cluster's first backup. Pass -from to use other backups, or pass its name to restore it anyway.`,
     );
   }
   return { ...backup, index, entries };
@@ -103,7 +103,7 @@ async function restoreAll(
   api: ApiClient,
   { name, wallMs, index, read }: VerifiedBackup,
 ): Promise<void> {
-  const effect = `This replaces all data with ${name},\nand discards every write since ${secondsTimestamp(wallMs)}`;
+  const effect = `This replaces all data with ${name}\nand discards every write since ${secondsTimestamp(wallMs)}`;
   await confirmTarget(context, api, effect);
 
   using progress = new Progress(context, "Connecting to the agent");

@@ -495,7 +495,7 @@ async function runEnvoy(
 
     if (interrupted.signal.aborted) return 0;
     const reason = describeExitError(end);
-    if (reason !== undefined) throw new Failure(`Envoy for ${proxyId} has ended: ${reason}`);
+    if (reason !== undefined) throw new Failure(`Envoy for ${proxyId} exited: ${reason}`);
     return 0;
   } finally {
     await platform.disk.remove(path);

@@ -44,7 +44,7 @@ export async function findGrpcAddress(
   const authorities = ofGrpc || ca;
   if (authorities === "") {
     throw new Failure(
-      "gRPC with TLS needs the CA certificate: set -ca-file, or enable ports.grpc of the agent, which has no TLS",
+      "gRPC over TLS requires the CA certificate: set -ca-file, or enable the agent's plaintext port (ports.grpc)",
     );
   }
   // With `-bootstrap`, omit the client certificate and key. Schedulers run that command with their
@@ -65,7 +65,7 @@ async function askAgent({ stderr }: CommandContext, api: ApiClient, host: string
   if (self === undefined) {
     const guess = hostPort({ host, port: DEFAULT_PORT });
     stderr(
-      `The token lacks agent:read to look up the gRPC port. Using ${guess} without TLS; -grpc-addr sets another address.\n`,
+      `The token needs agent:read to look up the gRPC port. Using ${guess} without TLS; set -grpc-addr to use a different address.\n`,
     );
     return guess;
   }
@@ -77,7 +77,7 @@ async function askAgent({ stderr }: CommandContext, api: ApiClient, host: string
   const url = urls.find((one) => one.startsWith(`tcp://${host}:`)) ?? urls[0];
   if (url !== undefined) return isTls ? url.replace("tcp:", "https:") : url;
   throw new Failure(
-    "The agent has no gRPC port, from which Envoy gets its configuration. Set ports.grpc or ports.grpc_tls, and restart the agent.",
+    "The agent has no gRPC port for Envoy to fetch its configuration from. Set ports.grpc or ports.grpc_tls and restart the agent.",
   );
 }
 

@@ -234,7 +234,9 @@ async function configure(
     ["Service", first.service],
   ] as const;
   const needsRegistration = flags.bool("register");
-  if (needsRegistration && first.inbound === undefined) throw new Error("-register needs -listen");
+  if (needsRegistration && first.inbound === undefined) {
+    throw new Error("-register requires -listen");
+  }
   return { first, settings, needsRegistration, summary: withListeners(summary, first) };
 }
 
@@ -385,7 +387,7 @@ async function register(
         await client.fetch("PUT", "/v1/agent/service/register", { body, signal: stopped.signal });
         registeredToken = token;
       } catch (error) {
-        logger.warn("Cannot refresh the check of the proxy; the agent can deregister it", {
+        logger.warn("Cannot refresh the proxy's check; the agent may deregister the proxy", {
           error: messageOf(error),
         });
       }
@@ -397,7 +399,7 @@ async function register(
     [Symbol.asyncDispose]: async () => {
       stopped.abort();
       await client.fetch("PUT", `/v1/agent/service/deregister/${id}`).catch((error: unknown) => {
-        logger.warn("Cannot deregister the proxy; the agent does it when its check has failed", {
+        logger.warn("Cannot deregister the proxy; the agent will remove it after its check fails", {
           id,
           error: messageOf(error),
         });
@@ -411,8 +413,13 @@ const METRICS = [
   ["connections_total", "counter", "Accepted connections.", "connectionCount"],
   ["connections", "gauge", "Open connections.", "openCount"],
   ["denied_total", "counter", "Connections that no intention allows.", "deniedCount"],
-  ["received_bytes_total", "counter", "Bytes from clients of the listener.", "receivedBytes"],
-  ["sent_bytes_total", "counter", "Bytes to clients of the listener.", "sentBytes"],
+  [
+    "received_bytes_total",
+    "counter",
+    "Bytes received from the listener's clients.",
+    "receivedBytes",
+  ],
+  ["sent_bytes_total", "counter", "Bytes sent to the listener's clients.", "sentBytes"],
 ] as const;
 
 /**

@@ -121,7 +121,7 @@ function relayCall(
   };
 }
 
-const timeoutError = () => refused("the agent's gRPC port does not respond");
+const timeoutError = () => refused("the agent's gRPC port is not responding");
 
 async function connect(
   { clock, network }: Platform,

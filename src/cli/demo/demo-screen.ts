@@ -46,7 +46,7 @@ export class DemoScreen {
 
   printTitle(): void {
     const title = this.#paint("bold", `Rollcall ${VERSION} demo`);
-    this.print(`${title}: starting six agents in two datacenters, and a shop ...`);
+    this.print(`${title}: starting a shop and six agents in two datacenters ...`);
   }
 
   printAddresses(demo: Demo): void {

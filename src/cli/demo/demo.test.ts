@@ -146,11 +146,11 @@ describe("a running demo", { tags: "ci" }, () => {
 
     await demo.command("leave -http-addr=127.0.0.1:9500");
     expect(await demo.end()).toBe(1);
-    expect(demo.output.stderr).toContain("The agent client-1 has left the cluster");
+    expect(demo.output.stderr).toContain("Agent client-1 left the cluster");
   });
 
   test.for([
-    ["SIGINT", "starting six agents"],
+    ["SIGINT", "starting a shop and six agents"],
     ["SIGHUP", "Crashing server-"],
   ] as const)("leaves no file after %s during %s", async ([signal, text]) => {
     const demo = startDemo(["-tour"]);
@@ -164,7 +164,7 @@ describe("a running demo", { tags: "ci" }, () => {
 
 test.for([
   ["-tour", /port 8500.*port 8600.*rollcall demo -http-port=0 -dns-port=0\n$/s],
-  ["-shop-port=65536", /^-shop-port must be from 0 to 65535/],
+  ["-shop-port=65536", /^-shop-port must be between 0 and 65535/],
 ] as const)(
   "names the flag to change after %s, while two ports are busy",
   async ([flag, error]) => {

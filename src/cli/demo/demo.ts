@@ -99,9 +99,9 @@ async function run(context: CommandContext): Promise<number> {
     failed.signal.throwIfAborted();
   } catch (error) {
     if (!interruption.signal.aborted) {
-      const heading = logLines.length > 0 ? ["The last warnings of the agents:"] : [];
+      const heading = logLines.length > 0 ? ["Recent agent warnings:"] : [];
       throw new Failure(
-        [...heading, ...logLines, `The demo has ended. ${messageOf(error)}`].join("\n"),
+        [...heading, ...logLines, `The demo stopped unexpectedly. ${messageOf(error)}`].join("\n"),
       );
     }
     if (flags.bool("tour")) exitCode = 1;
@@ -110,7 +110,7 @@ async function run(context: CommandContext): Promise<number> {
     await scope[Symbol.asyncDispose]();
   }
 
-  screen.print("", "The demo has stopped, and has deleted its files.");
+  screen.print("", "The demo has stopped and deleted its files.");
   return exitCode;
 }
 
@@ -135,7 +135,7 @@ async function readPorts(context: CommandContext, host: string): Promise<typeof 
     if (flags.has(`${name}-port`)) ports[name] = flags.int(`${name}-port`);
     const port = ports[name];
     if (port < 0 || port > PORT_MAX) {
-      throw new Failure(`-${name}-port must be from 0 to ${PORT_MAX}`);
+      throw new Failure(`-${name}-port must be between 0 and ${PORT_MAX}`);
     }
     try {
       await listen(port);
@@ -146,7 +146,7 @@ async function readPorts(context: CommandContext, host: string): Promise<typeof 
   }
   if (problems.size === 0) return ports;
 
-  const advice = "If another agent or demo is running, stop it. Or let this demo use free ports:";
+  const advice = "If another agent or demo is running, stop it, or run this demo on free ports:";
   const command = `    ${typedName(context)} demo ${[...problems.keys()].join(" ")}`;
   throw new Failure([...problems.values(), "", advice, command].join("\n"));
 }
@@ -172,7 +172,7 @@ async function playTour(session: Session): Promise<void> {
   const { servedCount, failedCount } = shop.orders;
   session.screen.print(
     "",
-    `The tour has passed. The shop served ${servedCount} orders, and ${failedCount} failed.`,
+    `The tour passed. The shop served ${servedCount} orders, and ${failedCount} failed.`,
   );
 }
 
@@ -201,7 +201,10 @@ async function serve(session: Session, quit: () => void): Promise<void> {
     void steps.run(() => play(incident));
   });
   if (keys === undefined) {
-    screen.print("", "The demo is running. In a terminal, it has keys that cause failures.");
+    screen.print(
+      "",
+      "The demo is running. Run it in a terminal to trigger failures from the keyboard.",
+    );
     return await pause(clock, Infinity, signal);
   }
 

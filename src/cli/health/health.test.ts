@@ -173,7 +173,7 @@ test("-watch prints each change once, and fits the table into a terminal", async
 
 test.each([
   [refused("No cluster leader"), "Unexpected response code: 500 (No cluster leader)"],
-  ["no response" as const, "No response within 20 s"],
+  ["no response" as const, "No response within 20s"],
 ])("-watch reports an outage once, and continues after it: %s", async (fault, message) => {
   await using fixture = await startCommandFixture();
   const { clock } = fixture.platform;
@@ -187,9 +187,7 @@ test.each([
   command.signal("SIGINT");
 
   expect(await command.exitCode).toBe(0);
-  expect(command.stderr()).toBe(
-    `Error reading the health of services: ${message}. Trying again.\n`,
-  );
+  expect(command.stderr()).toBe(`Error reading service health: ${message}. Trying again.\n`);
   expect(command.stdout()).toBe(first + first);
 });
 
@@ -228,7 +226,7 @@ test.each([
   ["health web -watch", "Flags must come first"],
   ["health a b", "Too many arguments"],
   ["health -format=yaml", "-format must be pretty or json"],
-  ["health -watch", "Name an agent of Rollcall"],
+  ["health -watch", "Point -http-addr at a Rollcall agent"],
 ])("%s fails with: %s", async (line, message) => {
   const result = await runScripted({
     args: line.split(" "),
@@ -246,7 +244,7 @@ test("reports a query that hangs as unknown, and still prints the rest", async (
     fixture.calls.some(({ method }) => method === "PreparedQuery.Execute"),
   );
   expect(await fixture.platform.clock.until(command.exitCode)).toBe(0);
-  expect(command.stdout()).toMatch(/^Instance .*Unknown: no response within 5 s\n$/s);
+  expect(command.stdout()).toMatch(/^Instance .*Unknown: no response within 5s\n$/s);
 });
 
 test("still prints the instances if the queries cannot be listed", async () => {
@@ -256,5 +254,5 @@ test("still prints the instances if the queries cannot be listed", async () => {
 
   await fixture.waitFor(() => fixture.calls.some(({ method }) => method === "PreparedQuery.List"));
   expect(await fixture.platform.clock.until(command.exitCode)).toBe(0);
-  expect(command.stdout()).toMatch(/^Instance .*Unknown: no response within 5 s\n$/s);
+  expect(command.stdout()).toMatch(/^Instance .*Unknown: no response within 5s\n$/s);
 });

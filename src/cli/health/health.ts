@@ -28,7 +28,7 @@ const WAIT = "5s";
 const TIMEOUT_MS = 20_000;
 /** The least time between the queries of a watch, which limits its load on a busy cluster. */
 const PAUSE_MS = 1000;
-const ERROR_PREFIX = "Error reading the health of services";
+const ERROR_PREFIX = "Error reading service health";
 const PERMISSIONS = "service:read and node:read";
 
 export const health: Command = {
@@ -106,7 +106,7 @@ async function readInTime(
     return Queries.length === 0 ? result : { ...result, report: { ...result.report, Queries } };
   } catch (error) {
     const isLate = signal.aborted && !interrupted?.aborted;
-    throw isLate ? refused(`No response within ${TIMEOUT_MS / 1000} s`) : error;
+    throw isLate ? refused(`No response within ${TIMEOUT_MS / 1000}s`) : error;
   }
 }
 
@@ -243,7 +243,7 @@ function formatRollouts(report: HealthReport, paint: Paint): readonly string[] {
 function explainEmpty(report: HealthReport): readonly string[] {
   return [
     "Services" in report
-      ? "No service is visible."
+      ? "No services are visible."
       : `No instance of "${report.Service}" is visible. "rollcall health" lists all services.`,
     `If the cluster uses ACLs, the token needs ${PERMISSIONS}.`,
   ];

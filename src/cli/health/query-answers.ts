@@ -40,7 +40,7 @@ export async function readQueryAnswers(
   const reportError = (Name: string, error: unknown): void => {
     if (!(error instanceof RollcallError) || signal.aborted) throw error;
     const reason = deadline.signal.aborted
-      ? `no response within ${TIMEOUT_MS / 1000} s`
+      ? `no response within ${TIMEOUT_MS / 1000}s`
       : error.message;
     answers.push({ Name, Answer: `Unknown: ${reason}` });
   };

@@ -163,7 +163,7 @@ async function get<T>(
   const { status, body, index, headers } = await api.send({ method: "GET", path, query, signal });
   if (status !== 200 && status !== 404) throw unexpectedStatus(status, body);
   if (status === 404 || headers.get("content-type")?.startsWith("application/json") !== true) {
-    throw refused(`The agent does not serve ${path}. Name an agent of Rollcall with -http-addr`);
+    throw refused(`The agent does not serve ${path}. Point -http-addr at a Rollcall agent`);
   }
   const isPartial = headers.get("x-consul-results-filtered-by-acls") === "true";
   return { value: JSON.parse(body) as T, index, isPartial };

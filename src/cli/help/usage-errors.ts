@@ -44,7 +44,7 @@ export function explainFlagError({ name, flags }: Command, error: string, host: 
   const [, unknown] = /^flag provided but not defined: -(\S+)$/.exec(error) ?? [];
   for (const [start, reason] of Object.entries(UNSUPPORTED_FLAGS)) {
     if (`${name} -${unknown}`.startsWith(start)) {
-      return `The flag -${unknown} is not supported: ${reason}.`;
+      return `The -${unknown} flag is not supported: ${reason}.`;
     }
   }
   if (host.isCalledAsConsul === true) return `${error}\n${formatFlagList(flags).trimEnd()}`;

@@ -120,13 +120,13 @@ test("a deleted policy returns with its ID, also after a restart, and its tokens
   +   policy = "write"
   + }
 
-This reverts 1 change of the request N.
-Type "yes" to continue: Success! Reverted 1 change of the request N
+This reverts 1 change from request N.
+Type "yes" to continue: Success! Reverted 1 change from request N
 exit 0`,
   );
   expect([await canWrite(lab.token), await canWrite(lab.member)]).toEqual([true, true]);
   expect(await call("GET acl/policy/name/shop")).toMatchObject({ ID: lab.policy.ID, Rules: RULES });
-  expect(await run(`undo ${index}`)).toContain("is left to undo");
+  expect(await run(`undo ${index}`)).toContain("has nothing left to undo");
 });
 
 test("reverts the deletion, the update and the creation of each type", async () => {
@@ -191,7 +191,7 @@ test("a role can be restored before its policy", async () => {
   expect(await lab.run(`undo ${ofRole}`)).toMatch(
     /policy shop of role\/shop is deleted[^]*Success/,
   );
-  expect(await lab.run(`undo ${ofRole}`)).toContain("is left to undo");
+  expect(await lab.run(`undo ${ofRole}`)).toContain("has nothing left to undo");
   await lab.run(`undo ${ofPolicy}`);
   expect(await lab.canWrite(lab.member)).toBe(true);
 });

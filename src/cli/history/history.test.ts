@@ -56,7 +56,7 @@ test("history prints each difference, also of values that were replaced since", 
       + one
       + two
 
-    History of n1, since TIME
+    History from n1 since TIME
     "
   `);
   expect((await lab.run(`history -diff -request=${index}`)).output).toContain(
@@ -81,7 +81,7 @@ test.each(["\u001b", "\n", "\u00a0"])("history and undo read a key with %j", asy
 test("history lists a config entry with a control character, which no URL can name", async () => {
   await using lab = await start({ hasMesh: true });
   await lab.run("config write -", JSON.stringify({ Kind: "service-defaults", Name: "a\u0001" }));
-  expect((await lab.run("history -diff")).output).toContain("(the new value is not known)");
+  expect((await lab.run("history -diff")).output).toContain("(the new value is unknown)");
 });
 
 test("history and undo print the difference of an intention", async () => {
@@ -108,8 +108,8 @@ test("history and undo print the difference of an intention", async () => {
             }
         ...
 
-    This reverts 1 change of the request N.
-    Success! Reverted 1 change of the request N
+    This reverts 1 change from request N.
+    Success! Reverted 1 change from request N
     "
   `);
 });
@@ -143,7 +143,7 @@ test("history passes its filters, follows empty pages, and prints the gaps of al
     "Index  Time  Kind  Action   Name           Author  Details
     3      -     key   deleted  a/* (70 keys)  -
 
-    History of s1, s2, since 2026-01-01T00:00:00Z
+    History from s1, s2 since 2026-01-01T00:00:00Z
     Gap from index 5 (-) to 7 (-), key: disk full
     "
   `);
@@ -153,7 +153,7 @@ test.each([
   ["history", page({ Server: "" }), "has no history"],
   ["history purge", page({ Purged: ["s1"], Missing: ["s2"] }), "Not purged: s2."],
   ["undo 5", page({ Server: "" }), "has no history"],
-  ["undo 5x", page({}), "INDEX must be a number"],
+  ["undo 5x", page({}), "INDEX must be an index"],
   ["kv restore -recurse a/", page({}), "no recursive delete under a/"],
 ])("%s fails", async (line, response, expected) => {
   const { exitCode, stderr } = await runScripted({ args: line.split(" "), responses: [response] });
@@ -186,7 +186,7 @@ test("undo writes only after the confirmation", async () => {
       + (flags 7)
       + old
 
-    This reverts 1 change of the request 4.
+    This reverts 1 change from request 4.
     Keys that the token may not read, or that the history does not record, stay as they are.
     Type "yes" to continue: 
     Nothing was changed.
@@ -198,7 +198,7 @@ test("undo writes only after the confirmation", async () => {
   expect((await lab.run("kv get a")).output).toBe("old\n");
   expect(await lab.run(`undo ${index}`)).toEqual({
     exitCode: 0,
-    output: `Nothing of the request ${index} is left to undo.\n`,
+    output: `Request ${index} has nothing left to undo.\n`,
   });
 });
 

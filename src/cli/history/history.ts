@@ -140,15 +140,16 @@ Usage: rollcall history purge [options]
     await confirmTarget(
       context,
       api,
-      "This deletes the whole history, so that no earlier change can be undone",
+      "This deletes the entire history, so you won't be able to undo earlier changes",
     );
 
     const request = api.fetch("DELETE", "/v1/history").then(decodePurged);
     const { Purged, Missing } = await prefixErrors("Error purging the history", request);
-    if (Purged?.length) context.stdout(`Purged the history of ${Purged.join(", ")}\n`);
+    if (Purged?.length) context.stdout(`Purged the history on ${Purged.join(", ")}\n`);
     if (!Missing?.length) return 0;
     throw new Failure(
-      `Error! Not purged: ${Missing.join(", ")}. Repeat the command when these servers respond.`,
+      `Error! Not purged: ${Missing.join(", ")}. Run the command again once these servers ` +
+        "are reachable.",
     );
   },
 };
@@ -171,7 +172,7 @@ export async function readHistory(
     });
     const page = await prefixErrors("Error reading the history", request.then(decodePage));
     if (page.Server === "") {
-      throw new Failure("Error! The server that has responded runs Consul, which has no history");
+      throw new Failure("Error! The server that responded is running Consul, which has no history");
     }
     servers.add(page.Server);
     for (const gap of page.Gaps ?? []) gaps.set(JSON.stringify(gap), gap);
@@ -211,14 +212,14 @@ function cellsOf(row: StateChange): readonly string[] {
 }
 
 function* describeSource({ Server, Since, Gaps, Next }: HistoryPage): Generator<string> {
-  yield `History of ${Server}, since ${formatSeconds(Since)}`;
+  yield `History from ${Server} since ${formatSeconds(Since)}`;
   for (const { FromIndex, ToIndex, From, To, Kinds, Reason } of Gaps ?? []) {
     // Skip a gap that only marks the start of the history, because the first line shows that start.
     if (ToIndex === 0 || (FromIndex === 0 && formatSeconds(To) === formatSeconds(Since))) continue;
     const range = `${FromIndex} (${formatSeconds(From)}) to ${ToIndex} (${formatSeconds(To)})`;
     yield `Gap from index ${range}, ${Kinds?.join(", ") || "all kinds"}: ${Reason}`;
   }
-  if (Next !== "") yield "There can be older changes: raise -limit, or set -until.";
+  if (Next !== "") yield "There may be older changes. Raise -limit or set -until to see them.";
 }
 
 /**
@@ -259,11 +260,11 @@ type Version = StateChange["Previous"];
 
 async function formatRow(api: ApiClient, row: StateChange, replaced: Version): Promise<string> {
   if (row.Withheld === "permission") {
-    return "  (the previous value needs the permission to write)\n";
+    return "  (viewing the previous value requires write access)\n";
   }
   if (row.Withheld) return "  (the previous value was not kept)\n";
   const next = row.Action === "deleted" ? null : (replaced ?? (await readCurrent(api, row)));
-  if (next !== null && next?.Index !== row.Index) return "  (the new value is not known)\n";
+  if (next !== null && next?.Index !== row.Index) return "  (the new value is unknown)\n";
   const lines = (version: Version): readonly string[] => {
     if (!version) return [];
     const value = Buffer.from(version.Value ?? []);

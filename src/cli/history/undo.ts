@@ -29,7 +29,7 @@ export const undoFlags = [
 
 /** The advice that is appended to an `UndoError`, by its reason. */
 const ADVICE: Readonly<Record<string, string>> = {
-  changed: " -skip-changed reverts the rest, if there is any.",
+  changed: " Pass -skip-changed to revert any remaining changes.",
   gap: " If the gap is after the request, -ignore-gaps restores what is still deleted.",
 };
 
@@ -53,7 +53,7 @@ Usage: rollcall undo [options] INDEX
     checkArgumentCount(context.args, 1);
     const [index = ""] = context.args;
     if (!/^[1-9]\d{0,14}$/.test(index)) {
-      throw new Failure('Error! INDEX must be a number that "rollcall history" prints');
+      throw new Failure('Error! INDEX must be an index from "rollcall history"');
     }
     using api = await createApiClient(context);
     return await runUndo(context, api, Number(index));
@@ -102,15 +102,13 @@ export async function runUndo(
   for (const name of plan.skipped) stdout(`Skip ${printable(name)}: it is locked or has changed\n`);
   if (plan.steps.length === 0) {
     const isDone = plan.skipped.length === 0;
-    stdout(
-      isDone ? `Nothing of the request ${index} is left to undo.\n` : "Nothing was changed.\n",
-    );
+    stdout(isDone ? `Request ${index} has nothing left to undo.\n` : "Nothing was changed.\n");
     return 0;
   }
 
   const count = plan.steps.length === 1 ? "1 change" : `${plan.steps.length} changes`;
   stdout(
-    `\n${[`This reverts ${count} of the request ${index}.`, ...plan.warnings.map(printable)].join("\n")}\n`,
+    `\n${[`This reverts ${count} from request ${index}.`, ...plan.warnings.map(printable)].join("\n")}\n`,
   );
   if (!flags.bool("yes")) {
     stdout('Type "yes" to continue: ');
@@ -119,10 +117,10 @@ export async function runUndo(
 
   await history.undo(plan).catch((error: unknown) => {
     throw new Failure(
-      `Error! The undo has stopped: ${describe(error)}. Repeat the command to see what is left.`,
+      `Error! The undo stopped: ${describe(error)}. Run the command again to see what is left.`,
     );
   });
-  stdout(`Success! Reverted ${count} of the request ${index}\n`);
+  stdout(`Success! Reverted ${count} from request ${index}\n`);
   return 0;
 }
 

@@ -90,7 +90,7 @@ async function moveKey(
     // Another client has deleted the key, so nothing is left to move.
     if (entry === undefined) return true;
     const { Key, Value, Flags, Session, ModifyIndex }: DirEntry = entry;
-    if (Session !== "") throw new Failure(`Error! ${Key} is locked by the session ${Session}`);
+    if (Session !== "") throw new Failure(`Error! ${Key} is locked by session ${Session}`);
     const { failed } = await runKeyOperations(api, [
       { Verb: "check-index", Key, Index: BigInt(ModifyIndex) },
       { Verb: isForced ? "set" : "cas", Key: target, Value, Flags },
@@ -117,7 +117,9 @@ async function transferKeys(
   }
   if (source === target) throw new Failure("Error! SOURCE and TARGET are the same");
   if (isRecursive && (target.startsWith(source) || source.startsWith(target))) {
-    throw new Failure("Error! One of the prefixes contains the other. Use another TARGET first.");
+    throw new Failure(
+      "Error! One of the prefixes contains the other. Go through a temporary TARGET first.",
+    );
   }
   using api = await createApiClient(context);
   let count = 0;
@@ -126,8 +128,8 @@ async function transferKeys(
     const key = target + entry.Key.slice(source.length);
     const writing = transfer(api, entry, key, flags.bool("force"));
     if (!(await prefixErrors(`Error! ${verb} ${count} keys, but not ${entry.Key}`, writing))) {
-      const done = isRecursive ? ` ${verb} ${count} keys before.` : "";
-      throw new Failure(`Error! ${key} exists. Use -force to replace it.${done}`);
+      const done = isRecursive ? ` ${verb} ${count} keys before stopping.` : "";
+      throw new Failure(`Error! ${key} already exists. Use -force to replace it.${done}`);
     }
     count += 1;
   }

@@ -24,7 +24,7 @@ const decodeResponse = jsonDecoder(TxnResponse, { unknown: "ignore" });
 export function checkCanWaitFor(key: string): void {
   if (!isRedirectedKey(key)) return;
   throw new Failure(
-    `Cannot wait for changes of ${key}: the HTTP API does not support this for keys with "//", "." or "..". Use another key.`,
+    `Cannot wait for changes to ${key}: the HTTP API does not support this for keys with "//", "." or "..". Use another key.`,
   );
 }
 

@@ -97,7 +97,7 @@ test("lock refuses such a key", async () => {
   await using fixture = await startCommandFixture();
   const { exitCode, output } = await run(fixture, "lock", "a//b", "work");
   expect(exitCode).toBe(1);
-  expect(output).toMatch(/^Cannot wait for changes of a\/.*b: the HTTP API does not support this/);
+  expect(output).toMatch(/^Cannot wait for changes to a\/.*b: the HTTP API does not support this/);
   expect(fixture.calls).toEqual([]);
 });
 
@@ -139,7 +139,8 @@ test("cp and mv transfer any number of keys, and replace none without -force", a
   });
   expect(await run(fixture, "kv", "mv", "-recurse", "app/", "copy/")).toEqual({
     exitCode: 1,
-    output: "Error! copy/00 exists. Use -force to replace it. Moved 0 keys before.\n",
+    output:
+      "Error! copy/00 already exists. Use -force to replace it. Moved 0 keys before stopping.\n",
   });
   expect((await run(fixture, "kv", "mv", "-recurse", "-force", "app/", "copy/")).output).toBe(
     "Success! Moved 71 keys to: copy/\n",
@@ -159,7 +160,7 @@ test.each([
   [["kv", "cp", "a", "a"], "SOURCE and TARGET are the same"],
   [["kv", "mv", "a"], "Missing SOURCE or TARGET"],
   [["kv", "mv", "ghost", "b"], "No key exists at: ghost"],
-  [["kv", "restore", "ghost"], "No such version of ghost is known"],
+  [["kv", "restore", "ghost"], "No such version of ghost."],
 ])("%j fails", async (args, expected) => {
   await using fixture = await startCommandFixture();
   await write(fixture, ["a", "a/1"]);

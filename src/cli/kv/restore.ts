@@ -59,7 +59,7 @@ Usage: rollcall kv restore [options] KEY
     if (key === "") throw new Failure("Error! Missing KEY argument");
     if (isRedirectedKey(key)) {
       throw new Failure(
-        'Error! The API has no versions of keys with "//", "." or "..". Use "rollcall history" and "rollcall undo".',
+        `Error! The API can't return versions of keys containing "//", "." or "..". Use "rollcall history" and "rollcall undo".`,
       );
     }
     using api = await createApiClient(context);
@@ -67,7 +67,9 @@ Usage: rollcall kv restore [options] KEY
     const { entry } = await prefixErrors(errorPrefix, readKey(api, key));
     const versions = await prefixErrors(errorPrefix, readVersions(api, key));
     if (versions === undefined) {
-      throw new Failure("Error! The servers keep no versions of keys (limits.kv_versions)");
+      throw new Failure(
+        "Error! The servers aren't configured to keep key versions (limits.kv_versions)",
+      );
     }
     if (flags.bool("list")) {
       stdout(`${alignTabs(["Index\tTime\tBytes", ...versions.map(formatVersion)].join("\n"))}\n`);
@@ -79,14 +81,16 @@ Usage: rollcall kv restore [options] KEY
         ? previousVersionOf(entry, versions)
         : versions.find((one) => BigInt(one.Index) === index && !one.IsDeleted);
     if (version === undefined) {
-      throw new Failure(`Error! No such version of ${key} is known. -list prints all versions.`);
+      throw new Failure(
+        `Error! No such version of ${key}. Use -list to see the available versions.`,
+      );
     }
     const write = { flags: version.Flags, cas: BigInt(entry?.ModifyIndex ?? 0) };
     const writing = putKey(api, key, version.Value ?? NO_BYTES, write);
     if (!(await prefixErrors(`Error! Did not write to ${key}`, writing))) {
-      throw new Failure(`Error! Another client has changed ${key} meanwhile`);
+      throw new Failure(`Error! Another client changed ${key} in the meantime`);
     }
-    stdout(`Success! Restored the version ${version.Index} of: ${key}\n`);
+    stdout(`Success! Restored version ${version.Index} of: ${key}\n`);
     return 0;
   },
 };
@@ -108,7 +112,7 @@ function previousVersionOf(
 async function restoreTree(context: CommandContext, prefix: string): Promise<number> {
   if (context.args.length === 0) throw new Failure("Error! Missing KEY argument");
   if (["index", "list", "stale"].some((name) => context.flags.has(name))) {
-    throw new Failure("Error! -recurse cannot have -index, -list or -stale");
+    throw new Failure("Error! -recurse can't be combined with -index, -list or -stale");
   }
   using api = await createApiClient(context);
   const query = Object.entries({ kind: "key", prefix });
@@ -119,7 +123,7 @@ async function restoreTree(context: CommandContext, prefix: string): Promise<num
   const [last] = Changes ?? [];
   if (last === undefined) {
     throw new Failure(
-      `Error! The history of ${Server} has no recursive delete under ${prefix} that the token may read`,
+      `Error! The history on ${Server} contains no recursive delete under ${prefix} that your token can read`,
     );
   }
   return await runUndo(context, api, last.Index, prefix);

@@ -118,7 +118,7 @@ test.each([
   );
   program?.end({ kind: "signal", signal: "SIGKILL" });
   expect(await clock.until(running.exitCode)).toBe(1);
-  expect(running.stderr()).toContain("Lock lost: no renewal of the session was confirmed for 14s");
+  expect(running.stderr()).toContain("Lock lost: no session renewal was confirmed for 14s");
 });
 
 test("does not start the program before a renewal is confirmed", async () => {

@@ -125,12 +125,12 @@ Usage: rollcall lock [options] prefix child...
       // limit.
       if (lease.expired.aborted) {
         throw new Failure(
-          `Lock lost: no renewal of the session was confirmed for ${LEASE_MS / 1000}s. Check the agent and its servers`,
+          `Lock lost: no session renewal was confirmed for ${LEASE_MS / 1000}s. Check the agent and its servers`,
         );
       }
       await prefixErrors("Lock release failed", distributedLock.release(session.id));
       if (isStopped) {
-        throw new Failure("Shutdown triggered or lock lost before the program started");
+        throw new Failure("Shutdown triggered or lock lost before the child process started");
       }
       return code;
     })();

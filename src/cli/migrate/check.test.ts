@@ -43,20 +43,20 @@ test("prints the steps for a cluster that can move, and sends only reads", async
       1. Check the configuration of each kind of agent:
          "rollcall migrate check /etc/consul.d".
       2. Save a backup: "consul snapshot save before.snap".
-      3. Replace s2, then s3, then s1: stop Consul with SIGTERM, and start
+      3. Replace s2, then s3, then s1: stop Consul with SIGTERM, then start
          "rollcall agent" with the same arguments and data directory. It imports the
-         data. Repeat this check before each server.
-      4. Replace the clients: stop Consul with SIGKILL, so that it does not leave,
-         and start "rollcall agent" at once with the same arguments.
+         data. Rerun this check before each server.
+      4. Replace the clients: stop Consul with SIGKILL so that it doesn't leave the
+         cluster, then immediately start "rollcall agent" with the same arguments.
 
     Not checked:
-      * The configuration of agents. Pass the files of each kind of agent.
+      * Agent configuration. Pass the files for each kind of agent.
       * Server memory. The storage quota must exceed 1 MB. Run the check on the
         smallest server, with its configuration.
-      * Differences that depend on clients, load or outages.
-        docs/migrate/differences.md lists them.
+      * Differences that depend on clients, load or outages. See
+        docs/migrate/differences.md.
 
-    Nothing blocks the move. The next server is s2.
+    Nothing blocks the migration. The next server is s2.
     "
   `);
   expect(exitCode).toBe(0);
@@ -74,7 +74,7 @@ test("names the next server, the leader last, until the move is complete", async
   expect(next).toEqual(["s2", "s3", "s1", ""]);
   expect((await reportOf({ tags })).Steps).toEqual([expect.stringMatching(/^Replace the clients/)]);
   expect((await check({ tags: { "*": ROLLCALL } })).stdout).toMatch(
-    /3 of 3 servers and 1 of 1 clients.*The move is complete\.\n$/s,
+    /3 of 3 servers and 1 of 1 clients.*The migration is complete\.\n$/s,
   );
 });
 
@@ -91,7 +91,7 @@ test("moves a single server in place", async () => {
 
 test("explains the way back to Consul 1.8", async () => {
   const { Steps } = await reportOf({ tags: { "*": { build: "1.8.7:" } } });
-  expect(Steps.join()).toContain("ends the way back to Consul 1.8");
+  expect(Steps.join()).toContain("you can't roll back to Consul 1.8");
 });
 
 test("accepts added access only for the named finding", async () => {
@@ -104,12 +104,12 @@ test("accepts added access only for the named finding", async () => {
     await reportOf({ snapshot, args: ["-accept=intention-case"] }),
   ];
   expect(reports.flatMap(summaryOf)).toEqual([
-    "blocker intention-case: web => vault (intention of Web)",
-    "difference intention-case: web => vault (intention of Web)",
+    "blocker intention-case: web => vault (intention for Web)",
+    "difference intention-case: web => vault (intention for Web)",
   ]);
   expect(await check({ args: ["-accept=enterprise"] })).toMatchObject({
     exitCode: 1,
-    stderr: "Not a finding about added access: enterprise\n",
+    stderr: "-accept only applies to findings about additional access: enterprise\n",
   });
 });
 
@@ -117,7 +117,7 @@ test("says which sources it has not read", async () => {
   const tags = { "*": { build: "2.1.0:" } };
   const sources = async (changes: Parameters<typeof reportOf>[0]) =>
     (await reportOf(changes)).Unchecked.map(({ Text }) => /^[^.,]*/.exec(Text)?.[0]);
-  expect(await sources({})).toEqual(["The configuration of agents", "Server memory"]);
+  expect(await sources({})).toEqual(["Agent configuration", "Server memory"]);
   expect(await sources(config(""))).toEqual(["Server memory"]);
   const server = config("server = true");
   expect(await sources({ ...server, tags })).toEqual([]);
@@ -143,13 +143,13 @@ describe("a snapshot file", () => {
       read("../../server/state/testdata/consul-1.16/default.snap"),
     );
     expect([exitCode, requests]).toEqual([0, []]);
-    expect(stdout).toMatch(/^The snapshot has 97 records\.\n\nSteps:/);
+    expect(stdout).toMatch(/^The snapshot contains 97 records\.\n\nSteps:/);
   });
 
   test("with a peering and an API gateway is not blocked", async () => {
     const { stdout } = await run(read("../../server/state/testdata/consul-1.16/peering.snap"));
     expect(stdout).toMatch(
-      /^The snapshot has 193 records\.\n\nGood to know:.* service-defaults billing \(EnvoyExtensions\).*\[peer-intentions\].*Nothing blocks the move/s,
+      /^The snapshot contains 193 records\.\n\nGood to know:.* service-defaults billing \(EnvoyExtensions\).*\[peer-intentions\].*Nothing blocks the migration/s,
     );
   });
 
@@ -191,7 +191,7 @@ test("names the permission that the token lacks", async () => {
     await check({ members: recorded.members.filter(({ Name }) => Name !== "c1") }),
   ];
   expect(
-    results.map(({ exitCode, stderr }) => [exitCode, /needs the rule (.*) to /.exec(stderr)?.[1]]),
+    results.map(({ exitCode, stderr }) => [exitCode, /token needs (.*) to /.exec(stderr)?.[1]]),
   ).toEqual([
     [1, 'acl = "write"'],
     [1, 'operator = "read"'],

@@ -54,7 +54,9 @@ Usage: rollcall migrate check [options] [FILE_OR_DIRECTORY...]
     if (format !== "pretty" && format !== "json") throw new Failure(`Unknown format: ${format}`);
     const accepted = flags.list("accept");
     const unknown = accepted.find((id) => !isAcceptable(id));
-    if (unknown !== undefined) throw new Failure(`Not a finding about added access: ${unknown}`);
+    if (unknown !== undefined) {
+      throw new Failure(`-accept only applies to findings about additional access: ${unknown}`);
+    }
     const state = await (flags.has("snapshot")
       ? prefixErrors("Error reading the snapshot", readFile(context))
       : prefixErrors("Error reading the cluster", readDatacenter(context)));

@@ -45,9 +45,9 @@ export interface Unread {
 /** Returns the records, agents or settings to which a row of the table applies. */
 export type Find = (facts: Facts) => Iterable<string | Unread>;
 
-const NO_CLUSTER: Unread = { unread: "The running cluster. Repeat the check without -snapshot." };
+const NO_CLUSTER: Unread = { unread: "The running cluster. Rerun the check without -snapshot." };
 export const NO_CONFIG: Unread = {
-  unread: "The configuration of agents. Pass the files of each kind of agent.",
+  unread: "Agent configuration. Pass the files for each kind of agent.",
 };
 
 export const ofCluster =

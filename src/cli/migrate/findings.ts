@@ -61,7 +61,7 @@ export function runDetectors(
       if (kind !== "allows") findings.push({ ...finding, Severity: kind });
       else if (accepted.includes(ID)) findings.push({ ...finding, Severity: "difference" });
       else {
-        const Text = `${text} If you want this access, pass -accept=${ID}.`;
+        const Text = `${text} To allow this access, pass -accept=${ID}.`;
         findings.push({ ...finding, Severity: "blocker", Text });
       }
     }

@@ -69,7 +69,9 @@ export const intentionChanges = oncePer((state: ReadView): AccessChanges => {
     const [after] = enforceableIntentions(folded);
     for (const source of spellings.get(foldCase(SourceName)) ?? []) {
       const before = applying.find((one) => isSource(one, (name) => name === source));
-      const text = `${source}${peer && ` of the peer ${peer}`} => ${DestinationName} (intention of ${SourceName})`;
+      const text =
+        `${source}${peer && ` from peer ${peer}`} => ${DestinationName} (intention for ` +
+        `${SourceName})`;
       if (source === SourceName) continue;
       for (const policy of DEFAULT_POLICIES) {
         const [old, next] = [before, after].map((one) => decisionOf(one) ?? policy);

@@ -87,7 +87,7 @@ export async function downloadSnapshot(api: ApiClient): Promise<Uint8Array> {
     const text = error instanceof RollcallError ? error.message : "";
     if (text.includes("cannot take snapshot now")) {
       throw new Failure(
-        "The servers have just changed. Do not stop a server now. Repeat this check in a few seconds, or after any write.",
+        "The set of servers just changed. Do not stop a server now. Rerun this check in a few seconds, or after any write.",
         2,
       );
     }
@@ -109,7 +109,7 @@ export async function readCluster(api: ApiClient, aliveNodes: readonly string[])
     const { status, body } = await api.send({ method: "GET", path: `/v1/operator/${path}` });
     if (status === 200 || (status === UNHEALTHY && body.startsWith("{"))) return body;
     throw body.includes("Permission denied")
-      ? missingPermission('operator = "read"', "read the state of the servers")
+      ? missingPermission('operator = "read"', "read the servers' state")
       : unexpectedStatus(status, body);
   };
   const health = decodeHealth(await readOperator("autopilot/health")).Servers ?? [];
@@ -121,7 +121,7 @@ export async function readCluster(api: ApiClient, aliveNodes: readonly string[])
   const hasAcls = members.every(({ Tags }) => Tags?.["acls"] !== "0");
   if (hidden !== undefined && hasAcls) {
     throw refused(
-      `the agent ${hidden} is in the catalog, but not among the members. Let it join again; otherwise the token needs the rule node_prefix "" { policy = "read" } to list it`,
+      `agent ${hidden} is in the catalog but not in the member list. Rejoin it to the cluster. If it's already a member, the token needs node_prefix "" { policy = "read" } to list it`,
     );
   }
 
@@ -188,4 +188,4 @@ const byName = (a: { readonly name: string }, b: { readonly name: string }): num
   a.name < b.name ? -1 : 1;
 
 export const missingPermission = (rule: string, purpose: string): RollcallError =>
-  refused(`the token needs the rule ${rule} to ${purpose}. Pass a management token with -token`);
+  refused(`the token needs ${rule} to ${purpose}. Pass a management token with -token`);

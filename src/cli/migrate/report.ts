@@ -67,7 +67,8 @@ const remainingServers = ({ servers }: Cluster): readonly string[] =>
     .map(({ name }) => name);
 
 const REPLACE =
-  'stop Consul with SIGTERM, and start "rollcall agent" with the same arguments and data directory';
+  'stop Consul with SIGTERM, then start "rollcall agent" with the same arguments and data ' +
+  "directory";
 
 function stepsOf(facts: Facts): readonly string[] {
   const { cluster, config } = facts;
@@ -84,7 +85,7 @@ function stepsOf(facts: Facts): readonly string[] {
     ],
     [
       runsConsul18(facts) && hasServers,
-      "Test your applications with Rollcall before you replace the last server. That step ends the way back to Consul 1.8.",
+      "Test your applications with Rollcall before you replace the last server. After that, you can't roll back to Consul 1.8.",
     ],
     [!hasStarted || (isSingle && hasServers), 'Save a backup: "consul snapshot save before.snap".'],
     [
@@ -93,23 +94,23 @@ function stepsOf(facts: Facts): readonly string[] {
     ],
     [
       hasServers && !isSingle,
-      `Replace ${servers?.join(", then ") ?? "the servers, one at a time"}: ${REPLACE}. It imports the data. Repeat this check before each server.`,
+      `Replace ${servers?.join(", then ") ?? "the servers, one at a time"}: ${REPLACE}. It imports the data. Rerun this check before each server.`,
     ],
     [
       remaining?.some(({ isServer }) => !isServer) !== false,
-      'Replace the clients: stop Consul with SIGKILL, so that it does not leave, and start "rollcall agent" at once with the same arguments.',
+      `Replace the clients: stop Consul with SIGKILL so that it doesn't leave the cluster, then immediately start "rollcall agent" with the same arguments.`,
     ],
   ];
   return steps.filter(([applies]) => applies).map(([, text]) => text);
 }
 
 const TITLES: Readonly<Record<Severity, string>> = {
-  blocker: "Blocks the move",
+  blocker: "Blocks the migration",
   wait: "Not ready for the next server",
   difference: "Good to know",
 };
 const UNDETECTABLE =
-  "Differences that depend on clients, load or outages. docs/migrate/differences.md lists them.";
+  "Differences that depend on clients, load or outages. See docs/migrate/differences.md.";
 const SHOWN_SUBJECTS = 10;
 const COLUMNS = 80;
 
@@ -129,7 +130,7 @@ export function formatReport(report: Report): string {
 }
 
 function formatProgress({ Datacenter, Servers, Clients, Records }: Report): string {
-  if (Servers.length === 0) return `The snapshot has ${Records} records.`;
+  if (Servers.length === 0) return `The snapshot contains ${Records} records.`;
   const moved = (rows: readonly AgentRow[]): string =>
     `${rows.filter(({ Program }) => Program === ROLLCALL).length} of ${rows.length}`;
   const rows = Servers.map(({ Name, Program, Role, Healthy }) => {
@@ -143,16 +144,16 @@ function formatFinding({ ID, Text, Subjects }: Finding): readonly string[] {
   const more = Subjects.length - SHOWN_SUBJECTS;
   const shown = [
     ...Subjects.slice(0, SHOWN_SUBJECTS),
-    ...(more > 0 ? [`and ${more} more, which -format=json lists`] : []),
+    ...(more > 0 ? [`and ${more} more (use -format=json to list them)`] : []),
   ];
   return [wrap("  * ", `${Text} [${ID}]`), ...shown.map((subject) => wrap("      ", subject))];
 }
 
 function conclusionOf({ Ready, NextServer, Findings, Steps }: Report): string {
-  if (Findings.some(({ Severity }) => Severity === "blocker")) return "The move is blocked.";
-  if (!Ready) return "Do not stop a server now. Repeat this check in a few seconds.";
-  if (Steps.length === 0) return "The move is complete.";
-  return `Nothing blocks the move.${NextServer === "" ? "" : ` The next server is ${NextServer}.`}`;
+  if (Findings.some(({ Severity }) => Severity === "blocker")) return "The migration is blocked.";
+  if (!Ready) return "Do not stop a server now. Rerun this check in a few seconds.";
+  if (Steps.length === 0) return "The migration is complete.";
+  return `Nothing blocks the migration.${NextServer === "" ? "" : ` The next server is ${NextServer}.`}`;
 }
 
 /**

@@ -23,7 +23,9 @@ Usage: rollcall notify test [options]
   flags: [...clientFlags, ...serverFlags.filter(({ name }) => name !== "stale")],
   async run(context) {
     if (context.args.length > 0) {
-      throw new Failure("The command takes no arguments. The servers' configuration has the URLs");
+      throw new Failure(
+        "The command takes no arguments. Receiver URLs come from the server configuration",
+      );
     }
     using api = await createApiClient(context);
     const { Server, Receivers } = await prefixErrors(
@@ -32,7 +34,7 @@ Usage: rollcall notify test [options]
     );
     if (!Receivers?.length) {
       throw new Failure(
-        'No server is ready to send. Add a "notify" block with a receiver to the servers, and reload them. After a start, a server needs 30 seconds. See docs/operate/notifications.md',
+        'No server is ready to send. Add a "notify" block with a receiver to the servers and reload them. A server takes 30 seconds to become ready after it starts. See docs/operate/notifications.md',
       );
     }
 

@@ -60,7 +60,7 @@ export function applyQueryFlags(query: PreparedQuery, flags: CommandFlags): Prep
   };
   if (Service.Failover.NearestN !== 0 && Service.Failover.Targets?.length) {
     throw new Failure(
-      "-nearest can't be combined with peers. Pass -nearest=0, and list all targets in -failover.",
+      "-nearest can't be combined with peers. Pass -nearest=0 and list all targets in -failover.",
     );
   }
 

@@ -62,7 +62,7 @@ test("updates only the given settings, and warns about targets that failover ski
   const before = await read();
 
   expect((await run("query update main -failover=dc9,peer:east -nearest=0 -tag=")).stderr).toMatch(
-    /skips dc9.*\n.*skips east/,
+    /will skip dc9.*\n.*will skip east/,
   );
   expect((await print("query read main")).replaceAll(/ +/g, " ")).toBe(
     `Name: main\nID: ${before.ID}\nService: pay\nFailover: dc9, peer:east\nOnly passing: yes\nNear: _agent\nDNS TTL: 10s\n`,
@@ -149,7 +149,7 @@ test("update takes the file that create took, and the name that it printed", asy
 });
 
 test.each([
-  ["query create", "Missing the NAME"],
+  ["query create", "Missing NAME"],
   ["query create a -failover=dc2 dc3", "Too many arguments"],
   ["query create a.query.consul", "NAME must be"],
   ["query create a -failover=peer:", "-failover takes"],

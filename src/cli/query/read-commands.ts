@@ -60,7 +60,7 @@ Usage: rollcall query list [options]
 
     if (isPartial) stderr("Some queries are hidden. To see them, the token needs query:read.\n");
     else if (rows.length === 0) {
-      stderr("No query is visible. If the cluster uses ACLs, the token needs query:read.\n");
+      stderr("No queries are visible. If the cluster uses ACLs, the token needs query:read.\n");
     }
     return 0;
   },

@@ -12,7 +12,7 @@ const decodeQueries = jsonDecoder(list(PreparedQuery), { unknown: "ignore" });
 /** Returns the command's only argument. */
 export function nameArgument({ args }: CommandContext): string {
   checkArgumentCount(args, 1);
-  if (!args[0]) throw new Failure("Missing the NAME argument");
+  if (!args[0]) throw new Failure("Missing NAME argument");
   return args[0];
 }
 

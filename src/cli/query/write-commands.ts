@@ -86,7 +86,7 @@ Usage: rollcall query update NAME [options]
     const query = await defineQuery(context, await findQuery(api, name));
     if (query.Token === REDACTED_SECRET) {
       throw new Failure(
-        'The query runs with its own token, and keeping that token needs acl:write. To replace it, pass -file with a "Token" field. An empty value removes it.',
+        'The query runs with its own token, and keeping that token requires acl:write. To replace it, pass -file with a "Token" field. An empty value removes it.',
       );
     }
 
@@ -165,10 +165,10 @@ async function warnOfUnusableTargets(
     for (const { Datacenter, Peer } of targets) {
       if (Peer === "" && !others.includes(Datacenter)) {
         warn(
-          `failover skips ${Datacenter}, because it is not a known remote datacenter (known: ${others.join(", ") || "none"})`,
+          `failover will skip ${Datacenter} because it is not a known remote datacenter (known: ${others.join(", ") || "none"})`,
         );
       } else if (Peer !== "" && (await api.fetchIfFound(`/v1/peering/${Peer}`)) === undefined) {
-        warn(`failover skips ${Peer}, because there is no peering with that name`);
+        warn(`failover will skip ${Peer} because there is no peering with that name`);
       }
     }
   } catch (error) {

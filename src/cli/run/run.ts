@@ -106,7 +106,7 @@ async function runApp(context: CommandContext): Promise<number> {
     throw error instanceof RunError ? new Failure(`Error: ${printable(error.message)}`) : error;
   });
 
-  if (end !== undefined && !interruption.signal.aborted) log(`The app has exited: ${end.text}`);
+  if (end !== undefined && !interruption.signal.aborted) log(`The app exited: ${end.text}`);
   return end?.code ?? 0;
 }
 
@@ -125,7 +125,7 @@ function serviceFrom(flags: CommandFlags) {
 /** Adds a final slash, so that `config/shop` does not include `config/shopping/`. */
 function prefixFrom(flags: CommandFlags): string | undefined {
   if (!flags.has("config")) {
-    if (flags.has("config-dir")) throw new Failure("Error: -config-dir needs -config");
+    if (flags.has("config-dir")) throw new Failure("Error: -config-dir requires -config");
     return undefined;
   }
 
@@ -145,7 +145,7 @@ function timingsFrom(flags: CommandFlags) {
     timeoutMs: read("timeout", 30_000),
   };
   if (timings.drainMs < 0 || timings.settleMs < 0 || timings.timeoutMs <= 0) {
-    throw new Failure("Error: -timeout must be positive, and -drain and -settle at least 0s");
+    throw new Failure("Error: -timeout must be positive, and -drain and -settle can't be negative");
   }
   return timings;
 }

@@ -77,7 +77,7 @@ export class SettingsDirectory {
     if (bytes === undefined) {
       const entries = (await disk.list(this.#path)) ?? [];
       if (entries.every(({ name }) => name.startsWith("."))) return [];
-      throw new Error("it has other files. Use an empty or new directory for -config-dir");
+      throw new Error("it contains other files. Use an empty or new directory for -config-dir");
     }
 
     const { Instance, Files } = JSON.parse(Buffer.from(bytes).toString("utf8")) as Manifest;

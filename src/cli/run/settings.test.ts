@@ -92,7 +92,9 @@ describe("a settings directory", () => {
     const { disk, open } = setUp();
     await disk.makeDirectory("/d");
     await disk.replace("/d/app.py", Buffer.from("code"));
-    await expect(open().write(settings({ "app.py": "evil" }))).rejects.toThrow("has other files");
+    await expect(open().write(settings({ "app.py": "evil" }))).rejects.toThrow(
+      "contains other files",
+    );
   });
 
   test("may have hidden files at first, and keeps a folder that the app uses", async () => {
@@ -133,9 +135,9 @@ test.each([
   ["-name=a/b -port=1 app", "-name and -id must"],
   ["-name=a -port=1 -config=./config app", "-config must be a key prefix"],
   ["-name=a -port=1 -config= app", "-config must be a key prefix"],
-  ["-name=a -port=1 -config-dir=d app", "-config-dir needs -config"],
+  ["-name=a -port=1 -config-dir=d app", "-config-dir requires -config"],
   ["-name=a -port=1 -timeout=0s app", "-timeout must be positive"],
-  ["-name=a -port=1 -drain=-1s app", "at least 0s"],
+  ["-name=a -port=1 -drain=-1s app", "can't be negative"],
 ])("run %s is refused", async (line, error) => {
   const { exitCode, stderr, requests } = await runScripted({ args: ["run", ...line.split(" ")] });
   expect([exitCode, stderr, requests]).toEqual([1, expect.stringContaining(error), []]);

@@ -95,7 +95,7 @@ async function requireSameCluster(
   if (loaded.length === 0 || own.length === 0) return;
   if (haveCommonKey(own, loaded)) return;
   throw new Failure(
-    `CONSUL_CACERT is ${path}, which belongs to another cluster than the directory ${root}. No token was changed. Load ${root}/operator/environment.sh, or pass the other directory with -directory.`,
+    `CONSUL_CACERT is ${path}, which belongs to a different cluster than ${root}. No tokens were changed. Source ${root}/operator/environment.sh, or pass the other directory with -directory.`,
   );
 }
 
@@ -146,7 +146,7 @@ export class AclConnection implements Disposable {
         const reason = messageOf(error);
         if (LASTING_ERROR.test(reason) || platform.clock.now() >= this.#endMs) {
           throw new Failure(
-            `Error ${action}: ${reason}\nThe command needs a cluster with a leader, and a token with acl:write. Run it again to finish its work.`,
+            `Error ${action}: ${reason}\nThe command needs a cluster with a leader and a token with acl:write. Run it again to resume.`,
           );
         }
         if (!this.#isWaiting) stderr(`Waiting for the cluster: ${reason}\n`);
@@ -221,7 +221,7 @@ export class AclConnection implements Disposable {
   }
 
   async #send(request: ApiRequest): Promise<ApiResponse> {
-    const timeoutError = () => new RollcallError("net/dial", "the agent does not respond");
+    const timeoutError = () => new RollcallError("net/dial", "the agent is not responding");
     const { clock } = this.#context.platform;
     using deadline = deadlineSignal(clock, REQUEST_TIMEOUT_MS, { timeoutError });
     try {

@@ -56,11 +56,13 @@ Usage: rollcall secure add-client [options] NAME [DIRECTORY]
         datacenter === shared.datacenter && setting("node_name").toLowerCase() === lowercase,
     );
     if (namesake !== undefined && namesake.name !== name) {
-      throw new Failure(`${namesake.path} already has the name ${lowercase}. Nothing was written.`);
+      throw new Failure(
+        `${namesake.path} already uses the name ${lowercase}. Nothing was written.`,
+      );
     }
 
     if (namesake === undefined) {
-      const config = `# To revoke the token, delete this directory, and run: rollcall acl token delete -accessor-id=${createSecret(platform)}
+      const config = `# To revoke the token, delete this directory and run: rollcall acl token delete -accessor-id=${createSecret(platform)}
 node_name = ${quote(node)}
 acl {
 ${tokensConfig(createNodeTokens(platform))}
@@ -84,12 +86,12 @@ ${tokensConfig(createNodeTokens(platform))}
 function requireUsable({ path, datacenter, setting }: AgentDirectory): void {
   if (datacenter === "") {
     throw new Failure(
-      `${path}/agent.hcl is missing, or names no datacenter. Check -directory and -datacenter. For a cluster that is older than its directory, use rollcall acl token create -node-identity (docs/security/access-control.md).`,
+      `${path}/agent.hcl is missing or doesn't specify a datacenter. Check -directory and -datacenter. If the cluster predates this directory, use rollcall acl token create -node-identity (docs/security/access-control.md).`,
     );
   }
   if (setting("acl.tokens.agent") !== "") {
     throw new Failure(
-      `${path} has the token "agent", with which each machine can write the nodes of the others. Delete that line first, and give each machine its own token with this command.`,
+      `${path} contains a shared "agent" token, which lets every machine modify the others' nodes. Delete that line, then give each machine its own token with this command.`,
     );
   }
 }

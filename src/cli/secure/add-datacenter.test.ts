@@ -27,7 +27,7 @@ describe("secure add-datacenter", { tags: "ci" }, () => {
     ]) {
       expect(await secure(...args), args.join(" ")).toMatchObject({ exitCode: 0, stderr: "" });
     }
-    expect((await secure("create-tokens")).stdout).toBe("All tokens of the agents exist.\n");
+    expect((await secure("create-tokens")).stdout).toBe("All agent tokens exist.\n");
 
     await machines.start(SECONDARY, "us-server-1");
     await platform.clock.until(machines.agentAt(SECONDARY).agent.joinConfigured("wan"));
@@ -150,16 +150,19 @@ test("takes the settings that all datacenters share from the primary one", async
 test.each<[string, string]>([
   ["add-datacenter", "Missing NAME argument"],
   ["add-datacenter dc3", "Missing SERVER-ADDRESS argument"],
-  ["add-datacenter 10.3.0.1 10.3.0.2", 'Invalid name of a datacenter "10.3.0.1"'],
+  ["add-datacenter 10.3.0.1 10.3.0.2", 'Invalid datacenter name "10.3.0.1"'],
   ["add-datacenter dc3 10.3.0.1 -days=3", "Flags must come first"],
-  ["add-datacenter dc1 10.3.0.1", "already has the datacenter dc1"],
-  ["add-datacenter dc2 10.2.0.1 10.2.0.2", "already has the datacenter dc2, with other servers"],
-  ["add-datacenter dc3 10.2.0.1", "secure/dc2-server-1 already has the address 10.2.0.1"],
+  ["add-datacenter dc1 10.3.0.1", "already contains datacenter dc1"],
+  [
+    "add-datacenter dc2 10.2.0.1 10.2.0.2",
+    "already contains datacenter dc2 with different servers",
+  ],
+  ["add-datacenter dc3 10.2.0.1", "secure/dc2-server-1 already uses the address 10.2.0.1"],
   ["add-datacenter -days=0 dc3 10.3.0.1", "-days must be between 1 and 3650"],
-  ["add-server 10.2.0.1", "secure/dc2-server-1 already has the address 10.2.0.1"],
-  ["add-server -datacenter=dc3 10.3.0.1", 'no server of the datacenter "dc3"'],
+  ["add-server 10.2.0.1", "secure/dc2-server-1 already uses the address 10.2.0.1"],
+  ["add-server -datacenter=dc3 10.3.0.1", 'no servers for datacenter "dc3"'],
   ["add-client -datacenter=dc3 a", "secure/dc3-client/agent.hcl is missing"],
-  ["add-client -datacenter=dc2 dc2-server-1", "secure/dc2-server-1 already has the name"],
+  ["add-client -datacenter=dc2 dc2-server-1", "secure/dc2-server-1 already uses the name"],
 ])("%s writes nothing: %s", { tags: "ci" }, async (line, error) => {
   const { secure, readAll } = await initCluster(PRIMARY);
   await secure("add-datacenter", NO_WAIT, "dc2", SECONDARY);

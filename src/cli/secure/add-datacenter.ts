@@ -73,7 +73,7 @@ Usage: rollcall secure add-datacenter [options] NAME SERVER-ADDRESS...
     if (name === undefined) throw new Failure("Missing NAME argument");
     if (!DATACENTER_NAME.test(name)) {
       throw new Failure(
-        `Invalid name of a datacenter ${quote(name)}: use lowercase letters, digits and hyphens`,
+        `Invalid datacenter name ${quote(name)}: use lowercase letters, digits and hyphens`,
       );
     }
     const servers = readServerAddresses(addresses.map(canonicalAddress));
@@ -124,13 +124,13 @@ function requireNoConflict({ root, cluster, directories, name, servers }: Plan):
   const isRepeated = first?.setting("retry_join") === JSON.stringify(servers);
   if (!isRepeated && directories.some(({ datacenter }) => datacenter === name)) {
     throw new Failure(
-      `${root} already has the datacenter ${name}, with other servers. Add a server to it with rollcall secure add-server -datacenter=${name}. If an address was wrong and its servers have never run, delete ${root}/${name}-server-* and ${root}/${name}-client, and run this command again. Otherwise, remove the datacenter first (docs/datacenters/federation.md#remove-a-datacenter).`,
+      `${root} already contains datacenter ${name} with different servers. Add a server to it with rollcall secure add-server -datacenter=${name}. If an address was wrong and its servers have never run, delete ${root}/${name}-server-* and ${root}/${name}-client, and run this command again. Otherwise, remove the datacenter first (docs/datacenters/federation.md#remove-a-datacenter).`,
     );
   }
   for (const issued of cluster.issued.filter(({ request }) => request.datacenter !== name)) {
     const address = addressesOf(issued).find((one) => servers.includes(one));
     if (address === undefined) continue;
-    throw new Failure(`${root}/${issued.name} already has the address ${address}.`);
+    throw new Failure(`${root}/${issued.name} already uses the address ${address}.`);
   }
 }
 
@@ -145,7 +145,7 @@ async function writeJoinFiles(
 ): Promise<void> {
   const isNew = !directories.some(({ datacenter }) => datacenter === name);
   const file = `join-${name}.hcl`;
-  const text = `# With these addresses, servers that have lost their data find the datacenter ${name} again.
+  const text = `# These addresses let servers that have lost their data find datacenter ${name} again.
 retry_join_wan = [${servers.map(quote).join(", ")}]
 `;
   for (const { path, files } of primaryServersOf(directories)) {
@@ -153,7 +153,7 @@ retry_join_wan = [${servers.map(quote).join(", ")}]
     if (earlier !== undefined && (earlier === text || !isNew)) continue;
     await platform.disk.replace(`${path}/${file}`, Buffer.from(text));
     if (earlier === undefined) continue;
-    stdout(`Corrected ${path}/${file}. If its server has the earlier file, install it again.\n`);
+    stdout(`Corrected ${path}/${file}. If you already installed this file, reinstall it.\n`);
   }
 }
 
@@ -183,7 +183,7 @@ async function reportEarlierTokens(context: CommandContext, { root, name }: Plan
       `  rollcall acl token delete -accessor-id=${AccessorID}  # ${Description}\n`,
   );
   context.stderr(
-    `\nWarning: these tokens of ${name} are valid, but no file in ${root} has them. A replication token may write ACLs. If they are left from an earlier attempt, delete them:\n${lines.join("")}`,
+    `\nWarning: these tokens for ${name} are valid, but no file in ${root} contains them. A replication token can modify ACLs. If they are left over from an earlier attempt, delete them:\n${lines.join("")}`,
   );
 }
 
@@ -200,7 +200,7 @@ async function createDirectories(
   const [issued] = certificates;
   if (template === undefined || issued === undefined) {
     throw new Failure(
-      `${root} has no configuration of a server, because the cluster is older than its directory. Add the datacenter by hand (docs/datacenters/federation.md).`,
+      `${root} contains no server configuration because the cluster predates this directory. Add the datacenter by hand (docs/datacenters/federation.md).`,
     );
   }
 

@@ -59,7 +59,7 @@ test(
     await machines.start("10.0.0.1", "server-1");
     await secure("create-tokens");
     const { stdout } = await secure("add-server", "-node=db", "db.example");
-    expect(stdout).toContain("Created the token of db.\nWrote secure/server-db for db.example");
+    expect(stdout).toContain("Created the token for db.\nWrote secure/server-db for db.example");
     expect((await secure("add-server", "-node=db", "db.example")).exitCode).toBe(0);
     expect((await secure("add-server", "-node=other", "db.example")).exitCode).toBe(1);
     expect(stdout).toContain("Delete bootstrap_expect from secure/server-1/agent.hcl");
@@ -84,13 +84,13 @@ test("says what the directory of an existing cluster lacks", async () => {
 test.each<[readonly string[], Record<string, string>, string]>([
   [[], {}, "Missing ADDRESS argument"],
   [["10.0.0.4:8300"], {}, 'Invalid address "10.0.0.4:8300"'],
-  [["10.0.0.2"], {}, "secure/server-2 already has the address 10.0.0.2."],
-  [["FD00:0::3"], {}, "secure/server-3 already has the address fd00::3."],
+  [["10.0.0.2"], {}, "secure/server-2 already uses the address 10.0.0.2."],
+  [["FD00:0::3"], {}, "secure/server-3 already uses the address fd00::3."],
   [["-node=../client", "10.0.0.4"], {}, 'Invalid name "../client"'],
-  [["-node=server-2", "10.0.0.4"], {}, "The directory secure/server-2 is not empty."],
+  [["-node=server-2", "10.0.0.4"], {}, "Directory secure/server-2 is not empty."],
   [["10.0.0.4", "10.0.0.5"], {}, "There are no certificates in 10.0.0.5."],
-  [["-authority=usb", "10.0.0.4"], {}, "usb contains no authority."],
-  [["10.0.0.4"], { "client/agent.hcl": 'encrypt = "x"' }, "have different values of encrypt"],
+  [["-authority=usb", "10.0.0.4"], {}, "usb doesn't contain a CA."],
+  [["10.0.0.4"], { "client/agent.hcl": 'encrypt = "x"' }, "have different encrypt values"],
   [["10.0.0.4"], { "server-1/a.hcl": "bootstrap = true" }, "a.hcl sets bootstrap, which"],
   [["10.0.0.4"], { "server-1/a.json": '{"bootstrap_expect": 3}' }, "sets bootstrap_expect"],
   [["10.0.0.4"], { "server-1/a.hcl": 'advertise_addr = "192.0.2.1"' }, "sets advertise_addr"],

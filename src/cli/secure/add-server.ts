@@ -97,7 +97,7 @@ Usage: rollcall secure add-server [options] ADDRESS [DIRECTORY]
         (flags.has("node") && owner.name !== name));
     if (isConflict) {
       throw new Failure(
-        `${added.path} already has the address ${address}. To replace its machine, install that directory again.`,
+        `${added.path} already uses the address ${address}. To replace its machine, install that directory again.`,
       );
     }
 
@@ -120,7 +120,7 @@ function findServers({ issued }: ClusterDirectory, root: string, datacenter: str
     ({ request }) => request.kind === "server" && request.datacenter.toLowerCase() === wanted,
   );
   if (first !== undefined) return [first, ...others];
-  throw new Failure(`${root} contains no server of the datacenter ${quote(wanted)}.`);
+  throw new Failure(`${root} contains no servers for datacenter ${quote(wanted)}.`);
 }
 
 /**
@@ -218,6 +218,6 @@ function checkShareable(path: string, text: string, addresses: readonly string[]
     ) ?? [];
   if (key === undefined) return;
   throw new Failure(
-    `${path} sets ${key}, which the new server cannot share. Remove it for this command. Nothing was written.`,
+    `${path} sets ${key}, which the new server cannot share. Remove it before running this command. Nothing was written.`,
   );
 }

@@ -120,8 +120,8 @@ test("overwrites no other file, no other policy and no manual edit", async () =>
 });
 
 test.each([
-  ["-rotate", "Name one service"],
-  ["a b", "Name one service"],
+  ["-rotate", "Specify one service"],
+  ["a b", "Specify one service"],
   ["../a", "Invalid service name"],
   ["consul", "Invalid service name"],
   ["a -config=/", "must be a key prefix"],

@@ -80,7 +80,7 @@ Usage: rollcall secure add-service NAME [options]
     const hasPolicy = previous?.Policies?.some(({ ID }) => ID === policy.ID) === true;
     const isKept = previous !== undefined && hasPolicy && !flags.bool("rotate");
     const secret = isKept ? previous.SecretID : await createToken(context, acl, policy, previous);
-    if (secret === inFile?.SecretID) stdout(`${path} already has the token.\n`);
+    if (secret === inFile?.SecretID) stdout(`${path} already contains the token.\n`);
     else {
       const writing = context.platform.disk.replace(path, Buffer.from(`${secret}\n`));
       await prefixErrors(`Error writing ${path}`, writing);
@@ -95,7 +95,7 @@ Usage: rollcall secure add-service NAME [options]
 
 function readServiceName({ args: [service, ...rest] }: CommandContext): string {
   if (service === undefined || rest.length > 0) {
-    throw new Failure("Name one service, as in: rollcall secure add-service orders");
+    throw new Failure("Specify one service, as in: rollcall secure add-service orders");
   }
   if (!SERVICE_NAME.test(service) || service.toLowerCase() === "consul") {
     throw new Failure(
@@ -121,7 +121,7 @@ function readAccess(flags: CommandFlags): Partial<ServiceAccess> {
 
 function requireLiteral(name: string): string {
   if (LITERAL.test(name)) return name;
-  throw new Failure(`-calls needs exact names, but got ${JSON.stringify(name)}`);
+  throw new Failure(`-calls requires exact names, but got ${JSON.stringify(name)}`);
 }
 
 /** Adds the service of each prepared query, which returns only what its caller may read. */
@@ -148,7 +148,7 @@ async function findTokenInFile(
   const secret = (await readOptionalFile(platform.disk, path)).trim();
   if (secret === "") return undefined;
 
-  const foreign = `${path} has something other than this command's token for ${service}. Choose another file with -output.`;
+  const foreign = `${path} contains something other than this command's token for ${service}. Choose another file with -output.`;
   if (validateUuid(secret) !== undefined) throw new Failure(foreign);
 
   // A request with the secret would count as a use of the token that is about to be deleted.
@@ -159,7 +159,7 @@ async function findTokenInFile(
 
   if (token !== undefined || flags.bool("rotate")) return token;
   throw new Failure(
-    `The token in ${path} was deleted, or belongs to another cluster. Replace it with -rotate, or choose another file with -output.`,
+    `The token in ${path} was deleted or belongs to another cluster. Replace it with -rotate, or choose another file with -output.`,
   );
 }
 
@@ -188,7 +188,7 @@ async function createToken(
 const indent = (lines: readonly string[]): string => lines.map((line) => `    ${line}\n`).join("");
 
 function describeNextSteps(replaced: readonly ListedToken[]): string {
-  const copy = "Copy the file to the service's machines, where the service's user must own it.";
+  const copy = "Copy the file to the service's machines and make the service's user its owner.";
   if (replaced.length === 0) return `${copy}\nThen set CONSUL_HTTP_TOKEN_FILE to its path.\n`;
 
   const commands = replaced.map(

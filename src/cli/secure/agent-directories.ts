@@ -151,7 +151,7 @@ export function requireOneGossipKey(directories: readonly AgentDirectory[]): voi
   const other = others.find(({ setting }) => setting("encrypt") !== first?.setting("encrypt"));
   if (first === undefined || other === undefined) return;
   throw new Failure(
-    `${first.path} and ${other.path} have different values of encrypt. Set the key of rollcall keyring -list-primary in all files.`,
+    `${first.path} and ${other.path} have different encrypt values. Use the key shown by rollcall keyring -list-primary in all files.`,
   );
 }
 

@@ -51,7 +51,7 @@ export function tokensOf(directory: AgentDirectory): readonly AgentToken[] {
     policy: DNS_POLICY,
   };
   const replication: AgentToken = {
-    holder: `the replication to ${datacenter}`,
+    holder: `replication to ${datacenter}`,
     token: {
       SecretID: setting("acl.tokens.replication"),
       Description: replicationDescription(datacenter),
@@ -135,7 +135,7 @@ export async function createMissingTokens(
       const { holder, token } = wanted;
       if (finished.has(token.SecretID)) continue;
       finished.add(token.SecretID);
-      const action = `creating the token of ${holder}`;
+      const action = `creating the token for ${holder}`;
       const hash = hashOf(wanted);
       if (recreates || !(olderHashes.has(hash) || record.includes(hash))) {
         await acl.retry(action, () => createIfMissing(context, acl, wanted));
@@ -150,7 +150,7 @@ export async function createMissingTokens(
 
   if (deleted.length === 0) return;
   throw new Failure(
-    `These tokens may have existed before, but the cluster does not know them:\n${deleted.join("")}If you have revoked a token, delete the directory of its agent, or change the secret in its files. If the cluster is new or was restored, run the command with -recreate.`,
+    `These tokens may have existed before, but are missing from the cluster:\n${deleted.join("")}If you revoked a token, delete its agent's directory or change the secret in its files. If the cluster is new or was restored, run the command with -recreate.`,
   );
 }
 
@@ -163,10 +163,10 @@ async function createIfMissing(
   const stored = policy && (await acl.findOrCreatePolicy(policy));
   const links = stored && { Policies: [{ ID: stored.ID, Name: stored.Name }] };
   await acl.createToken({ ...token, ...links });
-  stdout(`Created the token of ${holder}.\n`);
+  stdout(`Created the token for ${holder}.\n`);
   if (stored !== undefined && stored.Rules !== policy?.Rules) {
     stderr(
-      `Warning: the token of ${holder} got the existing policy ${stored.Name}, which has other rules than usual. Check them with rollcall acl policy read -name=${stored.Name}.\n`,
+      `Warning: the token for ${holder} uses the existing ${stored.Name} policy, which has nonstandard rules. Review them with rollcall acl policy read -name=${stored.Name}.\n`,
     );
   }
 }
@@ -194,7 +194,7 @@ export async function finishNewAgents(
   for (const directory of added) {
     for (const wanted of tokensOf(directory)) {
       const isNew = directory.awaitsTokens && !shared.has(wanted.token.SecretID);
-      await acl.retry(`creating the token of ${wanted.holder}`, () =>
+      await acl.retry(`creating the token for ${wanted.holder}`, () =>
         isNew ? createIfMissing(context, acl, wanted) : requireToken(acl, wanted, directory),
       );
       await addToRecord(context.platform.disk, root, hashOf(wanted));
@@ -210,6 +210,6 @@ async function requireToken(
 ): Promise<void> {
   if ((await acl.findToken(token.SecretID)) !== undefined) return;
   throw new Failure(
-    `${path} has the token of ${holder}, which the cluster does not know. In a new cluster, run rollcall secure create-tokens, and after a restore add -recreate. If you have revoked the token, delete ${path}, and run this command again.`,
+    `${path} contains a token for ${holder} that doesn't exist in the cluster. For a new cluster, run rollcall secure create-tokens; after a restore, add -recreate. If you revoked the token, delete ${path} and run this command again.`,
   );
 }

@@ -44,7 +44,7 @@ export function parseSigningKey(path: string, pem: string): KeyObject {
   } catch (error) {
     throw new Failure(`Error reading ${path}: ${messageOf(error)}`);
   }
-  throw new Failure(`Error reading ${path}: the key must use the elliptic curve P-256`);
+  throw new Failure(`Error reading ${path}: the key must use the P-256 elliptic curve`);
 }
 
 interface JwtContent {
@@ -82,7 +82,7 @@ export function authorizationConfig(key: KeyObject, servers: readonly AgentDirec
       .replace(/\d+$/, "[0-9]+"),
   );
   const isNoServer = `value.node not matches "^(${[...new Set(patterns)].join("|")})$"`;
-  return `# Lets client agents join with a JWT of rollcall secure issue-jwt (docs/deploy/automatic-machines.md).
+  return `# Lets client agents join with a JWT from rollcall secure issue-jwt (docs/deploy/automatic-machines.md).
 auto_config {
   authorization {
     enabled = true
@@ -92,7 +92,7 @@ auto_config {
       bound_audiences = [${quote(AUDIENCE)}]
       claim_mappings = { sub = "node" }
       claim_assertions = [
-        # A JWT is valid only for the node that it names, and never for a server.
+        # A JWT is valid only for the node it was issued to, and never for a server.
         "value.node == \\"\${node}\\"",
         ${quote(isNoServer)},
       ]
@@ -124,7 +124,7 @@ export function automaticClientFiles(clients: AgentDirectory): ReadonlyMap<strin
     const [, key] = SECRET_KEY.exec(text) ?? [];
     if (key !== undefined) {
       throw new Failure(
-        `${clients.path}/${name} sets ${key}, which automatic machines must not get. Remove it for this command. Nothing was written.`,
+        `${clients.path}/${name} sets ${key}, which must not be copied to automatically provisioned machines. Remove it before running this command. Nothing was written.`,
       );
     }
     files.set(name, text);

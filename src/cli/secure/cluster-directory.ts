@@ -43,7 +43,7 @@ export function readDays(flags: CommandFlags): number | undefined {
   if (!flags.has("days")) return undefined;
   const days = flags.int("days");
   if (days >= 1 && days <= AUTHORITY_DAYS) return days;
-  throw new Failure(`-days must be between 1 and ${AUTHORITY_DAYS}, the lifetime of the authority`);
+  throw new Failure(`-days must be between 1 and ${AUTHORITY_DAYS}, the CA's lifetime`);
 }
 
 /**
@@ -113,7 +113,7 @@ export async function readClusterDirectory(
     const trusted = parseCertificates(await readTextFile(disk, `${path}/ca.pem`));
     if (!haveCommonKey(trusted, [signer])) {
       throw new Failure(
-        `${path}/ca.pem does not contain the authority of ${authorityDir}, so agents would refuse its certificates. Nothing was written.`,
+        `${path}/ca.pem does not contain the CA from ${authorityDir}, so agents would reject its certificates. Nothing was written.`,
       );
     }
     const request = await readRequest(disk, `${path}/certificate.pem`);
@@ -122,7 +122,7 @@ export async function readClusterDirectory(
   const endMs = parseValidity(signer.validTo);
   if (issued.some(({ request }) => endMs < clock.wallMs() + request.days * DAY_MS)) {
     stderr(
-      `Warning: the authority expires at ${secondsTimestamp(endMs)}, and its certificates with it. Replace it before (docs/runbooks/replace-agent-ca.md).\n`,
+      `Warning: the CA expires at ${secondsTimestamp(endMs)}, along with its certificates. Rotate it before then (docs/runbooks/replace-agent-ca.md).\n`,
     );
   }
   return { authority, issued, configDir: await readConfigDir(disk, root) };
@@ -141,7 +141,7 @@ async function findCertificates(
   }
   if (found.length === 0) {
     throw new Failure(
-      `There are no certificates in ${root}. Pass the directory that rollcall secure init wrote.`,
+      `There are no certificates in ${root}. Pass the directory created by rollcall secure init.`,
     );
   }
   const sortKey = (name: string): string => name.replace(/\d+$/, (n) => n.padStart(9, "0"));
@@ -152,7 +152,9 @@ async function readAuthority(disk: Disk, directory: string): Promise<KeyPair> {
   const entries = (await disk.list(directory)) ?? [];
   const file = entries.find(({ name }) => name.endsWith("-agent-ca.pem"));
   if (file === undefined) {
-    throw new Failure(`${directory} contains no authority. Pass its directory with -authority.`);
+    throw new Failure(
+      `${directory} doesn't contain a CA. Pass the CA's directory with -authority.`,
+    );
   }
   const path = `${directory}/${file.name}`;
   return {
@@ -181,7 +183,7 @@ async function readRequest(disk: Disk, path: string): Promise<IssuedCertificate[
   const [, kind, datacenter = "", domain = ""] =
     /^CN=(\w+)\.([^.]+)\.(.+)$/m.exec(certificate?.subject ?? "") ?? [];
   if (certificate === undefined || (kind !== "server" && kind !== "client" && kind !== "cli")) {
-    throw new Failure(`${path} is not a certificate of rollcall secure init. Nothing was written.`);
+    throw new Failure(`${path} was not issued by rollcall secure init. Nothing was written.`);
   }
   const { validFrom, validTo } = certificate;
   const days = Math.round((parseValidity(validTo) - parseValidity(validFrom)) / DAY_MS);

@@ -181,7 +181,7 @@ export async function writeNewDirectory(
  */
 export async function requireEmptyDirectory(disk: Disk, path: string): Promise<void> {
   if (((await disk.list(path)) ?? []).length === 0) return;
-  throw new Failure(`The directory ${path} is not empty. Nothing was written.`);
+  throw new Failure(`Directory ${path} is not empty. Nothing was written.`);
 }
 
 const isIp = (text: string): boolean => parseIp(text) !== undefined;
@@ -194,7 +194,7 @@ const isIp = (text: string): boolean => parseIp(text) !== undefined;
 export function checkAddress(address: string): void {
   if (/^[\w.-]+$/.test(address) || isIp(address)) return;
   throw new Failure(
-    `Invalid address ${quote(address)}: pass an IP address or a host name, without a port`,
+    `Invalid address ${quote(address)}: pass an IP address or a hostname, without a port`,
   );
 }
 
@@ -208,7 +208,7 @@ export function readServerAddresses(args: readonly string[]): readonly [string, 
   if (first === undefined) throw new Failure("Missing SERVER-ADDRESS argument");
   for (const [at, server] of args.entries()) {
     checkAddress(server);
-    if (args.indexOf(server) !== at) throw new Failure(`The address ${server} is given twice`);
+    if (args.indexOf(server) !== at) throw new Failure(`Address ${server} is listed twice`);
   }
   return [first, ...others];
 }
@@ -258,23 +258,23 @@ bootstrap_expect = ${servers.length}
 node_name = ${quote(node)}
 bind_addr = ${quote(bindAddress)}
 ${primary ? federationConfig(primary.servers) : ""}${httpsConfig(bindAddress)}${rollcallConfig(options)}
-# The leader saves a backup each hour (docs/operate/backups.md).
+# The leader saves a backup every hour (docs/operate/backups.md).
 backup { ${backups.startsWith("s3://") ? "s3" : "path"} = ${quote(backups)} }
 
-# The networks and names that servers may call for the checks of external services (docs/services/external-nodes.md).
+# The networks and names that servers are allowed to contact when checking external services (docs/services/external-nodes.md).
 external_check_targets = []
 `;
 }
 
 const federationConfig = (primaryServers: readonly string[]): string => `
-# The servers of the primary datacenter.
+# The primary datacenter's servers.
 retry_join_wan = [${primaryServers.map(quote).join(", ")}]
 `;
 
 const clientConfig = (options: DatacenterOptions, secrets: Secrets): string =>
   `# Each client also needs its own node.hcl, which rollcall secure add-client writes.
 ${commonConfig(options, secrets)}
-# DNS continues while no server responds (docs/services/agent-cache.md).
+# DNS keeps working when no server responds (docs/services/agent-cache.md).
 dns_config { use_cache = true }
 ${rollcallConfig(options)}
 # The cache survives a restart.
@@ -283,9 +283,9 @@ cache { persist = "24h" }
 
 /** Returns the settings that Consul lacks. The audit log uses at most 200 MB. */
 const rollcallConfig = ({ dataDir }: DatacenterOptions): string => `
-# Consul does not know the following keys.
+# Consul doesn't support the following keys.
 
-# Records each write and each denied request.
+# Records every write and every denied request.
 audit {
   enabled = true
   sink "file" {
@@ -318,13 +318,13 @@ retry_join = [${servers.map(quote).join(", ")}]
 # Encrypts gossip.
 encrypt = ${quote(secrets.gossipKey)}
 
-# Encrypts all other connections between agents, and verifies both sides.
+# Encrypts all other connections between agents and verifies both sides (mTLS).
 ${certificateConfig(configDir)}
 verify_incoming = true
 verify_outgoing = true
 verify_server_hostname = true
 
-# Requests need a token. Those without one, such as DNS queries, use the token "default", which can only read services.
+# Requests need a token. Those without one, such as DNS queries, use the "default" token, which can only read services.
 acl {
   enabled = true
   default_policy = "deny"
@@ -334,11 +334,11 @@ ${replication}${tokensConfig({ default: secrets.dnsToken, ...serverTokens })}
 # The web UI, at http://localhost:8500/ui/ on this machine (docs/operate/web-ui.md).
 ui = true
 
-# Metrics for Prometheus, as the alerts and runbooks need them (docs/operate/monitoring.md).
+# Prometheus metrics, which the alerts and runbooks rely on (docs/operate/monitoring.md).
 telemetry {
   prometheus_retention_time = "60s"
   disable_hostname = true
-  # The leader exports the health of each service. Consul does not know this key.
+  # The leader exports the health of each service. Consul doesn't support this key.
   service_health = true
 }
 `;

@@ -5,7 +5,7 @@ import { SecureMachines, SETTLE_MS } from "./cluster.testkit.ts";
 import { initCluster, interruptWrite, NO_WAIT } from "./testkit.ts";
 
 const SERVER = "10.0.0.1";
-const COMPLETE = "All tokens of the agents exist.\n";
+const COMPLETE = "All agent tokens exist.\n";
 
 async function startServer() {
   const operator = await initCluster(SERVER);
@@ -25,7 +25,7 @@ describe("secure create-tokens", { tags: "ci" }, () => {
 
     expect(await operator.platform.clock.until(creating)).toEqual({
       exitCode: 0,
-      stdout: `Created the token of DNS.\nCreated the token of server-1.\n${COMPLETE}`,
+      stdout: `Created the token for DNS.\nCreated the token for server-1.\n${COMPLETE}`,
       stderr: expect.stringMatching(/^Waiting for the cluster: .*refused\n$/),
     });
     expect((await machines.send(SERVER, "", "catalog/services")).body).toContain("consul");
@@ -41,7 +41,7 @@ describe("secure create-tokens", { tags: "ci" }, () => {
     const startMs = platform.clock.now();
     const { exitCode, stderr } = await secure("create-tokens", "-timeout=30s");
     expect([exitCode, platform.clock.now() - startMs]).toEqual([1, 30_000]);
-    expect(stderr).toContain("Error creating the token of DNS: ");
+    expect(stderr).toContain("Error creating the token for DNS: ");
   });
 
   test("fails at once with a token that may not create tokens", async () => {
@@ -59,14 +59,17 @@ describe("secure create-tokens", { tags: "ci" }, () => {
     await using cluster = await startServer();
     const { secure, read, machines } = cluster;
     await secure("add-client", "app.example");
-    expect((await secure("add-client", "app.example")).stdout).toContain("exist already");
+    expect((await secure("add-client", "app.example")).stdout).toContain("already exist");
     const file = await read("secure/nodes/app.example/node.hcl");
     const revoke = /rollcall (.*)/.exec(file)?.[1]?.split(" ") ?? [];
     const root = await cluster.readManagementToken();
     expect(await machines.command(SERVER, root, ...revoke)).toMatchObject({ exitCode: 0 });
 
     const { exitCode, stderr } = await secure("add-client", "app.example");
-    expect([exitCode, stderr]).toEqual([1, expect.stringContaining("the cluster does not know")]);
+    expect([exitCode, stderr]).toEqual([
+      1,
+      expect.stringContaining("doesn't exist in the cluster"),
+    ]);
     // Directories of 1.2.0 have no record.
     await cluster.platform.disk.remove("secure/operator/created-tokens");
     expect(await secure("create-tokens")).toEqual({
@@ -75,7 +78,7 @@ describe("secure create-tokens", { tags: "ci" }, () => {
       stderr: expect.stringContaining("app.example (secure/nodes/app.example)"),
     });
     expect((await secure("create-tokens", "-recreate")).stdout).toContain(
-      "Created the token of app.example.",
+      "Created the token for app.example.",
     );
     expect(await machines.command(SERVER, root, ...revoke)).toMatchObject({ exitCode: 0 });
   });
@@ -116,7 +119,7 @@ describe("secure create-tokens", { tags: "ci" }, () => {
 
       expect(await secure("create-tokens")).toMatchObject({
         exitCode: 1,
-        stdout: expect.stringContaining("Created the token of asia-server-1"),
+        stdout: expect.stringContaining("Created the token for asia-server-1"),
       });
       expect((await secure("create-tokens")).exitCode).toBe(1);
       expect(await machines.accepts(SERVER, secret)).toBe(false);
@@ -147,7 +150,7 @@ describe("secure create-tokens", { tags: "ci" }, () => {
     await operator.platform.clock.run(SETTLE_MS);
     const policy = { Name: "read-services", Rules: 'acl = "write"' };
     await machines.send(SERVER, await operator.readManagementToken(), "acl/policy", policy);
-    expect((await operator.secure("create-tokens")).stderr).toContain("has other rules");
+    expect((await operator.secure("create-tokens")).stderr).toContain("has nonstandard rules");
   });
 });
 
@@ -182,7 +185,7 @@ test.each(["create-tokens", "replace-management-token"])(
     platform.host.setEnv("CONSUL_HTTP_ADDR", "https://10.9.0.1:8501");
     platform.host.setEnv("CONSUL_CACERT", "/staging/operator/ca.pem");
     const before = await readAll();
-    expect((await secure(command, NO_WAIT)).stderr).toContain("belongs to another cluster");
+    expect((await secure(command, NO_WAIT)).stderr).toContain("belongs to a different cluster");
     expect(await readAll()).toEqual(before);
   },
 );
@@ -191,7 +194,7 @@ test.each(["create-tokens", "replace-management-token"])(
   "%s fails without the files of a cluster",
   async (command) => {
     const { exitCode, stderr } = await runScripted({ args: ["secure", command] });
-    expect([exitCode, stderr]).toEqual([1, expect.stringContaining("with -directory")]);
+    expect([exitCode, stderr]).toEqual([1, expect.stringContaining("Set -directory")]);
   },
 );
 
@@ -219,7 +222,7 @@ describe("secure replace-management-token", { tags: "ci" }, () => {
     const restored = await machines.command(SERVER, current, "snapshot", "restore", "old.snap");
     expect(restored).toMatchObject({ exitCode: 0 });
     expect((await secure("create-tokens", "-recreate")).stdout).toMatch(
-      /^Deleted the replaced management token .*\nCreated the token of app-1/,
+      /^Deleted the old management token .*\nCreated the token for app-1/,
     );
     expect(await listAccepted()).toEqual([false, true]);
   });
@@ -234,7 +237,7 @@ describe("secure replace-management-token", { tags: "ci" }, () => {
     const before = await readAll();
 
     const result = await machines.command("10.9.0.1", token, "secure", "replace-management-token");
-    expect(result).toMatchObject({ exitCode: 1, stderr: expect.stringContaining("none of the") });
+    expect(result).toMatchObject({ exitCode: 1, stderr: expect.stringContaining("None of the") });
     expect(await readAll()).toEqual(before);
   });
 
@@ -310,7 +313,9 @@ describe("secure replace-management-token", { tags: "ci" }, () => {
     ]) {
       expect(stderr).toContain("cannot be the management token");
     }
-    expect((await adopt("x", "global-management")).stderr).toContain("must contain the secret");
+    expect((await adopt("x", "global-management")).stderr).toContain(
+      "must contain only a token's secret",
+    );
     expect(await cluster.readAll()).toEqual(before);
 
     expect(await adopt(secret(4), "global-management")).toMatchObject({ exitCode: 0 });

@@ -39,7 +39,7 @@ Usage: rollcall secure create-tokens [options]
     const directories = await readAgentDirectories(context.platform.disk, root);
     if (directories.flatMap(tokensOf).length === 0) {
       throw new Failure(
-        `The files in ${root} name no tokens. Pass the directory that rollcall secure init wrote with -directory.`,
+        `The files in ${root} contain no tokens. Set -directory to the directory created by rollcall secure init.`,
       );
     }
 
@@ -48,7 +48,7 @@ Usage: rollcall secure create-tokens [options]
     await deleteReplacedTokens(context, acl, root);
     const recreates = context.flags.bool("recreate");
     await createMissingTokens(context, acl, { root, directories, recreates });
-    context.stdout("All tokens of the agents exist.\n");
+    context.stdout("All agent tokens exist.\n");
     return 0;
   },
 };

@@ -103,7 +103,7 @@ async function readDatacenter(disk: Disk, root: string, given: string): Promise<
   const servers = own.filter(({ isServer }) => isServer);
   if (clients === undefined || clients.setting("retry_join") === "" || servers.length === 0) {
     throw new Failure(
-      `${root} lacks the configuration of the servers and clients of ${wanted || "a datacenter"}. Check -directory and -datacenter. For a cluster that is older than its directory, see docs/security/encryption.md.`,
+      `${root} is missing the server and client configuration for ${wanted || "a datacenter"}. Check -directory and -datacenter. If the cluster predates this directory, see docs/security/encryption.md.`,
     );
   }
 
@@ -143,14 +143,14 @@ function describeNextSteps(
 ): string {
   const option = clients.name === "client" ? "" : ` -datacenter=${clients.datacenter}`;
   const installs = servers.map(({ name }) => describeInstall({ root, configDir }, name, "HOST"));
-  return `Wrote ${output}, and ${SERVER_FILE} for each server of ${clients.datacenter}.
+  return `Wrote ${output}, plus ${SERVER_FILE} for each server in ${clients.datacenter}.
 
 Next steps (docs/deploy/automatic-machines.md):
 
-  1. Install the files on the servers. Restart those that run, one at a time.
-${installs.join("")}  2. Give a copy of ${output} to the tool that creates your machines, and to
-     nobody else: with its key, anybody can add a machine to the datacenter.
-  3. Let the tool run this command for each new machine:
+  1. Install the files on the servers. Restart any running servers one at a time.
+${installs.join("")}  2. Give a copy of ${output} to the tool that provisions your machines, and to
+     nobody else: anyone with its key can add a machine to the datacenter.
+  3. Have the tool run this command for each new machine:
        rollcall secure issue-jwt${option} NAME | ${installCommand("HOST", configDir)}
 `;
 }

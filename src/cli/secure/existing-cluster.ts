@@ -75,7 +75,7 @@ export async function readExistingCluster(context: CommandContext): Promise<Exis
   const datacenters = await read("/v1/catalog/datacenters", decodeDatacenters);
   if (datacenters !== null && datacenters.length > 1) {
     throw new Failure(
-      `The cluster has several datacenters (${datacenters.join(", ")}), which need a common authority and gossip key. Create the certificates with rollcall tls.`,
+      `The cluster has several datacenters (${datacenters.join(", ")}), which must share a CA and gossip key. Create the certificates with rollcall tls.`,
     );
   }
   const members = await read("/v1/agent/members", decodeMembers);
@@ -105,7 +105,7 @@ export function createReplacementFiles(
   { datacenter, domain, servers }: ExistingCluster,
   { outputDir, days }: Readonly<{ outputDir: string; days: number }>,
 ): Map<string, string> {
-  if (servers.length === 0) throw new Failure("The agent knows no servers");
+  if (servers.length === 0) throw new Failure("The agent doesn't know of any servers");
   const directories = new Map(servers.map(({ name, addresses }) => [`server-${name}`, addresses]));
   const files = createCertificateFiles(platform, {
     datacenter,
@@ -138,8 +138,8 @@ export function createEncryptionFiles(
 
 const STEPS = [
   "The agent accepts connections with and without encryption.",
-  "The agent also encrypts its connections to other agents, and verifies servers.",
-  "The agent also refuses connections without encryption.",
+  "The agent also encrypts its connections to other agents and verifies servers.",
+  "The agent also rejects unencrypted connections.",
 ] as const;
 
 interface Step {

@@ -61,18 +61,18 @@ Usage: rollcall secure export [options] NAME
     );
     if (own.length === 0 || !files.has("tls/ca.pem")) {
       throw new Failure(
-        `${root}/${given} is not the directory of an agent. Pass a name such as server-1 or nodes/app-1.`,
+        `${root}/${given} is not an agent directory. Pass a name such as server-1 or nodes/app-1.`,
       );
     }
     const authorityKey = [...files.keys()].find((path) => path.endsWith("-ca-key.pem"));
     if (authorityKey !== undefined) {
       throw new Failure(
-        `The files of ${name} include ${authorityKey}. The key of the authority must not be on any agent's machine, so move it elsewhere.`,
+        `The files for ${name} include ${authorityKey}. The CA key must not be on any agent's machine, so move it elsewhere.`,
       );
     }
     if (files.has(SIGNING_KEY_FILE)) {
       throw new Failure(
-        `The files of ${name} include ${SIGNING_KEY_FILE}, which must not be on any agent's machine. To print the files of an automatic machine, run rollcall secure issue-jwt NAME.`,
+        `The files for ${name} include ${SIGNING_KEY_FILE}, which must not be on any agent's machine. To export the files for an automatically provisioned machine, run rollcall secure issue-jwt NAME.`,
       );
     }
 
@@ -86,7 +86,7 @@ Usage: rollcall secure export [options] NAME
     }
     if ((await readAgentDirectory(platform.disk, root, name)).awaitsTokens) {
       stderr(
-        `Warning: the token of ${name} may not exist yet. Run rollcall secure create-tokens.\n`,
+        `Warning: the token for ${name} may not exist yet. Run rollcall secure create-tokens.\n`,
       );
     }
     stdout(encodeMachineFiles({ configDir: await readConfigDir(platform.disk, root), files }));
@@ -119,7 +119,9 @@ async function readTree(
 async function bootstrapConfig(disk: Disk, root: string, name: string): Promise<string> {
   const servers = (await readAgentDirectories(disk, root)).filter(({ isServer }) => isServer);
   const own = servers.find((server) => server.name === name);
-  if (own === undefined) throw new Failure(`-bootstrap needs a server, and ${name} is none.`);
+  if (own === undefined) {
+    throw new Failure(`-bootstrap only applies to servers, and ${name} isn't one.`);
+  }
   const voters = servers.filter(
     ({ datacenter, setting }) =>
       datacenter === own.datacenter && setting("read_replica") !== "true",

@@ -11,9 +11,9 @@ const init = (...args: readonly string[]) => runScripted({ args: ["secure", "ini
 
 test.each<[readonly string[], string]>([
   [[], "Missing SERVER-ADDRESS argument"],
-  [["a", "b", "a"], "The address a is given twice"],
-  [["a:8300"], 'Invalid address "a:8300": pass an IP address or a host name, without a port'],
-  [['a"'], 'Invalid address "a\\"": pass an IP address or a host name, without a port'],
+  [["a", "b", "a"], "Address a is listed twice"],
+  [["a:8300"], 'Invalid address "a:8300": pass an IP address or a hostname, without a port'],
+  [['a"'], 'Invalid address "a\\"": pass an IP address or a hostname, without a port'],
 ])("%j: %s", async (args, error) => {
   const { exitCode, stderr, disk } = await init(...args);
   expect({ exitCode, stderr }).toEqual({ exitCode: 1, stderr: `${error}\n` });
@@ -53,7 +53,7 @@ test.for([{ PWD: "/elsewhere" }, {}])(
 
 test("saves backups in a bucket, and says what that needs", async () => {
   const { stdout, disk } = await init("-backups=s3://b/c", "10.0.0.1");
-  expect(stdout).toContain("in s3://b/c.\n     Give each server access to the bucket");
+  expect(stdout).toContain("to s3://b/c.\n     Give each server access to the bucket");
   const config = Buffer.from((await disk.read("secure/server-1/agent.hcl")) ?? "").toString();
   expect(config).toContain('\nbackup { s3 = "s3://b/c" }\n');
 });
@@ -111,7 +111,7 @@ test.each([
 ])("prints the steps that replace the authority of a cluster with %j", async (tls) => {
   const { exitCode, stdout, disk } = await initExisting("true", ["eu"], tls);
   expect(exitCode).toBe(0);
-  expect(stdout).toContain("Wrote the files to replace the authority of a cluster with 2 servers");
+  expect(stdout).toContain("Wrote the files to rotate the CA for a cluster with 2 servers");
   // The command has reached `a` at another address, which must remain valid.
   expect(stdout).toContain("/out/server-a/tls to a, valid for 10.0.0.1, 127.0.0.66\n");
   expect(stdout).toContain("/out/server-b/tls to b, valid for 10.0.0.2\n");

@@ -38,13 +38,13 @@ test("-bootstrap counts the servers of one datacenter", async () => {
 });
 
 test.each([
-  ["authority", "is not the directory of an agent"],
-  ["operator", "is not the directory of an agent"],
-  [".", "is not the directory of an agent"],
-  ["server-1/..", "is not the directory of an agent"],
-  ["nodes/app-2", "is not the directory of an agent"],
-  ["server-2", "The key of the authority must not be on any agent's machine"],
-  ["-bootstrap client", "-bootstrap needs a server"],
+  ["authority", "is not an agent directory"],
+  ["operator", "is not an agent directory"],
+  [".", "is not an agent directory"],
+  ["server-1/..", "is not an agent directory"],
+  ["nodes/app-2", "is not an agent directory"],
+  ["server-2", "The CA key must not be on any agent's machine"],
+  ["-bootstrap client", "-bootstrap only applies to servers"],
 ])("export %s prints nothing: %s", async (line, error) => {
   const { secure, write } = await createOperator();
   await write("secure/server-2/tls/consul-agent-ca-key.pem", "");
@@ -143,7 +143,7 @@ test("replaces no file if it cannot set the owner", async () => {
   const input = Buffer.from(await exported("server-1"));
   const { host, output } = createTestHost(machine, { readStdin: () => Promise.resolve(input) });
   expect(await runCli(["secure", "install"], host)).toBe(1);
-  expect(output.stderr).toContain("chown: invalid group\nNo file was replaced.");
+  expect(output.stderr).toContain("chown: invalid group\nNo files were replaced.");
   expect(await machine.disk.read("/etc/rollcall.d/agent.hcl")).toBeUndefined();
 });
 

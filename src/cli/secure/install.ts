@@ -78,7 +78,7 @@ function requireExpectedDirectory(configDir: string, given: string): void {
   const directory = join(configDir, ".");
   if (given === "" ? USUAL_CONFIG_DIRS.has(directory) : directory === join(given, ".")) return;
   throw new Failure(
-    `The files are for the directory ${quote(configDir)}. Nothing was installed. If that directory is only for the agent's configuration, pass it with -config-dir.`,
+    `The files are meant for ${quote(configDir)}. Nothing was installed. If that directory is used only for the agent's configuration, pass it with -config-dir.`,
   );
 }
 
@@ -130,7 +130,7 @@ async function takeDirectory(
   const path = join(target, name);
   await disk.makeDirectory(path);
   if ((await disk.realPath(path)) !== join(await disk.realPath(target), name)) {
-    throw new Failure(`${path} is a symbolic link. No file was replaced. Remove the link first.`);
+    throw new Failure(`${path} is a symbolic link. No files were replaced. Remove the link first.`);
   }
   await run(platform, ["chown", "--", owner, path]);
   await run(platform, ["chmod", "--", "750", path]);
@@ -147,6 +147,6 @@ async function run({ processes }: Platform, argv: readonly [string, ...string[]]
   const reason =
     result.kind === "unstartable" ? result.message : Buffer.from(result.output).toString("utf8");
   throw new Failure(
-    `Error setting the owner and the mode: ${reason.trim()}\nNo file was replaced. Run the command as root. If you installed Rollcall without a package, create its user first (docs/deploy/installing.md#systemd-without-a-package), or pass -owner=root:GROUP with the agent's group.`,
+    `Error setting the owner and mode: ${reason.trim()}\nNo files were replaced. Run the command as root. If you installed Rollcall without a package, create its user first (docs/deploy/installing.md#systemd-without-a-package), or pass -owner=root:GROUP with the agent's group.`,
   );
 }

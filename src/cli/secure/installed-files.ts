@@ -29,7 +29,7 @@ export async function requireSameAgent(
   const after = describeAgent(IDENTITY_FILES.map((name, at) => files.get(name) ?? installed[at]));
   if (!before.includes("node_name") || before === after) return;
   throw new Failure(
-    `${target} has the files of another agent (${before}). Nothing was installed. If this is the right machine, delete its ${IDENTITY_FILES.join(" and ")}, and pass -force.`,
+    `${target} contains another agent's files (${before}). Nothing was installed. If this is the right machine, delete its ${IDENTITY_FILES.join(" and ")}, then pass -force.`,
   );
 }
 
@@ -61,7 +61,7 @@ export async function requireSameCertificates(
     const difference = compare(before, parseCertificates(files.get(name) ?? ""));
     if (difference === undefined) continue;
     throw new Failure(
-      `${target}/${name} ${difference}. Nothing was installed. Check the machine, and the directory from which the files come. If both are right, pass -force.`,
+      `${target}/${name} ${difference}. Nothing was installed. Check the target machine and the source directory. If both are correct, pass -force.`,
     );
   }
 }
@@ -76,7 +76,7 @@ type Comparison = (
 const compareAuthorities: Comparison = (before, after) =>
   before.length === 0 || after.length === 0 || haveCommonKey(before, after)
     ? undefined
-    : "has no authority in common with the new files, so they belong to another cluster";
+    : "has no CA in common with the new files, so they belong to another cluster";
 
 const compareHolders: Comparison = ([before], [after]) => {
   if (before === undefined || after === undefined) return undefined;

@@ -49,7 +49,7 @@ Usage: rollcall secure issue-jwt [options] NAME
     checkArgumentCount(args, 1);
     const node = readNodeName(args[0]);
     const ttlMs = flags.has("ttl") ? flags.durationMs("ttl") : DEFAULT_TTL_MS;
-    if (ttlMs <= 0) throw new Failure("-ttl must be positive, because each JWT expires");
+    if (ttlMs <= 0) throw new Failure("-ttl must be positive because every JWT must expire");
 
     const root = await findClusterDirectory(context);
     const directories = await readAgentDirectories(disk, root);
@@ -58,7 +58,9 @@ Usage: rollcall secure issue-jwt [options] NAME
       ({ datacenter, setting }) =>
         datacenter === shared.datacenter && setting("node_name").toLowerCase() === node,
     );
-    if (namesake !== undefined) throw new Failure(`${namesake.path} already has the name ${node}.`);
+    if (namesake !== undefined) {
+      throw new Failure(`${namesake.path} already uses the name ${node}.`);
+    }
     if (context.terminalSize?.("stdout") !== undefined) {
       throw new Failure(
         "The output contains secrets. Redirect it to a file, or pipe it to the machine: rollcall secure issue-jwt NAME | ssh HOST rollcall secure install",

@@ -58,7 +58,7 @@ export async function hasManagementToken(acl: AclConnection, secret: string): Pr
   const hasAllPermissions = found.Policies?.some(({ ID }) => ID === GLOBAL_MANAGEMENT_ID) === true;
   if (hasAllPermissions && !found.Local && found.ExpirationTime === null) return true;
   throw new Failure(
-    `The token ${found.AccessorID} cannot be the management token: that needs the policy global-management, must be valid in all datacenters, and must not expire.`,
+    `Token ${found.AccessorID} cannot be the management token, which must have the global-management policy, be valid in all datacenters and never expire.`,
   );
 }
 
@@ -78,16 +78,16 @@ export async function deleteReplacedTokens(
   const replaced = (await readReplacedSecrets(disk, root)).filter((secret) => secret !== current);
   if (current === "" && replaced.length > 0) {
     throw new Failure(
-      `${root}/operator/environment.sh does not set CONSUL_HTTP_TOKEN to a secret, so the replaced management tokens cannot be deleted. Pass the current one to rollcall secure replace-management-token -new-token-file.`,
+      `${root}/operator/environment.sh does not set CONSUL_HTTP_TOKEN to a secret, so the old management tokens cannot be deleted. Pass the current one to rollcall secure replace-management-token -new-token-file.`,
     );
   }
   for (const secret of replaced) {
-    await acl.retry("deleting a replaced management token", async () => {
+    await acl.retry("deleting an old management token", async () => {
       const token = await acl.findToken(secret);
       if (token === undefined) return;
       await createManagementToken(acl, current, secret);
       await acl.deleteToken(token, current);
-      stdout(`Deleted the replaced management token ${token.AccessorID}.\n`);
+      stdout(`Deleted the old management token ${token.AccessorID}.\n`);
     });
   }
 }

@@ -46,7 +46,7 @@ test("refuses the authority of another cluster until all agents trust it", async
     exitCode: 1,
     stdout: "",
     stderr:
-      "secure/server-1/tls/ca.pem does not contain the authority of other/authority, so agents would refuse its certificates. Nothing was written.\n",
+      "secure/server-1/tls/ca.pem does not contain the CA from other/authority, so agents would reject its certificates. Nothing was written.\n",
   });
   expect(await readAll()).toEqual(before);
   await trust("secure/server-1/tls/ca.pem");
@@ -61,7 +61,7 @@ test("warns in the last year of the authority, and writes nothing after it", asy
   platform.clock.jumpWall(2.4 * FOUR_YEARS_MS);
   expect(await secure("renew")).toMatchObject({
     exitCode: 0,
-    stderr: expect.stringContaining("Warning: the authority expires at") as string,
+    stderr: expect.stringContaining("Warning: the CA expires at") as string,
   });
   platform.clock.jumpWall(FOUR_YEARS_MS);
   const before = await readAll();
@@ -70,10 +70,10 @@ test("warns in the last year of the authority, and writes nothing after it", asy
 });
 
 test.each([
-  [{}, "There are no certificates in secure. Pass the directory that rollcall secure init wrote."],
+  [{}, "There are no certificates in secure. Pass the directory created by rollcall secure init."],
   [
     { "secure/operator/certificate.pem": "" },
-    "secure/authority contains no authority. Pass its directory with -authority.",
+    "secure/authority doesn't contain a CA. Pass the CA's directory with -authority.",
   ],
 ])("with the files %j: %s", async (files, error) => {
   const result = await runScripted({ args: ["secure", "renew"], files });

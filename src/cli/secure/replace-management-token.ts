@@ -67,7 +67,7 @@ Usage: rollcall secure replace-management-token [options]
     );
     if (inUse.length === 0) {
       throw new Failure(
-        `The files in ${root} contain no management token. Pass the directory that rollcall secure init wrote with -directory.`,
+        `The files in ${root} contain no management token. Set -directory to the directory created by rollcall secure init.`,
       );
     }
 
@@ -136,7 +136,7 @@ async function requireOwnCluster(
   const tokens = await acl.retry("listing the tokens", () => acl.listTokens(credential));
   if (tokens.some(({ SecretID }) => own.has(SecretID))) return;
   throw new Failure(
-    `The cluster knows none of the tokens in ${root}, so it is probably another one. Nothing was changed. Check CONSUL_HTTP_ADDR and -directory. If both are right, run rollcall secure create-tokens -recreate first.`,
+    `None of the tokens in ${root} exist in this cluster, so it is probably the wrong one. Nothing was changed. Check CONSUL_HTTP_ADDR and -directory. If both are correct, run rollcall secure create-tokens -recreate first.`,
   );
 }
 
@@ -145,7 +145,7 @@ async function readGivenSecret({ flags, platform }: CommandContext): Promise<str
   if (path === "") return undefined;
   const secret = (await readTextFile(platform.disk, path)).trim();
   if (validateUuid(secret) === undefined) return secret;
-  throw new Failure(`${path} must contain the secret of a token, and nothing else.`);
+  throw new Failure(`${path} must contain only a token's secret.`);
 }
 
 async function writeOperatorToken(disk: Disk, root: string, secret: string): Promise<void> {

@@ -145,7 +145,7 @@ describe("a cluster from secure init", { tags: "ci" }, () => {
     expect(await cluster.command("app-11", "anonymous", "members")).toEqual({
       exitCode: 2,
       stdout: "",
-      stderr: "The token may read no member. It needs node:read.\n",
+      stderr: "Your token can't see any members. It needs node:read.\n",
     });
   });
 });
@@ -153,10 +153,10 @@ describe("a cluster from secure init", { tags: "ci" }, () => {
 test.each<[readonly string[], Record<string, string>, string]>([
   [[], {}, "Missing NAME argument"],
   [["../server-1"], {}, 'Invalid name "../server-1"'],
-  [["Server-1"], {}, "secure/server-1 already has the name server-1."],
+  [["Server-1"], {}, "secure/server-1 already uses the name server-1."],
   [["a", "other"], {}, "other/client/agent.hcl is missing"],
-  [["A"], { "nodes/a/node.hcl": "" }, "The directory secure/nodes/a is not empty."],
-  [["a"], { "client/a.hcl": 'acl { tokens { agent = "x" } }' }, "Delete that line first"],
+  [["A"], { "nodes/a/node.hcl": "" }, "Directory secure/nodes/a is not empty."],
+  [["a"], { "client/a.hcl": 'acl { tokens { agent = "x" } }' }, "Delete that line, then"],
 ])("add-client %j with %j writes nothing: %s", async (args, files, error) => {
   const { platform, secure, readAll } = await initCluster("10.0.0.1");
   for (const [path, text] of Object.entries(files)) {

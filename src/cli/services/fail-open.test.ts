@@ -13,11 +13,11 @@ test("writes with the index of the primary datacenter, and fails after another c
     "GET /v1/config/service-defaults/web?dc=main",
     "PUT /v1/config?cas=7&dc=main",
   ]);
-  expect([exitCode, stderr]).toEqual([1, expect.stringContaining("has changed meanwhile")]);
+  expect([exitCode, stderr]).toEqual([1, expect.stringContaining("changed in the meantime")]);
 });
 
 test.each([
-  [{ Instances: [{}], FailOpen: true }, "returns failing ones now"],
+  [{ Instances: [{}], FailOpen: true }, "now returns the failing ones"],
   [{ Instances: [{}] }, "no effect while an instance is healthy"],
   [{ Instances: [] }, "check the name"],
   [[], "This agent runs Consul"],

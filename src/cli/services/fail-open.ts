@@ -37,7 +37,9 @@ Usage: rollcall services fail-open [options] SERVICE
   async run(context) {
     const { args, flags, stdout } = context;
     const [name = ""] = args;
-    if (args.length !== 1 || name === "") throw new Failure("Name one service, after the options");
+    if (args.length !== 1 || name === "") {
+      throw new Failure("Specify one service after the options");
+    }
     const isOn = !flags.bool("disable");
     using api = await createApiClient(context);
     // Use the primary datacenter, because it compares the index of a check-and-set write, and the
@@ -47,11 +49,13 @@ Usage: rollcall services fail-open [options] SERVICE
     const writing = write(api, { name, dc: Config?.PrimaryDatacenter ?? "" }, isOn);
     if (!(await prefixErrors(`Error changing ${Kind}/${name}`, writing))) {
       throw new Failure(
-        `${Kind}/${name} has changed meanwhile: try again. In a secondary datacenter, name the primary one with -datacenter.`,
+        `${Kind}/${name} changed in the meantime. Try again. In a secondary datacenter, specify the primary with -datacenter.`,
       );
     }
     stdout(`Fail-open is ${isOn ? "on" : "off"} for ${name}.\n`);
-    if (isOn) stdout(`${await prefixErrors("Error reading the effect", effectOf(api, name))}\n`);
+    if (isOn) {
+      stdout(`${await prefixErrors("Error checking the effect on DNS", effectOf(api, name))}\n`);
+    }
     return 0;
   },
 };
@@ -88,7 +92,7 @@ async function effectOf(api: ApiClient, name: string): Promise<string> {
   const body = await api.fetch("GET", `/v1/health/service/${name}`, { query });
   const { Instances, FailOpen } = JSON.parse(body) as { Instances?: unknown[]; FailOpen?: true };
   if (Instances === undefined) return "This agent runs Consul, whose DNS ignores it.";
-  if (FailOpen) return "No instance is healthy, so DNS returns failing ones now.";
+  if (FailOpen) return "No instance is healthy, so DNS now returns the failing ones.";
   if (Instances.length > 0) return "It has no effect while an instance is healthy.";
-  return "DNS returns no instance yet: check the name, maintenance mode, and the permissions of your token and of the DNS token.";
+  return "DNS isn't returning any instances yet: check the name, maintenance mode, and the permissions of your token and the DNS token.";
 }

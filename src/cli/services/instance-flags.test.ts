@@ -23,13 +23,13 @@ test.each([
 test.each([
   ["-name=web -port=80 -check=health", "-check must be an HTTP path"],
   ["-name=web -port=80 -check=", "-check must be an HTTP path"],
-  ["-name=web -check=tcp", "needs a -port"],
-  ["-name=web -port=65536 -check=tcp", "needs a -port"],
+  ["-name=web -check=tcp", "requires a -port"],
+  ["-name=web -port=65536 -check=tcp", "requires a -port"],
   ["-name=web -port=80 -check=/ -address=web:80", "-address must be"],
-  ["-name=web -weight=0", "-weight must be from 1 to 65535"],
-  ["-name=web -weight=65536", "-weight must be from 1 to 65535"],
-  ["-check=tcp web.hcl", "need -name"],
-  ["-weight=2 web.hcl", "need -name"],
+  ["-name=web -weight=0", "-weight must be between 1 and 65535"],
+  ["-name=web -weight=65536", "-weight must be between 1 and 65535"],
+  ["-check=tcp web.hcl", "require -name"],
+  ["-weight=2 web.hcl", "require -name"],
 ])("refuses %s", async (flags, message) => {
   const { exitCode, stderr, requests } = await register(flags);
   expect([exitCode, stderr, requests]).toEqual([1, expect.stringContaining(message), []]);

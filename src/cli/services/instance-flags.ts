@@ -58,13 +58,13 @@ export function checkTargetFrom(flags: CommandFlags): CheckTarget {
 
   const port = flags.int("port");
   if (port < 1 || port > MAX_UINT16) {
-    throw new Failure(`The health check needs a -port from 1 to ${MAX_UINT16}`);
+    throw new Failure(`The health check requires a -port between 1 and ${MAX_UINT16}`);
   }
 
   const host = flags.text("address") || "127.0.0.1";
   const origin = `http://${hostPort({ host, port })}`;
   if (!/^[\w.:-]+$/.test(host) || !URL.canParse(origin)) {
-    throw new Failure(`-address must be a host name or an IP address, not ${JSON.stringify(host)}`);
+    throw new Failure(`-address must be a hostname or an IP address, not ${JSON.stringify(host)}`);
   }
   return { host, port, url: check === "tcp" ? undefined : origin + check };
 }
@@ -81,7 +81,7 @@ export function weightsFrom(flags: CommandFlags): Weights | null {
   const weight = flags.int("weight");
   if (weight < 1 || weight > MAX_UINT16) {
     throw new Failure(
-      `-weight must be from 1 to ${MAX_UINT16}. To stop all traffic to an instance, use "rollcall maint".`,
+      `-weight must be between 1 and ${MAX_UINT16}. To stop all traffic to an instance, use "rollcall maint".`,
     );
   }
   return { Passing: weight, Warning: 1 };

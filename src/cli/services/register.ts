@@ -55,7 +55,7 @@ Usage: rollcall services register [options] [FILE...]
       throw new Failure("Service registration requires arguments or -id, not both.");
     }
     if (args.length > 0 && (flags.has("check") || flags.has("weight"))) {
-      throw new Failure('-check and -weight need -name. In a file, set "check" and "weights".');
+      throw new Failure('-check and -weight require -name. In a file, set "check" and "weights".');
     }
 
     const services =

@@ -184,7 +184,7 @@ function formatTopic(
         shown[at + 1]?.Runbook === Runbook ? `  - ${Text}` : [`  - ${Text}`, `    See ${Runbook}`],
       )
       .map(printable),
-    ...(restCount > 0 ? [`  - and ${restCount} more, which -all prints`] : []),
+    ...(restCount > 0 ? [`  - and ${restCount} more (use -all to show them)`] : []),
   ];
 }
 

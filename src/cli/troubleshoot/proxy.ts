@@ -19,10 +19,11 @@ interface Finding {
   readonly advice?: string;
 }
 
-const SEE_LOG = "Read the log of the agent that configures this proxy.";
+const SEE_LOG = "Check the log on the agent that configures this proxy.";
 const NOT_CONFIGURED =
   'Compare with "rollcall troubleshoot upstreams". A transparent proxy needs an intention that allows the upstream.';
-const NOT_HEALTHY = "Check that the upstream and its proxy are registered, and pass their checks.";
+const NOT_HEALTHY =
+  "Check that the upstream and its proxy are registered and passing their checks.";
 
 export const troubleshootProxy: Command = {
   name: "troubleshoot proxy",

@@ -54,7 +54,7 @@ Subcommands:
     const query = Object.entries({ source, destination, peer: flags.text("peer") });
     const { Status, Summary, Steps } = decode(
       await prefixErrors(
-        "Failed to follow the request",
+        "Failed to trace the request",
         api.fetch("GET", "/v1/connect/troubleshoot", { query }),
       ),
     );

@@ -34,7 +34,7 @@ Usage: rollcall troubleshoot upstreams [options]
       `==> Upstream IPs (transparent proxy only) (${rows.length})`,
       ...padColumns([["IPs ", "Virtual ", "Cluster Names"], ...rows]),
       "  \nIf you cannot find the upstream address or cluster for a transparent proxy upstream:",
-      "  -> A transparent proxy has only the upstreams that intentions allow.",
+      "  -> A transparent proxy only receives the upstreams that intentions allow.",
       "  -> Compare the addresses with the one that DNS returns for the upstream.",
     ];
     context.stdout(`${lines.join("\n")}\n`);

@@ -11,7 +11,7 @@ test("the tour passes, ignores the variables of another cluster, and leaves no f
   const { code, stdout, stderr } = await run(["env", ...variables, ...DEMO, "-tour"]);
 
   expect(code, stdout + stderr).toBe(0);
-  expect(stdout).toContain("The tour has passed.");
+  expect(stdout).toContain("The tour passed.");
   expect(readdirSync(directory)).toEqual([]);
 });
 

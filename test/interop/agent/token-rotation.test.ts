@@ -61,7 +61,7 @@ for (const implementation of ["rollcall", "consul-1.16"] as const) {
       await root.agent.register({ Name: "payments" });
       await root.query.create({ Name: "pay", Service: { Service: "payments" } });
       await root.kv.put("app/level", "1");
-      expect(await lab.add("-calls=pay,stock")).toContain("already has the token");
+      expect(await lab.add("-calls=pay,stock")).toContain("already contains the token");
 
       const env = (name: string) => (name === "CONSUL_HTTP_TOKEN_FILE" ? file : undefined);
       const client = new Client({ address, runtime: { ...systemRuntime, env } });

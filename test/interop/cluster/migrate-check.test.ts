@@ -87,7 +87,7 @@ for (const implementation of ["consul-1.8", "consul-1.16"] as const) {
         ].join("; ");
       };
       const expected =
-        /^leader; nonvoter; follower; web => vault \(intention of Web\); s2: \S+ of 0.1 MB$/;
+        /^leader; nonvoter; follower; web => vault \(intention for Web\); s2: \S+ of 0.1 MB$/;
       await eventually("both blockers", findings, (found) => expected.test(found));
     },
   );

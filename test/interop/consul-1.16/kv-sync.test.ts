@@ -67,7 +67,7 @@ for (const implementation of ["rollcall", "consul-1.16"] as const) {
       });
 
       const partial = await createToken("partial", `${WRITE} key "app/0.yml" { policy = "deny" }`);
-      expect((await rollcall(sync, partial)).stderr).toContain("may not read all keys");
+      expect((await rollcall(sync, partial)).stderr).toContain("can't read all keys");
       expect((await rollcall(sync, "")).stderr).toContain("Permission denied");
 
       const index = /^To revert: rollcall undo (\d+)$/m.exec(stdout)?.[1];
@@ -118,7 +118,7 @@ for (const implementation of ["rollcall", "consul-1.16"] as const) {
         "k100 since the plan was made. Nothing was written",
       );
       racedKey = "new";
-      expect((await sync("b")).stderr).toContain("another client has changed app/new meanwhile");
+      expect((await sync("b")).stderr).toContain("another client changed app/new in the meantime");
     },
   );
 }

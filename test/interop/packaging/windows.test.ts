@@ -157,7 +157,7 @@ describe("the executable for Windows", () => {
 
   test("plays the tour of the demo, and deletes its files", async () => {
     const { code } = await run(commandOf("tour.log", "demo -tour -http-port=0"));
-    expect(outputOf("tour.log")).toContain("The tour has passed.");
+    expect(outputOf("tour.log")).toContain("The tour passed.");
     expect(code, outputOf("tour.log")).toBe(0);
 
     const found = await run(["find", join(directory, "wine"), "-name", "rollcall-demo-*"]);

@@ -40,7 +40,7 @@ function startAgent(program: string, directory: string, address: string): Progra
   const [known = ""] = config
     .replace("agent_recovery", "agent_master")
     .replace("service_health = true", "")
-    .split("# Consul does not");
+    .split("# Consul doesn't");
   writeFileSync(join(path, "agent.hcl"), program === "consul" ? known : config);
   const flags = [`-bind=${address}`, `-client=${address}`];
   return new Program([program, "agent", `-config-dir=${path}`, ...flags]);
@@ -63,7 +63,7 @@ test("only the owner can read the files, and they are never replaced", async () 
   expect(new Set(modes.map((mode) => mode & 0o777))).toEqual(new Set([0o600]));
   expect(await run([ROLLCALL, "secure", "init", `-output=${output}`, "10.0.0.1"])).toMatchObject({
     code: 1,
-    stderr: `The directory ${output} is not empty. Nothing was written.\n`,
+    stderr: `Directory ${output} is not empty. Nothing was written.\n`,
   });
 });
 

@@ -108,7 +108,7 @@ describe("a running instance", () => {
     const waiting = cluster.start({ flags: [`-config=${PREFIX}`, "-timeout=1m"] });
     await cluster.clock.run(20_000);
     expect([running.servedMode, waiting.modes]).toEqual(["v1", []]);
-    expect(running.log.match(/health updates fail.*refused/g)).toHaveLength(1);
+    expect(running.log.match(/health updates are failing.*refused/g)).toHaveLength(1);
 
     // The agent returns without its registrations.
     for (const folder of ["/data/services", "/data/checks"]) {

@@ -141,7 +141,7 @@ async function applyBatch(
     return changedFault(body.trim() === "true" ? [] : operations);
   } catch (error) {
     if (!(error instanceof RollcallError)) throw error;
-    return { kind, text: deadline.signal.aborted ? "the agent has not replied" : messageOf(error) };
+    return { kind, text: deadline.signal.aborted ? "the agent did not respond" : messageOf(error) };
   }
 }
 
@@ -177,16 +177,16 @@ export const outdatedPlan = (keys: readonly string[]): Failure =>
 
 const ADVICE: Readonly<Record<Fault["kind"], string>> = {
   changed: " Run the command again to see the new plan.",
-  "too large": " -batches permits several transactions.",
+  "too large": " Pass -batches to allow multiple transactions.",
   refused: "",
-  unknown: " It is safe to run the command again, which applies only what is missing.",
+  unknown: " It is safe to run the command again: it only applies the remaining changes.",
 };
 
 function describeFault({ kind, text }: Fault, appliedCount: number, totalCount: number): Failure {
   const progress = `${appliedCount} of ${formatCount(totalCount, "change")}`;
   const [known, unknown] =
     appliedCount === 0
-      ? ["Nothing was written", "It is unknown whether the changes were applied"]
+      ? ["Nothing was written", "The changes may or may not have been applied"]
       : [`Applied only ${progress}`, `Applied ${progress}, and possibly more`];
   const state = kind === "unknown" ? unknown : known;
   return new Failure(`Error! ${printable(text)}. ${state}.${ADVICE[kind]}`);

@@ -9,14 +9,13 @@ test("writes files whose sync changes nothing", async () => {
   await using lab = await startSyncLab({ keys, files: { ".gitignore": "" } });
   expect(await lab.run("kv export -dir=/repo app")).toEqual({
     exitCode: 0,
-    output:
-      "Success! Exported 3 keys to: /repo\nSkipped 1 key with a name that begins with a dot.\n",
+    output: "Success! Exported 3 keys to: /repo\nSkipped 1 key starting with a dot.\n",
   });
   expect(await lab.platform.disk.read("/repo/a/b")).toEqual(Uint8Array.of(0xff, 0));
   expect(await lab.run("kv sync -dry-run -prune /repo app")).toEqual({
     exitCode: 0,
     output:
-      "0 to create, 0 to change, 0 to delete, 3 unchanged.\nSkipping 1 file or folder with a name that begins with a dot.\n",
+      "0 to create, 0 to change, 0 to delete, 3 unchanged.\nSkipping 1 file or folder starting with a dot.\n",
   });
 });
 
@@ -26,9 +25,9 @@ test.each([
   ["linux", ["app/x/"], "app/x/ is not a valid path"],
   ["linux", ["app/x\0"], String.raw`app/x\u{0} is not a valid path`],
   ["linux", [`app/${"x".repeat(256)}`], "x is not a valid path"],
-  ["linux", ["app/x", "app/x/y/z"], "app/x and app/x/y/z need the same path"],
-  ["darwin", ["app/X", "app/x"], "app/X and app/x need the same path"],
-  ["darwin", ["app/X/a", "app/x/b"], "app/X/a and app/x/b need the same path"],
+  ["linux", ["app/x", "app/x/y/z"], "app/x and app/x/y/z map to the same path"],
+  ["darwin", ["app/X", "app/x"], "app/X and app/x map to the same path"],
+  ["darwin", ["app/X/a", "app/x/b"], "app/X/a and app/x/b map to the same path"],
   ["windows", [String.raw`app/x\..\..\evil`], "evil is not a valid path"],
   ["windows", ["app/nul.txt"], "app/nul.txt is not a valid path"],
   ["windows", ["app/GIT~1/config"], "app/GIT~1/config is not a valid path"],
@@ -42,9 +41,9 @@ test.each([
 });
 
 test.each([
-  ["-dir=/repo app", "the directory /repo is not empty"],
-  ["-dir= app", "-dir needs the name of a directory"],
-  ["-dir=/new ap", 'no key that the token may read is under "ap/"'],
+  ["-dir=/repo app", "Error! /repo is not empty"],
+  ["-dir= app", "-dir requires a directory name"],
+  ["-dir=/new ap", `your token can't see any keys under "ap/"`],
 ])("refuses %s", async (args, text) => {
   await using lab = await startSyncLab({ keys: { "app/a": "1" }, files: { b: "" } });
   const { exitCode, output } = await lab.run(`kv export ${args}`);

@@ -45,7 +45,7 @@ export async function exportFiles(context: CommandContext, api: ApiClient): Prom
     .filter((entry) => !isEmptyFolder(entry))
     .map((entry) => ({ ...entry, name: entry.Key.slice(prefix.length) }));
   const files = named.filter(({ name }) => !hasDotName(name) || hasDotSegment(name));
-  if (files.length === 0) throw refusal([`no key that the token may read is under "${prefix}"`]);
+  if (files.length === 0) throw refusal([`your token can't see any keys under "${prefix}"`]);
 
   const problems = validateFileNames(files, platform.host.os);
   if (problems.length > 0) throw refusal(problems);
@@ -54,7 +54,7 @@ export async function exportFiles(context: CommandContext, api: ApiClient): Prom
   stdout(`Success! Exported ${formatCount(files.length, "key")} to: ${directory}\n`);
   if (files.length < named.length) {
     const skipped = formatCount(named.length - files.length, "key");
-    stdout(`Skipped ${skipped} with a name that begins with a dot.\n`);
+    stdout(`Skipped ${skipped} starting with a dot.\n`);
   }
 }
 
@@ -77,20 +77,20 @@ async function validateToken(api: ApiClient): Promise<string | undefined> {
   if (links.length === 1 && links[0]?.ID === GLOBAL_MANAGEMENT_ID) return undefined;
 
   if (AccessorID === ANONYMOUS_ACCESSOR_ID) {
-    return "without a token, the agent can hide keys without reporting it, so the export could be incomplete. Pass a token that may read all keys under the prefix";
+    return "without a token, the agent may silently hide keys, so the export could be incomplete. Pass a token that can read all keys under the prefix";
   }
 
   // The API of Consul 1.8 has neither this header nor the one that reports hidden keys.
   if (headers.has("x-consul-query-backend")) return undefined;
-  return "an agent with the API of Consul 1.8 does not report hidden keys, so the export could be incomplete. Pass a token with only the policy global-management";
+  return "an agent with the Consul 1.8 API does not report hidden keys, so the export could be incomplete. Pass a token with only the global-management policy";
 }
 
 /** Accepts a missing directory too, and one that has only entries such as `.git`. */
 async function requireEmptyDirectory(disk: Disk, directory: string): Promise<void> {
-  if (directory === "") throw refusal(["-dir needs the name of a directory"]);
+  if (directory === "") throw refusal(["-dir requires a directory name"]);
   const entries = (await prefixErrors("Error reading the directory", disk.list(directory))) ?? [];
   if (entries.some(({ name }) => !hasDotName(name))) {
-    throw refusal([`the directory ${directory} is not empty. Name an empty or a new one`]);
+    throw refusal([`${directory} is not empty. Choose a new or empty directory`]);
   }
 }
 

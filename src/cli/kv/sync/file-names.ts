@@ -49,7 +49,7 @@ function findCollisions(files: readonly NamedKey[], os: string): readonly string
       const user = users.get(id) ?? { key, spelling };
       users.set(id, user);
       if (user.spelling === spelling) continue;
-      problems.push(`${user.key} and ${key} need the same path`);
+      problems.push(`${user.key} and ${key} map to the same path`);
       break;
     }
   }

@@ -21,7 +21,9 @@ export function parseFolderPrefix(argument: string): string {
   const given = withoutLeadingSlash(argument);
   const prefix = given === "" || given.endsWith("/") ? given : `${given}/`;
   if (isRedirectedKey(prefix)) {
-    throw refusal([`the prefix ${prefix} has "//", "." or "..". Write it like config/shop/`]);
+    throw refusal([
+      `prefix ${prefix} contains "//", "." or "..". Use a prefix such as config/shop/`,
+    ]);
   }
   return prefix;
 }
@@ -41,7 +43,7 @@ export async function readFolder(
   const { entries, isPartial } = await prefixErrors("Error querying Consul agent", reading);
   if (isPartial) {
     throw refusal([
-      `the token may not read all keys under "${prefix}", so the result would be incomplete. Give it key_prefix "${prefix}" without a rule that denies, or name a longer prefix`,
+      `the token can't read all keys under "${prefix}", so the result would be incomplete. Grant it key_prefix "${prefix}" with no deny rules, or use a longer prefix`,
     ]);
   }
   return entries;

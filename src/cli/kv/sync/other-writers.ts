@@ -32,5 +32,5 @@ export function findChangedKeys(
 /** Returns the start of a sentence, such as "another client has changed a, b". */
 export function describeChangedKeys(keys: readonly string[]): string {
   const rest = keys.length > KEYS_MAX ? ` and ${keys.length - KEYS_MAX} more` : "";
-  return `another client has changed ${keys.slice(0, KEYS_MAX).join(", ")}${rest}`;
+  return `another client changed ${keys.slice(0, KEYS_MAX).join(", ")}${rest}`;
 }

@@ -32,11 +32,11 @@ test("follows a link to a file of the directory", async () => {
 });
 
 test.each([
-  ["../../secrets/keys/file", "leads out of the directory"],
-  ["../../secrets", "leads out of the directory"],
-  ["../config-2/file", "leads out of the directory"],
-  [".git/file", "leads to a name that begins with a dot"],
-  [".", "leads to a directory"],
+  ["../../secrets/keys/file", "points outside the directory"],
+  ["../../secrets", "points outside the directory"],
+  ["../config-2/file", "points outside the directory"],
+  [".git/file", "points to a name that begins with a dot"],
+  [".", "points to a directory"],
   ["nowhere", "is a broken link"],
 ])("refuses a link to %s", async (target, text) => {
   await symlink(target, join(home, "repo/config/link"));
@@ -48,7 +48,7 @@ test.each(["link", "link/", "link/keys", "../link"])(
   async (directory) => {
     await symlink("../secrets", join(home, "repo/link"));
     await symlink("secrets", join(home, "link"));
-    await expect(read(directory)).rejects.toThrow("leads through a symbolic link");
+    await expect(read(directory)).rejects.toThrow("resolves through a symbolic link");
   },
 );
 

@@ -52,7 +52,7 @@ async function findRoot({ disk, host }: Platform, directory: string): Promise<st
   const root = await disk.realPath(path);
   if (root !== join(await disk.realPath(trusted), relative(trusted, path))) {
     throw refusal([
-      `${directory} leads through a symbolic link to ${root}. If you trust the link, name that directory instead`,
+      `${directory} resolves through a symbolic link to ${root}. If you trust the link, pass that directory instead`,
     ]);
   }
   return root;
@@ -66,7 +66,7 @@ async function findRoot({ disk, host }: Platform, directory: string): Promise<st
  */
 async function* listFiles(disk: Disk, root: string, folder: string): AsyncGenerator<string> {
   const entries = await disk.list(join(root, folder));
-  if (entries === undefined) throw refusal([`the directory ${join(root, folder)} is missing`]);
+  if (entries === undefined) throw refusal([`directory ${join(root, folder)} does not exist`]);
 
   for (const entry of entries) {
     const name = folder + entry.name;
@@ -76,12 +76,12 @@ async function* listFiles(disk: Disk, root: string, folder: string): AsyncGenera
     }
 
     const path = join(root, name);
-    if (entry.kind === "other") throw refusal([`${path} is a broken link, or no regular file`]);
+    if (entry.kind === "other") throw refusal([`${path} is a broken link or not a regular file`]);
 
     const target = await disk.realPath(path);
     if (target !== path) {
       const fault = validateLink(root, target, entry.kind);
-      if (fault !== undefined) throw refusal([`the symbolic link ${path} ${fault}`]);
+      if (fault !== undefined) throw refusal([`symbolic link ${path} ${fault}`]);
     }
 
     if (entry.kind === "file") yield name;
@@ -90,13 +90,13 @@ async function* listFiles(disk: Disk, root: string, folder: string): AsyncGenera
 }
 
 function validateLink(root: string, target: string, kind: string): string | undefined {
-  if (!isInside(root, target)) return "leads out of the directory";
+  if (!isInside(root, target)) return "points outside the directory";
   // For example, `.git/config` can contain the credentials of a build job.
   if (hasDotName(relative(root, target).replaceAll(sep, "/"))) {
-    return "leads to a name that begins with a dot";
+    return "points to a name that begins with a dot";
   }
   // Such links can form a loop, or multiply the files without a bound.
-  return kind === "directory" ? "leads to a directory. Link each file instead" : undefined;
+  return kind === "directory" ? "points to a directory. Link each file instead" : undefined;
 }
 
 function isInside(directory: string, path: string): boolean {
@@ -134,7 +134,7 @@ export function requireValidSyntax(
   });
   if (problems.length === 0) return;
 
-  const advice = "If your app can read such a file, exempt it with -skip-check=PATTERN.";
+  const advice = "If your app can read the file anyway, exempt it with -skip-check=PATTERN.";
   throw new Failure(`${refusal(problems).message}\n${advice}`);
 }
 

@@ -61,15 +61,15 @@ export function validatePlan(
 ): readonly string[] {
   const problems = plan.changes.flatMap(({ key, entry }) => {
     if (entry === undefined) return [];
-    if (entry.Session !== "") return [`${key} is locked by the session ${entry.Session}`];
-    return hasReplacedBytes(key) ? [`the name of the key ${key} is not valid UTF-8`] : [];
+    if (entry.Session !== "") return [`${key} is locked by session ${entry.Session}`];
+    return hasReplacedBytes(key) ? [`key name ${key} is not valid UTF-8`] : [];
   });
 
   const deletedCount = countOf(plan, "-");
   const keyCount = deletedCount + countOf(plan, "~") + plan.unchanged.length;
   if (deletedCount > keyCount / 2 && !isForced) {
     problems.push(
-      `the plan deletes ${deletedCount} of ${formatCount(keyCount, "key")}. Check the directory and the prefix, and add -force if they are right`,
+      `the plan deletes ${deletedCount} of ${formatCount(keyCount, "key")}. Check the directory and prefix, then add -force if they are correct`,
     );
   }
   return problems;
@@ -104,7 +104,7 @@ export function formatPlan(
   lines.push(`${counts}, ${unchanged.length} unchanged.\n`);
   if (extraCount > 0) {
     lines.push(
-      `Keeping ${formatCount(extraCount, "key")} without a file. To delete, add -prune.\n`,
+      `Keeping ${formatCount(extraCount, "key")} with no matching file. To delete, add -prune.\n`,
     );
   }
   return lines.join("");

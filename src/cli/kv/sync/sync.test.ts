@@ -13,7 +13,7 @@ const FILES = { "a/new": "\xff\0", same: "", "shop.yml": "name: shop\npool: 20\n
 const SYNCED = { "app/a/new": "\xff\0", "app/same": "", "app/shop.yml": FILES["shop.yml"] };
 const PLAN =
   "+ app/a/new\n~ app/shop.yml\n- app/old\n1 to create, 1 to change, 1 to delete, 1 unchanged.\n";
-const SKIP_ADVICE = "If your app can read such a file, exempt it with -skip-check=PATTERN.\n";
+const SKIP_ADVICE = "If your app can read the file anyway, exempt it with -skip-check=PATTERN.\n";
 const SYNC = "kv sync -yes -prune /repo app";
 const DRY_RUN = "kv sync -dry-run -prune /repo app";
 
@@ -79,7 +79,7 @@ describe("the usual path", () => {
   test("only counts the keys without a file, unless -prune is set", async () => {
     await using lab = await startExample();
     const { output } = await lab.run("kv sync -yes /repo app");
-    expect(output).toContain("0 to delete, 1 unchanged.\nKeeping 1 key without a file.");
+    expect(output).toContain("0 to delete, 1 unchanged.\nKeeping 1 key with no matching file.");
     expect(await lab.readKeys()).toEqual({ ...SYNCED, "app/old": "x" });
   });
 
@@ -212,7 +212,9 @@ describe("other clients", () => {
       lab.writeBefore("PUT /v1/txn", key);
       const { exitCode, output } = await lab.run(SYNC);
       expect(exitCode).toBe(1);
-      expect(output).toContain(`Applied 1 change, but another client has changed ${key} meanwhile`);
+      expect(output).toContain(
+        `Applied 1 change, but another client changed ${key} in the meantime`,
+      );
       expect(output).not.toContain("Success");
     },
   );
@@ -223,7 +225,7 @@ describe("other clients", () => {
       await using lab = await startExample();
       const readLine = async () => (await lab.send("PUT", `kv/${key}`, 7), "y");
       expect(await lab.run("kv sync -prune /repo app", { readLine })).toEqual(
-        failure(`another client has changed ${key} since the plan was made. Nothing was written.`),
+        failure(`another client changed ${key} since the plan was made. Nothing was written.`),
       );
       expect(await lab.readKeys()).toEqual({ ...KEYS, [key]: "7" });
     },
@@ -233,7 +235,7 @@ describe("other clients", () => {
     await using lab = await startExample();
     const { ID } = await lab.call<{ ID: string }>("PUT", "session/create", { NodeChecks: [] });
     await lab.call("PUT", `kv/${key}?acquire=${ID}`);
-    expect(await lab.run(SYNC)).toEqual(failure(`${key} is locked by the session ${ID}.`));
+    expect(await lab.run(SYNC)).toEqual(failure(`${key} is locked by session ${ID}.`));
     expect(await lab.readKeys()).toEqual({ ...KEYS, [key]: "" });
   });
 });
@@ -247,7 +249,7 @@ describe("large changes", () => {
     ["one value of 512 KiB", numbered(1, "", "v".repeat(512 * 1024)), 0],
   ])("without -batches, applies %s completely or not at all", async (_, files, exitCode) => {
     await using lab = await startSyncLab({ files });
-    const text = exitCode === 0 ? "To revert" : "does not fit into one transaction";
+    const text = exitCode === 0 ? "To revert" : "does not fit in one transaction";
     expect(await lab.run(SYNC)).toEqual({ ...failure(text), exitCode });
     const count = exitCode === 0 ? Object.keys(files).length : 0;
     expect(Object.keys(await lab.readKeys())).toHaveLength(count);
@@ -267,7 +269,7 @@ describe("large changes", () => {
     const line = "kv sync -batches -prune -force /repo app";
     lab.writeBefore("PUT /v1/txn", "app/k1129");
     const { output } = await lab.run(line, { readLine: () => Promise.resolve("y") });
-    expect(output).toContain("The change is not atomic: it needs 2 transactions");
+    expect(output).toContain("The change is not atomic: it takes 2 transactions");
     expect(output).toContain("Applied only 128 of 131 changes.");
     expect(await lab.readKeys()).toHaveProperty(["app/a"]);
 
@@ -299,7 +301,7 @@ describe("a lost reply", () => {
       return stream;
     });
 
-    expect(await lab.run(SYNC)).toEqual(failure("It is unknown whether the changes were applied."));
+    expect(await lab.run(SYNC)).toEqual(failure("The changes may or may not have been applied."));
     expect(await lab.readKeys()).toEqual(SYNCED);
     expect(await lab.run(SYNC)).toEqual({ ...failure("3 unchanged"), exitCode: 0 });
   });
@@ -312,7 +314,7 @@ describe("a lost reply", () => {
       responses: [missing, missing, { status: 500, body: "leadership lost" }],
     });
     expect(requests[0]?.request).toMatch(/^GET \/v1\/kv\/app\/\?.*consistent/);
-    expect(stderr).toContain("(leadership lost). It is unknown whether");
+    expect(stderr).toContain("(leadership lost). The changes may or may not");
   });
 });
 
@@ -323,7 +325,7 @@ describe("deletions", () => {
     const files = { "a/b": "1", ".git/config": "secret", "d/.env": "secret" };
     await using lab = await startSyncLab({ keys, files });
     const { output } = await lab.run("kv sync -yes -prune -force /repo app");
-    expect(output).toContain("Skipping 2 files or folders with a name that begins with a dot.\n");
+    expect(output).toContain("Skipping 2 files or folders starting with a dot.\n");
     expect(await lab.readKeys()).toEqual({ ...spared, "app/a/b": "1" });
   });
 
@@ -336,10 +338,10 @@ describe("deletions", () => {
   });
 
   test.each([
-    ["-prune -force /repo /", "-prune needs a PREFIX"],
+    ["-prune -force /repo /", "-prune requires a PREFIX"],
     ["-prune -force /wrong app", "open /wrong: no such file or directory"],
     ["-prune -force /repo/same app", "not a directory"],
-    ["/repo ./app", 'the prefix ./app/ has "//", "." or ".."'],
+    ["/repo ./app", 'prefix ./app/ contains "//", "." or ".."'],
     ["/repo", "Missing DIRECTORY or PREFIX"],
     ["/repo app -dry-run", "Flags must come first"],
   ])("do not happen with %s", async (args, text) => {
@@ -385,7 +387,7 @@ describe("with ACLs", () => {
     await using lab = await startExample(ACLS);
     const token = await lab.createToken(`${rule("app/", "write")} ${rule("app/old", "deny")}`);
     for (const line of [SYNC, "kv export -dir=/new app"]) {
-      expect(await lab.run(withToken(line, token))).toEqual(failure("may not read all keys"));
+      expect(await lab.run(withToken(line, token))).toEqual(failure("can't read all keys"));
     }
     expect(await lab.run(DRY_RUN)).toEqual(failure("Permission denied"));
     expect(await lab.readKeys()).toEqual(KEYS);

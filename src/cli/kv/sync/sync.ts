@@ -112,7 +112,7 @@ async function runSync(context: CommandContext): Promise<number> {
   stdout(formatPlan(plan, { showsValues }));
   if (skippedCount > 0) {
     const skipped = skippedCount === 1 ? "1 file or folder" : `${skippedCount} files or folders`;
-    stdout(`Skipping ${skipped} with a name that begins with a dot.\n`);
+    stdout(`Skipping ${skipped} starting with a dot.\n`);
   }
   if (plan.changes.length === 0) {
     if (flags.bool("wait")) await waitForRollouts(context, api, { prefix, entries });
@@ -124,14 +124,15 @@ async function runSync(context: CommandContext): Promise<number> {
   const problems = [...validatePlan(plan, { isForced: flags.bool("force") })];
   if (batches.length > 1 && !flags.bool("batches")) {
     problems.push(
-      `the plan does not fit into one transaction of at most ${TRANSACTION_LIMITS}. Make smaller changes, or add -batches, with which programs can read a part of the change`,
+      `the plan does not fit in one transaction of at most ${TRANSACTION_LIMITS}. Make smaller changes, or add -batches if your apps can tolerate reading a partial change`,
     );
   }
   if (problems.length > 0) throw refusal(problems);
 
   if (batches.length > 1) {
     stdout(
-      `The change is not atomic: it needs ${batches.length} transactions, and deletes last.\n`,
+      `The change is not atomic: it takes ${batches.length} transactions, with deletes ` +
+        "applied last.\n",
     );
   }
   if (flags.bool("dry-run")) return DIFFERENT;
@@ -159,16 +160,16 @@ function parseArguments({ args, flags }: CommandContext) {
 
   const prefix = parseFolderPrefix(given);
   if (prefix === "" && flags.bool("prune")) {
-    throw refusal(["-prune needs a PREFIX, because it would delete the keys of all programs"]);
+    throw refusal(["-prune requires a PREFIX; otherwise it would delete every other app's keys"]);
   }
   if (flags.list("yaml").some((name) => /[/*]/.test(name))) {
-    throw refusal(["-yaml takes the name of a file without a directory or a *, as in -yaml=data"]);
+    throw refusal(["-yaml takes a filename with no directory or wildcard, as in -yaml=data"]);
   }
   if (flags.bool("wait") && flags.bool("dry-run")) {
-    throw refusal(["-dry-run starts no rollout, so it can't be combined with -wait"]);
+    throw refusal(["-dry-run doesn't start a rollout, so it can't be combined with -wait"]);
   }
   if (flags.has("timeout") && !(flags.bool("wait") && flags.durationMs("timeout") > 0)) {
-    throw refusal(["-timeout needs -wait and a positive duration, as in -wait -timeout=5m"]);
+    throw refusal(["-timeout requires -wait and a positive duration, as in -wait -timeout=5m"]);
   }
   return { directory, prefix };
 }
@@ -187,7 +188,7 @@ async function requireReadAccess(api: ApiClient, plan: SyncPlan): Promise<void> 
 async function requireConfirmation({ stdout, readLine }: CommandContext): Promise<void> {
   stdout("Apply? [y/N] ");
   if (!/^y(es)?$/i.test((await readLine()).trim())) {
-    throw new Failure("\nNothing was written. In a script, -yes skips the question.");
+    throw new Failure("\nNothing was written. In a script, pass -yes to skip the prompt.");
   }
 }
 
@@ -231,11 +232,14 @@ async function requireSynced(
   applied: string,
 ): Promise<readonly DirEntry[]> {
   const reading = readPrefix(api, target.prefix, { consistent: true });
-  const { entries } = await prefixErrors(`Error! ${applied}, but cannot check the result`, reading);
+  const { entries } = await prefixErrors(
+    `Error! ${applied}, but could not verify the result`,
+    reading,
+  );
 
   const keys = planSync(target.files, entries, target).changes.map(({ key }) => key);
   if (keys.length === 0) return entries;
   throw new Failure(
-    `Error! ${applied}, but ${printable(describeChangedKeys(keys))} meanwhile, so the keys differ from the files. Run the command again to see the new plan.`,
+    `Error! ${applied}, but ${printable(describeChangedKeys(keys))} in the meantime, so the keys differ from the files. Run the command again to see the new plan.`,
   );
 }

@@ -81,7 +81,7 @@ test("times out while an instance with the settings fails its check", async () =
   await clock.run(5000);
 
   expect(await sync("one", "-wait -timeout=5s")).toEqual(
-    result(1, "after 5s. orders: applied by 2 of 2, but the check fails for orders-9002"),
+    result(1, "after 5s. orders: applied by 2 of 2, but the check is failing for orders-9002"),
   );
 });
 

@@ -44,7 +44,9 @@ export async function announceRollouts(
     // The sync has succeeded, so a failed lookup only costs the hint.
     if ((await reader.findServices(synced.prefix).catch(() => [])).length === 0) return;
   }
-  stdout("The rollout is only starting, and apps can still reject it. To follow it, add -wait.\n");
+  stdout(
+    "The rollout has only just started, and apps can still reject it. To follow it, add -wait.\n",
+  );
 }
 
 /**
@@ -144,7 +146,7 @@ class RolloutWait {
     // Only the keys that both the sync and the app cover can supersede the sync.
     const shared = prefix.startsWith(this.#synced.prefix) ? prefix : this.#synced.prefix;
     if (versionUnder(shared, entries) !== versionUnder(shared, this.#synced.entries)) {
-      const cause = `another client has changed the keys under ${shared}`;
+      const cause = `another client changed the keys under ${shared}`;
       throw new Failure(printable(`Error! ${service}: superseded, because ${cause}.`));
     }
     return progressOf(target, await this.#readInstances(service), rolloutKeysOf(target, entries));
@@ -199,7 +201,10 @@ function progressOf(
 
   const failing = instances.filter(({ isFailing }) => isFailing);
   if (failing.length > 0) {
-    return { text: `${text}, but the check fails for ${listInstances(failing)}`, isDone: false };
+    return {
+      text: `${text}, but the check is failing for ${listInstances(failing)}`,
+      isDone: false,
+    };
   }
 
   const lost = rolloutOf(prefix, records.filter(isWrapperLost), keys).instances;
@@ -217,5 +222,5 @@ const servicesInKeys = ({ entries }: Synced): readonly string[] =>
 
 const failure = (problem: string, advice = ""): Failure =>
   new Failure(
-    `Error! ${printable(problem)}.\nThe keys keep the synced values. ${advice}`.trimEnd(),
+    `Error! ${printable(problem)}.\nThe keys still hold the synced values. ${advice}`.trimEnd(),
   );

@@ -98,7 +98,7 @@ async function exchangeDns(
     const isComplete = received.length > 2 && received.length >= 2 + received.readUInt16BE(0);
     if (isComplete) return received.subarray(2);
   }
-  throw new Error("the connection closed before the DNS answer");
+  throw new Error("the connection closed before the DNS response arrived");
 }
 
 function decodeDns(bytes: Uint8Array, { domains, addressLimit }: AskOptions): Answer {

@@ -78,7 +78,7 @@ Usage: rollcall migrate compare [options] [FILE_OR_DIRECTORY...]
     }
     if (context.args.length === 0) {
       context.stderr(
-        "No configuration files were given, so the agent's own DNS and HTTP settings can show up as differences.\n",
+        "No configuration files were given, so the agent's own DNS and HTTP settings may show up as differences.\n",
       );
     }
 

@@ -54,7 +54,7 @@ export async function compareAll(comparison: Comparison): Promise<void> {
 
   // Free the first snapshot, so that the command never needs memory for two.
   context.platform.host.collectGarbage();
-  context.stderr("Repeating the requests that differ, with a new snapshot.\n");
+  context.stderr("Retrying the mismatched requests with a new snapshot.\n");
   for await (const result of runTrials(comparison, await load(comparison), suspects)) {
     countResult(comparison, result);
     if (result.findings !== undefined) continue;
@@ -86,7 +86,7 @@ function countResult({ tally, callers: [own] }: Comparison, result: Result): voi
   if (caller !== own || status === 401) return;
   const hasFailed = status !== 200 && status !== 404;
   if (hasFailed) {
-    tally.addGap(`the data of ${question.route}, where Consul returned status ${status}`);
+    tally.addGap(`the data from ${question.route}, where Consul returned status ${status}`);
   }
   tally.ownReads[hasFailed || findings === undefined ? "missed" : "compared"] += 1;
 }
@@ -124,7 +124,7 @@ async function planTrials(
   }
   if (skippedCount > 0) {
     tally.addGap(
-      `requests that could have an effect, leave the datacenter, or depend on more than the snapshot (${formatCount(skippedCount)})`,
+      `requests that could have side effects, leave the datacenter, or depend on more than the snapshot (${formatCount(skippedCount)})`,
     );
   }
 
@@ -170,7 +170,7 @@ async function* runTrials(
     const asking = ask(copy, question, { ...live.options, token: caller.secret });
     const answers = [
       consul,
-      await prefixErrors(`Rollcall failed at ${question.route}`, asking),
+      await prefixErrors(`Rollcall failed on ${question.route}`, asking),
     ] as const;
 
     // Cached results would add up to several times the size of the data.

@@ -39,7 +39,7 @@ export async function loadSnapshot(api: ApiClient, config: RuntimeConfig): Promi
   const skipsType = (type: number): boolean => {
     if (config.skipRecordTypes.includes(type)) return true;
     throw refused(
-      `it has records of the unknown type ${type}. Run "rollcall migrate check" to see their fields. To compare without them, also pass a file with skip_record_types = [${type}]`,
+      `it contains records of unknown type ${type}. Run "rollcall migrate check" to see their fields. To compare without them, also pass a file with skip_record_types = [${type}]`,
     );
   };
 
@@ -54,7 +54,9 @@ export async function loadSnapshot(api: ApiClient, config: RuntimeConfig): Promi
   } catch (error) {
     const text = messageOf(error);
     if (text.includes("cannot take snapshot now")) {
-      throw refused("the servers have just changed. Try again after the next write to the cluster");
+      throw refused(
+        "the set of servers just changed. Try again after the next write to the cluster",
+      );
     }
     throw text.includes("Permission denied")
       ? missingPermission('acl = "write"', "download a snapshot")

@@ -295,15 +295,15 @@ const CASES: readonly (readonly [Given, ...findings: string[]])[] = [
   ],
 
   // The case of names.
-  [intentions("vault", "Web allow"), "blocker intention-case: web => vault (intention of Web)"],
+  [intentions("vault", "Web allow"), "blocker intention-case: web => vault (intention for Web)"],
   [[intentions("vault", "Web allow"), service("Web")]],
   [
     [intentions("vault", "web allow"), service("WEB")],
-    "blocker intention-case: WEB => vault (intention of web)",
+    "blocker intention-case: WEB => vault (intention for web)",
   ],
   [
     [intentions("api", "Web deny", "web allow"), service("web")],
-    "difference intention-case: web => api (intention of Web)",
+    "difference intention-case: web => api (intention for Web)",
   ],
   [intentions("api", "Web allow", "web allow")],
   [intentions("api", "Web allow", "* allow")],

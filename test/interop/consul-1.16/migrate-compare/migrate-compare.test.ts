@@ -212,7 +212,7 @@ test.each([
   const { code, stdout, stderr } = await dc.compare(`-token=${token}`);
 
   expect([code, stdout]).toEqual([1, ""]);
-  expect(stderr).toContain(`the token needs the rule ${missing} `);
+  expect(stderr).toContain(`the token needs ${missing} `);
 });
 
 test("works with the least-privilege token of the guide", async () => {

@@ -5,7 +5,7 @@
 #   copy-manual.sh OUTPUT
 set -euo pipefail
 umask 022
-files=(docs CHANGELOG.md SECURITY.md bench/RESULTS.md client/README.md packaging/{linux/00-defaults.hcl,monitoring,rollcall.service})
+files=(docs CHANGELOG.md SECURITY.md bench/RESULTS.md client/README.md packaging/{linux/00-defaults.hcl,monitoring,rollcall.service,rollcall-replica@.service})
 
 mkdir -p "$1"
 tar -c -C "$(dirname "$0")/.." "${files[@]}" | tar -x -C "$1" --no-same-owner

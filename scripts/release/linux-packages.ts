@@ -23,6 +23,8 @@ const ARCHITECTURES: Record<string, { deb: string; rpm: string }> = {
   "linux-x64": { deb: "amd64", rpm: "x86_64" },
   "linux-arm64": { deb: "arm64", rpm: "aarch64" },
 };
+const UNIT_DIR = "/usr/lib/systemd/system";
+const UNITS = ["rollcall.service", "rollcall-replica@.service"];
 const CONFIG_DIR = "/etc/rollcall.d";
 const CONFIG_FILES = ["00-defaults.hcl", "rollcall.hcl"];
 const CONFIG_PATHS = CONFIG_FILES.map((name) => `${CONFIG_DIR}/${name}`);
@@ -56,11 +58,10 @@ function stage(folder: string, executable: string) {
   write("usr/bin/rollcall", "");
   cpSync(executable, join(folder, "usr/bin/rollcall"));
   chmodSync(join(folder, "usr/bin/rollcall"), 0o755);
-  const unit = readFileSync(source("rollcall.service"), "utf8").replaceAll(
-    "/usr/local/bin/",
-    "/usr/bin/",
-  );
-  write("usr/lib/systemd/system/rollcall.service", unit);
+  for (const name of UNITS) {
+    const unit = readFileSync(source(name), "utf8").replaceAll("/usr/local/bin/", "/usr/bin/");
+    write(`${UNIT_DIR}/${name}`, unit);
+  }
   for (const name of CONFIG_FILES) {
     write(`${CONFIG_DIR}/${name}`, readFileSync(source(`linux/${name}`), "utf8"), 0o640);
   }
@@ -139,7 +140,7 @@ if [ "$1" != 0 ]; then exit 0; fi
 ${script("postrm", "remove")}
 %files
 /usr/bin/rollcall
-/usr/lib/systemd/system/rollcall.service
+${UNITS.map((name) => `${UNIT_DIR}/${name}`).join("\n")}
 /usr/share/bash-completion/completions/rollcall
 /usr/share/doc/rollcall
 /usr/share/man/man1/rollcall.1*

@@ -300,7 +300,7 @@ provide_tree nspawn bookworm systemd-container libsystemd-shared libip4tc2 libkm
 get_debian_root() {
   # A system that boots with systemd. In a mount namespace, nothing that debootstrap mounts can remain below the root.
   unshare --mount debootstrap --variant=minbase \
-    --include=systemd,systemd-sysv,systemd-resolved,dbus,curl,procps,iproute2,iputils-ping,jq,sudo \
+    --include=systemd,systemd-sysv,systemd-resolved,dbus,curl,procps,iproute2,iputils-ping,jq,python3,sudo \
     bookworm "$home/root" ${mirror:+"$mirror"} >&2
   rm "$home"/root/var/cache/apt/archives/*.deb "$home"/root/var/lib/apt/lists/*_*
   mv "$home/root" "$cache/bin/debian-root"

@@ -6,8 +6,9 @@
  *     CONSUL_1_16=/path/to/consul npx node bench/run.ts [WORKLOAD…]
  *
  * With names of workloads (bench/workloads/), it replaces only their samples. By default it runs
- * all but `fleet`, `large-fleet` and `growth`, which take long, `small`, which needs the permission
- * to create control groups, and `wan`, which needs root, perl and /dev/net/tun. The options:
+ * all but `fleet`, `large-fleet` and `growth`, which take long, `small` and `scale-out`, which need
+ * permission to create control groups, and `wan`, which needs root, perl and /dev/net/tun.
+ * The options:
  *
  * - `--rounds N`: default 5, and 3 for long workloads. The pages call fewer rounds a trial.
  * - `--program PATH`: the executable of Rollcall. The default is dist/rollcall.
@@ -44,6 +45,7 @@ import { chart } from "./pages/chart.ts";
 import { FULL_ROUNDS, trialWarning } from "./pages/comparison.ts";
 import { growthChart } from "./pages/growth-chart.ts";
 import { resultsPage } from "./pages/results-page.ts";
+import { scaleOutChart } from "./pages/scale-out.ts";
 import { sizingPage } from "./pages/sizing-page.ts";
 import { WORKLOADS } from "./workloads/index.ts";
 
@@ -72,6 +74,8 @@ function writePages(results: Results) {
   write("bench/RESULTS.md", resultsPage(results));
   write("docs/drawings/benchmark.svg", chart(results));
   if (results.growth) write("docs/drawings/growth.svg", growthChart(results.growth));
+  const scaleOut = results["scale-out"];
+  if (scaleOut) write("docs/drawings/scale-out.svg", scaleOutChart(scaleOut));
   write(
     "docs/deploy/sizing.md",
     sizingPage(results, readFileSync(inCheckout("docs/deploy/sizing.md"), "utf8")),

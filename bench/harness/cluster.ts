@@ -5,7 +5,8 @@
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { nonEmpty, required } from "../../scripts/required.ts";
-import { Program } from "./processes.ts";
+import { ControlGroup, type Limits } from "./control-group.ts";
+import { Program, type Command } from "./processes.ts";
 import { send, waitFor } from "./requests.ts";
 import { kvApiOf, type KvApi } from "./workload-data.ts";
 import type { Product } from "./workload.ts";
@@ -16,8 +17,12 @@ let lastSubnet = 0;
 /** The numbers of agents, and whether they run with `-dev`. */
 interface ClusterShape {
   readonly servers?: number;
-  /** The number of servers that elect the first leader. The others join it. Default: all. */
+  /** The number of servers that elect the first leader. The others join it. Default: all voters. */
   readonly bootstrapServers?: number;
+  /** How many of the servers are read replicas. They come last. */
+  readonly replicas?: number;
+  /** The limits of each agent. Limited agents keep the default `raft_multiplier`. */
+  readonly limits?: Limits;
   readonly clients?: number;
   readonly isDev?: boolean;
 }
@@ -31,6 +36,7 @@ export class Agent {
   readonly url: string;
   readonly dataDir: string;
   #program: Program | undefined;
+  #group: ControlGroup | undefined;
 
   constructor(cluster: Cluster, place: number) {
     this.cluster = cluster;
@@ -49,22 +55,27 @@ export class Agent {
 
   start() {
     const args = this.isEtcd ? this.#etcdArguments() : this.#agentArguments();
-    this.#program = new Program([...this.cluster.product.command, ...args], `${this.dataDir}.log`);
+    const { product, limits, subnet } = this.cluster;
+    const command: Command = [...product.command, ...args];
+    if (limits) this.#group = new ControlGroup(`${subnet}-${this.name}`, limits);
+    this.#program = new Program(this.#group?.wrap(command) ?? command, `${this.dataDir}.log`);
   }
 
   /** Kills the agent, if it was started. */
   async stop() {
     await this.#program?.stop();
+    this.#group?.remove();
   }
 
   #agentArguments() {
-    const { agents, servers, isDev, bootstrapCount } = this.cluster;
+    const { agents, servers, isDev, bootstrapCount, voterCount, limits } = this.cluster;
     const durable = {
       data_dir: this.dataDir,
-      performance: { raft_multiplier: 1 },
+      ...(!limits && { performance: { raft_multiplier: 1 } }),
       retry_interval: "1s",
       ...(agents.length > 1 && { retry_join: servers.map(({ address }) => `${address}:8301`) }),
       ...(this.isServer && { server: true }),
+      ...(servers.indexOf(this) >= voterCount && { read_replica: true }),
       ...(agents.indexOf(this) < bootstrapCount && { bootstrap_expect: bootstrapCount }),
     };
     const config = {
@@ -121,7 +132,9 @@ export class Cluster {
   readonly isDev: boolean;
   readonly subnet: number;
   readonly serverCount: number;
+  readonly voterCount: number;
   readonly bootstrapCount: number;
+  readonly limits: Limits | undefined;
   readonly directory: string;
   /** The servers, followed by the client agents. */
   readonly agents: readonly [Agent, ...Agent[]];
@@ -130,13 +143,22 @@ export class Cluster {
   constructor(
     product: Product,
     directory: string,
-    { servers = 1, bootstrapServers = servers, clients = 0, isDev = false }: ClusterShape = {},
+    {
+      servers = 1,
+      replicas = 0,
+      bootstrapServers = servers - replicas,
+      limits,
+      clients = 0,
+      isDev = false,
+    }: ClusterShape = {},
   ) {
     this.product = product;
     this.kv = kvApiOf(product);
     this.isDev = isDev;
     this.subnet = ++lastSubnet;
     this.serverCount = servers;
+    this.voterCount = servers - replicas;
+    this.limits = limits;
     this.bootstrapCount = bootstrapServers;
     this.directory = join(directory, `${product.name}-${this.subnet}`);
     mkdirSync(this.directory);

@@ -30,12 +30,12 @@ export interface Case extends Row {
 
 /** Repeats the requests, each connection one at a time. Rejects if any of them fails. */
 export async function loadHttp(
-  { url, cluster }: Agent,
+  { url, cluster, name }: Agent,
   requests: readonly HttpRequest[],
   connections: number,
   seconds: number,
 ) {
-  const file = join(cluster.directory, "requests");
+  const file = join(cluster.directory, `${name}.requests`);
   const lines = requests.map(
     ({ method = "GET", path, body = "" }) => `${method}\t${path}\t${body.toString()}\n`,
   );

@@ -57,7 +57,8 @@ const STYLE = `
 /** Returns a text element. `style` has classes of the document. */
 export const text = (x: number, y: number, content: string, style: string = "", anchor = "start") =>
   `<text x="${x}" y="${y}"${style && ` class="${style}"`} text-anchor="${anchor}">${content.replaceAll("`", "")}</text>`;
-const bar = (x: number, y: number, width: number, style: string) =>
+/** Returns a bar that lines up with text at the same `y`. */
+export const bar = (x: number, y: number, width: number, style: string) =>
   `<rect x="${x}" y="${y - 10}" width="${Math.max(1, width)}" height="12" class="${style}"/>`;
 
 function ratioX(ratio: number) {
@@ -116,7 +117,7 @@ export function chart(results: Results) {
     text(SHARE.zeroAt, 20, "Share of bare Node", "bold"),
   ];
   const title =
-    "For each workload, the ratio of Rollcall to Consul, and its share of what a bare Node program reaches";
+    "Rollcall's performance in each workload, relative to Consul and to a bare Node server";
   return svgDocument(title, y + 16, [...heads, ...ticks, ...elements]);
 }
 

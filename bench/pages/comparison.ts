@@ -15,7 +15,7 @@ export function formatNumber(value: number) {
   return value.toLocaleString("en-US", { maximumSignificantDigits: 3 });
 }
 export const formatRatio = (ratio: number) => ratio.toFixed(ratio < 9.995 ? 2 : 1);
-export const formatShare = (share: number) => `${Math.round(100 * share)} %`;
+export const formatShare = (share: number) => `${Math.round(100 * share)}%`;
 /** Decides by the figure that the reader sees. */
 export const isLoss = (ratio: number) => Number(formatRatio(ratio)) < LEVEL.from;
 export const isWin = (ratio: number) => Number(formatRatio(ratio)) > LEVEL.to;
@@ -34,7 +34,7 @@ export function trialWarning(entries: readonly Entry[]) {
   const otherCores = Math.max(...entries.map((entry) => entry.otherCores));
   const reasons = [
     short && `${short.rounds} of ${short.fullRounds ?? FULL_ROUNDS} rounds`,
-    otherCores > OTHER_CORES_MAX && `other programs used up to ${otherCores} cores`,
+    otherCores > OTHER_CORES_MAX && `other processes used up to ${otherCores} cores`,
   ].filter(Boolean);
   return reasons.length === 0 ? undefined : `Only a trial: ${reasons.join(", and ")}.`;
 }

@@ -58,7 +58,7 @@ const legendOf = (entry: Entry) => [
     `<path d="M20 ${60 + 22 * at}h30" class="${style}"/>`,
     text(60, 64 + 22 * at, title),
   ]),
-  text(20, 120, "Across: the number of keys.", "faint"),
+  text(20, 120, "X-axis: number of keys.", "faint"),
   text(20, 138, "Lower is better.", "faint"),
   text(20, 164, trialWarning([entry]) === undefined ? "" : "Only a trial", "bold loss"),
 ];
@@ -74,6 +74,6 @@ export function growthChart(entry: Entry) {
     return `<g transform="translate(${x} ${y})">${elements.join("")}</g>`;
   });
 
-  const title = "The memory and the delays of Rollcall and Consul for three sizes of the data";
+  const title = "Memory usage and latency of Rollcall and Consul at three data sizes";
   return svgDocument(title, PANEL.height * Math.ceil(groups.length / COLUMNS), groups);
 }

@@ -16,13 +16,14 @@ import {
   type ComparedRow,
   type ComparedWorkload,
 } from "./comparison.ts";
+import { scaleOutSection } from "./scale-out.ts";
 
 const NAMES: Record<string, string> = {
   rollcall: "Rollcall",
   previous: "the earlier release",
   consul: "Consul",
   etcd: "etcd",
-  bare: "the bare program",
+  bare: "the bare Node server",
 };
 /** Responses whose sizes differ by more are not the same work. */
 const SIZE_FACTOR_MAX = 1.25;
@@ -72,7 +73,7 @@ function table(groups: readonly ComparedWorkload[]) {
 
 const GROWTH_SECTION = `## Growing data
 
-![The rows of "Growing data" from the table, as lines](../docs/drawings/growth.svg)
+![The table's "Growing data" rows as line charts](../docs/drawings/growth.svg)
 
 `;
 
@@ -85,7 +86,7 @@ function previousSection(groups: readonly ComparedWorkload[]) {
   );
   if (rows.length === 0) return "";
   const text = markdownTable([["Workload", "Ratio to the earlier release"], ...rows]);
-  return `## Beside an earlier release\n\n[Method](#method) names its version for each workload.\n\n${text}\n\n`;
+  return `## Compared with an earlier release\n\nSee [Method](#method) for the version used in each workload.\n\n${text}\n\n`;
 }
 
 function summary(rows: readonly ComparedRow[]) {
@@ -93,8 +94,8 @@ function summary(rows: readonly ComparedRow[]) {
   const [wins, losses] = [ratios.filter(isWin).length, ratios.filter(isLoss).length];
   const missing = rows.length - ratios.length;
   return (
-    `Of ${rows.length} rows, Rollcall is ahead of Consul in ${wins}, level in ${ratios.length - wins - losses}, and behind in ${losses}.` +
-    (missing === 0 ? "" : ` The other ${missing} failed or were not measured.`)
+    `Of ${rows.length} rows, Rollcall is ahead of Consul in ${wins}, tied in ${ratios.length - wins - losses}, and behind in ${losses}.` +
+    (missing === 0 ? "" : ` The other ${missing} failed or weren't measured.`)
   );
 }
 
@@ -112,16 +113,18 @@ function problemsOf({ title: workload, rows }: ComparedWorkload) {
     ...(reason === undefined
       ? []
       : [
-          `- ${workload}: figures are missing for ${[...products].join(", ")}. The first error: \`${reason}\`\n`,
+          `- ${workload}: figures are missing for ${[...products].join(", ")}. First error: \`${reason}\`\n`,
         ]),
     ...rows.flatMap(({ title, elections }) =>
-      elections.map(([name, count]) => `- ${title}. Elections of ${NAMES[name]}: ${count}.\n`),
+      elections.map(
+        ([name, count]) => `- ${title}. Leader elections in ${NAMES[name]}: ${count}.\n`,
+      ),
     ),
     ...rows
       .filter(({ sizeRatio = 1 }) => Math.max(sizeRatio, 1 / sizeRatio) > SIZE_FACTOR_MAX)
       .map(
         ({ title, sizeRatio = 1 }) =>
-          `- ${title}: Rollcall's responses have ${formatShare(sizeRatio)} of the size of Consul's.\n`,
+          `- ${title}: Rollcall's responses are ${formatShare(sizeRatio)} the size of Consul's.\n`,
       ),
   ];
 }
@@ -133,7 +136,7 @@ function describeRun({ startedAt, commit, versions, machine }: Run, entries: rea
   const minutes = Math.ceil(sum(entries.map(({ seconds }) => seconds)) / 60);
   const rounds = [...new Set(entries.map((entry) => entry.rounds))].join(" or ");
   return `${startedAt.slice(0, 10)}, ${rounds === "1" ? "1 round" : `${rounds} rounds`} in ${minutes} min, with the single executable, at commit ${commit}. ${programs.join(", ")}.
-  The machine has ${machine.cores} cores (${machine.cpu}) and ${machine.memoryGB} GB.`;
+  The machine had ${machine.cores} cores (${machine.cpu}) and ${machine.memoryGB} GB of memory.`;
 }
 
 function describeRuns(results: Results) {
@@ -150,8 +153,8 @@ function describeRuns(results: Results) {
       ),
     );
     return runs.size === 1
-      ? `All figures are from one run: ${text}`
-      : `- The run of \`${names.join(" ")}\`: ${text}`;
+      ? `All figures come from one run: ${text}`
+      : `- \`${names.join(" ")}\`: ${text}`;
   };
   return [...runs.values()].map(describe).join("\n");
 }
@@ -160,40 +163,37 @@ const oneLine = (text: string) => text.replace(/\s+/g, " ");
 
 export function resultsPage(results: Results) {
   const groups = compare(results);
+  const scaleOut = results["scale-out"];
   const warning = trialWarning(Object.values(results));
   return `# Benchmark results
 
 <!-- bench/run.ts generates this page from results.json. -->
 
-${warning === undefined ? "" : `**${warning}** Do not rely on these figures.\n\n`}${summary(groups.flatMap(({ rows }) => rows))}
-A ratio above 1 means that Rollcall is better: 2 is twice the rate, or half the time or memory. Losses, below ${LEVEL.from}, are bold.
+${warning === undefined ? "" : `**${warning}** Don't rely on these figures.\n\n`}${summary(groups.flatMap(({ rows }) => rows))}
+A ratio above 1 favors Rollcall: 2 means twice the throughput, or half the time or memory. Losses (below ${LEVEL.from}) are in bold.
 
 ${table(groups)}
 
-![The ratios to Consul, and the shares of bare Node, from the table](../docs/drawings/benchmark.svg)
+![The table's ratios as a bar chart](../docs/drawings/benchmark.svg)
 
-${results.growth ? GROWTH_SECTION : ""}${previousSection(groups)}## How to read the figures
+${scaleOut ? scaleOutSection(scaleOut) : ""}${results.growth ? GROWTH_SECTION : ""}${previousSection(groups)}## How to read the results
 
-- Each figure is the median of the rounds. Each round has its own ratio; the lowest and the highest are in parentheses.
-- **Share of bare Node** is the same ratio to a [program](harness/bare-agent.mjs) that does only the minimum, on the same Node. It has a log and
-  a fixed leader, but no elections, gossip, checksums or validation. For the catalog and DNS, it repeats stored responses.
-- **CPU ratio** compares the CPU time of all servers for one operation. **p99 ratio** compares the 99th percentile of the latency under the load of that row.
-- **etcd** is driven through its HTTP/JSON gateway, which translates each request to gRPC. A gRPC client gets more from etcd, so its rates here are a lower bound.
-  At the single server, its reads are serializable.
-- An empty cell means that the program lacks the feature, or that the figure was not measured.
+- Each figure is the median across rounds. Ratios are calculated per round, with the range in parentheses.
+- **Share of bare Node** compares Rollcall with a [minimal server](harness/bare-agent.mjs) on the same Node version. That server has a log and a fixed leader, but no elections, gossip, checksums or validation, and it returns canned catalog and DNS responses.
+- **CPU ratio** compares CPU time per operation across all servers. **p99 ratio** compares 99th-percentile latency under that row's load.
+- **etcd** is driven through its HTTP/JSON gateway. A gRPC client would be faster, so treat its rates as a lower bound. Its single-server reads are serializable.
+- An empty cell means the feature is unsupported or wasn't measured.
 ${groups.flatMap(problemsOf).join("")}
-## What the figures do not show
+## What the results don't show
 
-- **Large machines.** An agent of Rollcall uses about one core, and Consul uses all. With many cores, Consul is probably ahead for small reads at one server.
-  [Sizing](../docs/deploy/sizing.md) says how to use more cores.
-- **Real networks and disks.** All agents and the load generator share the cores and one disk, and use loopback. Only the workload \`wan\` has slow links.
-- **Small differences.** The machine is virtual, and its speed varies with the load of its host. If the range of a ratio includes 1, the rounds do not show which product is better.
-- **The service mesh, and new TLS connections.** In earlier measurements, Rollcall's built-in proxy and a TLS handshake with X25519 needed 1.4 to 1.9 times Consul's CPU time.
+- **Large machines.** A Rollcall agent uses about one core, while Consul uses all of them. On a many-core machine, a single Consul server probably handles more small reads. Rollcall uses the extra cores through [read replicas](../docs/deploy/read-replicas.md).
+- **Real networks and disks.** All agents and the load generator share the same cores and disk, and talk over loopback. Only the \`wan\` workload has slow links.
+- **Small differences.** We run on a virtual machine whose speed varies with the load on its host. If a ratio's range includes 1, the result is inconclusive.
+- **The service mesh and new TLS connections.** In earlier measurements, Rollcall's built-in proxy and X25519 TLS handshakes took 1.4 to 1.9 times as much CPU time as Consul's.
 
 ## Workloads
 
-ACLs and TLS are off, unless a workload names them. Rollcall and Consul have the same configuration: the defaults, except for
-\`raft_multiplier = 1\`, \`log_level = "WARN"\` and 10,000 connections for each client. Servers write to the disk, except with \`-dev\`.
+ACLs and TLS are off unless noted. Rollcall and Consul use the same configuration: the defaults, plus \`raft_multiplier = 1\`, \`log_level = "WARN"\` and a limit of 10,000 connections per client. Servers write to disk, except with \`-dev\`.
 
 ${groups.map(({ title, description }) => `- **${title}.** ${oneLine(description)}`).join("\n")}
 
@@ -201,13 +201,10 @@ ${groups.map(({ title, description }) => `- **${title}.** ${oneLine(description)
 
 ${describeRuns(results)}
 
-In the production mix, the fleet and on small machines, each round starts a new cluster of each product, and the products run at the same time.
-They take turns only for the deployment, for the loss of a follower, and if their fleets together have more than ${SAME_TIME_AGENTS_MAX.toLocaleString("en-US")} agents. A round fails if its median delay exceeds 300 ms, because a process that lacks CPU time merges its work and looks cheap.
-In the other workloads, the products take turns, and each round reverses their order.
-For the rates, wrk or dnsperf first sends each product the same load for ${WARM_UP_SECONDS} s as a warm-up,
-and then for ${SAMPLE_SECONDS} s in each round. The benchmark checks the content of a response before it measures, and the status of every response meanwhile.
-A sample that fails is repeated once. [results.json](results.json) has all samples.
+In the production mix, fleet and small-machine workloads, each round starts fresh clusters and runs the products simultaneously. They take turns only for the deployment and follower-failure phases, or when their fleets total more than ${SAME_TIME_AGENTS_MAX.toLocaleString("en-US")} agents. A round fails if its median delay exceeds 300 ms, because a CPU-starved process batches its work and looks deceptively cheap.
 
-To repeat the run, on Linux with wrk and dnsperf, set \`CONSUL_1_16\` to Consul's program and run \`npm run bench\`. [run.ts](run.ts) lists the options.
+In the other workloads, the products take turns, and the order reverses each round. To measure throughput, wrk or dnsperf warms up each product for ${WARM_UP_SECONDS} s and then samples it for ${SAMPLE_SECONDS} s. The benchmark validates a response body beforehand and checks every status code during the run. A failed sample is retried once. The raw samples are in [results.json](results.json).
+
+To reproduce these results on Linux, install wrk and dnsperf, point \`CONSUL_1_16\` at the Consul binary, and run \`npm run bench\`. See [run.ts](run.ts) for options.
 `;
 }

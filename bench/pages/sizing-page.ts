@@ -3,6 +3,7 @@ import { figuresOf, type Entry, type Results, type ServerFigures } from "../harn
 import { median } from "../harness/statistics.ts";
 import { NODE_COUNTS } from "../workloads/sizing.ts";
 import { markdownTable, trialWarning } from "./comparison.ts";
+import { scaleOutProjection } from "./scale-out.ts";
 
 /** The storage quota is a quarter of 75 % of the memory. */
 const QUOTA_SHARE = 0.75 / 4;
@@ -37,7 +38,7 @@ function fleetFigureOf(
 const format = (value: number, unit: string) =>
   Number.isNaN(value)
     ? "(not measured)"
-    : `${value.toLocaleString("en-US", { maximumSignificantDigits: 2 })} ${unit}`;
+    : `${value.toLocaleString("en-US", { maximumSignificantDigits: 2 })}${unit === "%" ? "" : " "}${unit}`;
 
 const tableByNodes = (
   title: string,
@@ -75,49 +76,48 @@ function partsOf(results: Results): Record<string, string> {
     return 2 ** Math.ceil(Math.log2(Math.max(1000, ...needs) / 1000));
   };
   const warning = trialWarning(
-    [sizing, mix, start, ...fleets].filter((entry) => entry !== undefined),
+    [sizing, mix, start, results["scale-out"], ...fleets].filter((entry) => entry !== undefined),
   );
   return {
     recommendations: [
-      tableByNodes("Each server", {
+      tableByNodes("Per server", {
         Cores: (nodes) =>
-          followerCpu(nodes) > CPU_MAX
-            ? "≈ 2, and [further steps](#when-that-is-not-enough)"
-            : "≈ 2",
+          followerCpu(nodes) > CPU_MAX ? "≈ 2, plus [read replicas](#scaling-out)" : "≈ 2",
         Memory: (nodes) => `≈ ${format(memoryGB(nodes), "GB")}`,
         Disk: (nodes) => `≈ ${format(2 * memoryGB(nodes), "GB")}`,
       }),
-      `A client agent needs ${format(figureOf(start, "idle-client"), "MB")} while it is idle. Under the benchmark's production mix, a steady load of health checks, lookups and writes, it needs ` +
+      `A client agent uses ${format(figureOf(start, "idle-client"), "MB")} when idle. Under the benchmark's production mix, a steady load of health checks, lookups and writes for 1,000 instances on five agents, it uses ` +
         `${format(figureOf(mix, "mix-client-memory"), "MB")} and ${format(figureOf(mix, "mix-cpu", "client"), "%")} of a core.`,
       ...(warning === undefined
         ? []
-        : [`**${warning}** The figures of this page are preliminary.`]),
+        : [`**${warning}** The figures on this page are preliminary.`]),
     ].join("\n\n"),
     measurements: tableByNodes("One server", {
-      "Size of the data, as the storage quota counts it": megabytes("dataMB"),
+      "Data counted toward the storage quota": megabytes("dataMB"),
       "Resident memory": megabytes("value"),
-      "Peak of resident memory during a restore": megabytes("peakMB"),
+      "Peak resident memory during a restore": megabytes("peakMB"),
       "Data directory, with one snapshot": megabytes("diskMB"),
-      "File of `snapshot save`": megabytes("snapshotMB"),
-      "Time of a restore": (nodes) => format(measured(nodes, "restoreMs") / 1000, "s"),
+      "`snapshot save` file": megabytes("snapshotMB"),
+      "Restore time": (nodes) => format(measured(nodes, "restoreMs") / 1000, "s"),
     }),
     fleet: [
       tableByNodes(
         "Three servers with agents",
         {
-          "CPU of the leader, as a share of one core": (nodes) =>
+          "Leader CPU (share of one core)": (nodes) =>
             format(
               withAgents(nodes, ({ cpu }) => cpu[0] ?? NaN),
               "%",
             ),
-          "CPU of a follower, as a share of one core": (nodes) => format(followerCpu(nodes), "%"),
-          "Resident memory of a follower": (nodes) => format(withAgents(nodes, largestMB), "MB"),
+          "Follower CPU (share of one core)": (nodes) => format(followerCpu(nodes), "%"),
+          "Follower resident memory": (nodes) => format(withAgents(nodes, largestMB), "MB"),
         },
         fleetSizes,
       ),
-      `In the largest of these clusters, the benchmark then deploys a service and kills one of the two followers. The remaining follower, which takes over its agents, used ${format(withAgents(fleetSizes.at(-1) ?? NaN, largestMB, "loss"), "MB")} of memory. ` +
-        `The benchmark ran on this processor: ${fleet?.run.machine.cpu ?? "(not measured)"}.`,
+      `After we deployed a service and killed one follower in the largest cluster, the other follower took over its agents and used ${format(withAgents(fleetSizes.at(-1) ?? NaN, largestMB, "loss"), "MB")} of memory. ` +
+        `Benchmark CPU: ${fleet?.run.machine.cpu ?? "(not measured)"}.`,
     ].join("\n\n"),
+    "scale-out": scaleOutProjection(results["scale-out"]),
   };
 }
 

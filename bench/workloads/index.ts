@@ -8,6 +8,7 @@ import { growthWorkload } from "./growth.ts";
 import { idleWorkload } from "./idle.ts";
 import { mixWorkload } from "./mix.ts";
 import { overloadWorkload } from "./overload.ts";
+import { scaleOutWorkload } from "./scale-out.ts";
 import { serverWorkload } from "./server.ts";
 import { sizingWorkload } from "./sizing.ts";
 import { smallWorkload } from "./small.ts";
@@ -29,4 +30,4 @@ export const COMPARISONS: readonly Comparison[] = [
   idleWorkload,
   coldWorkload,
 ];
-export const WORKLOADS: readonly Workload[] = [...COMPARISONS, sizingWorkload];
+export const WORKLOADS: readonly Workload[] = [...COMPARISONS, scaleOutWorkload, sizingWorkload];

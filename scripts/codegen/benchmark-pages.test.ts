@@ -10,17 +10,19 @@ import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 
 const RESULTS_PAGE = "bench/RESULTS.md";
+const SIZING_PAGE = "docs/deploy/sizing.md";
+const SCALE_OUT_CHART = "docs/drawings/scale-out.svg";
 const PAGES = [
   RESULTS_PAGE,
   "docs/drawings/benchmark.svg",
   "docs/drawings/growth.svg",
-  "docs/deploy/sizing.md",
+  SIZING_PAGE,
 ];
 const inCheckout = (path: string): string =>
   fileURLToPath(new URL(`../../${path}`, import.meta.url));
 
 /** Returns the text of each of the pages for these results. */
-function generate(results: string, pages = PAGES): string[] {
+function generate(results: string, pages: readonly string[]): string[] {
   const output = mkdtempSync(join(tmpdir(), "benchmark-pages-"));
   try {
     mkdirSync(join(output, "bench"));
@@ -33,8 +35,10 @@ function generate(results: string, pages = PAGES): string[] {
 }
 
 test("the pages match the results of the benchmark", async () => {
-  const texts = generate(readFileSync(inCheckout("bench/results.json"), "utf8"));
-  for (const [i, page] of PAGES.entries()) {
+  const results = readFileSync(inCheckout("bench/results.json"), "utf8");
+  const pages = "scale-out" in JSON.parse(results) ? [...PAGES, SCALE_OUT_CHART] : PAGES;
+  const texts = generate(results, pages);
+  for (const [i, page] of pages.entries()) {
     await expect(texts[i]).toMatchFileSnapshot(`../../${page}`);
   }
 });
@@ -63,12 +67,45 @@ test(
     const server = { run, rounds: 3, seconds: 1, otherCores: 0, rows };
     const fleet = { ...server, rows: { "fleet-500-loss": loss } };
     const [page] = generate(JSON.stringify({ server, fleet }), [RESULTS_PAGE]);
-    expect(page).toMatch(/^- 500 agents: from the loss .* Elections of Rollcall: 3\.$/m);
+    expect(page).toMatch(/^- 500 agents: from the loss .* Leader elections in Rollcall: 3\.$/m);
     expect(page).not.toContain("5,000 agents:");
     expect(page).toContain("**Only a trial: 3 of 5 rounds.**");
-    expect(page).toContain("ahead of Consul in 1, level in 0, and behind in 1.");
-    expect(page).toContain("| KV read | 2.00 (1.00–9.00) | 25 % |  |  | 40 | 10 |");
+    expect(page).toContain("ahead of Consul in 1, tied in 0, and behind in 1.");
+    expect(page).toContain("| KV read | 2.00 (1.00–9.00) | 25% |  |  | 40 | 10 |");
     expect(page).toContain("| 1,000 watchers of a key | **0.50** |");
     expect(page).toContain("| DNS, 3 A records |  |  |  |  | 5 | failed |");
+  },
+);
+
+test(
+  "the pages show what replicas gain, and no figure for a cluster that failed a round",
+  { tags: "ci" },
+  () => {
+    const rows = {
+      "reads-0-replicas": { rollcall: [{ value: 100 }, { value: 200 }] },
+      "reads-2-replicas": { rollcall: [{ value: 250 }, { error: "not linearizable" }] },
+      "reads-4-replicas": { rollcall: [{ value: 300 }, { value: 400 }] },
+    };
+    const run = { startedAt: "2026-01-01", commit: "", versions: {}, machine: {} };
+    const entry = {
+      run,
+      rounds: 2,
+      seconds: 1,
+      otherCores: 0,
+      settings: { millicores: 250 },
+      rows,
+    };
+    const [page, sizing, chart] = generate(JSON.stringify({ "scale-out": entry }), [
+      RESULTS_PAGE,
+      SIZING_PAGE,
+      SCALE_OUT_CHART,
+    ]);
+
+    expect(page).toContain("| 150 (100–200) | no result | 350 (300–400) | 2.50 (2.00–3.00) |");
+    expect(page).toContain("**A round failed:** `not linearizable`");
+    expect(page).not.toContain("were linearizable");
+    expect(sizing).toContain("| Consistent reads per second | ≈ 600 | no result | ≈ 1,400 |");
+    expect(chart).toContain(">350<");
+    expect(chart).not.toContain("NaN");
   },
 );

@@ -29,6 +29,13 @@ export const COMMAND_LINE_FLAGS = [
 ];
 
 /**
+ * Frees each of Maglev's jobs as soon as it is done. By default, the background thread frees them
+ * only when it has nothing to compile, so they pile up under load, and the C library never returns
+ * their 10 to 60 MB to the system.
+ */
+const FREE_COMPILER_JOBS_FLAG = "--no-maglev-destroy-on-background";
+
+/**
  * Earlier optimization by Maglev, the faster of the two optimizing compilers. Under a light load, a
  * function that runs once a second would otherwise stay unoptimized for many minutes. The
  * benchmark's production mix needs about 5 % more CPU time in its first minute, and 5 % less in its
@@ -120,6 +127,7 @@ function heapFlagsOf(state: HeapState): readonly string[] {
   const isLarge = state.usedBytes > LARGE_HEAP_BYTES;
   return [
     ...flags,
+    FREE_COMPILER_JOBS_FLAG,
     // Without this flag, every 64 MB of buffers cause a full garbage collection.
     "--external-memory-accounted-in-global-limit",
     // V8 blocks for 50 to 260 ms when it compacts an idle heap of 300 MB and returns its free
@@ -173,7 +181,7 @@ function tuneCompilers({ hasSmallQuota }: Quota): void {
   }
 
   const startMs = hasSmallQuota ? SMALL_QUOTA_START_MS : START_MS;
-  setTimeout(setFlags, startMs, EARLY_MAGLEV_FLAGS).unref();
+  setTimeout(setFlags, startMs, [FREE_COMPILER_JOBS_FLAG, ...EARLY_MAGLEV_FLAGS]).unref();
 }
 
 /** Makes V8 collect dead buffers early, if the process has little memory. */

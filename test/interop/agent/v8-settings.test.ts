@@ -46,6 +46,7 @@ test("bin/rollcall passes the documented flags", () => {
 
 test("an idle agent with half a core changes only the flags of the compilers", async () => {
   expect(await listFlags(0.5, "agent")).toEqual({
+    "--no-maglev-destroy-on-background": 3,
     "--invocation-count-for-maglev": 3,
     "--minimum-invocations-after-ic-update": 3,
   });
@@ -56,6 +57,7 @@ test.for(["-server", "-dev"])(
   async (flag) => {
     expect(await listFlags(0.49, "agent", flag)).toMatchObject({
       "--no-turbofan": 0,
+      "--no-maglev-destroy-on-background": 0,
       "--heap-growing-percent": 0,
       "--invocation-count-for-maglev": 90,
     });

@@ -51,6 +51,11 @@ class OverlayDisk implements Disk {
     this.#changes.set(path, Uint8Array.from(bytes));
   }
 
+  async overwrite(path: string, bytes: Uint8Array): Promise<void> {
+    const rest = ((await this.read(path)) ?? EMPTY).subarray(bytes.byteLength);
+    await this.replace(path, Buffer.concat([bytes, rest]));
+  }
+
   async append(path: string, bytes: Uint8Array): Promise<number> {
     const content = Buffer.concat([(await this.read(path)) ?? EMPTY, bytes]);
     await this.replace(path, content);

@@ -322,15 +322,13 @@ export interface Disk {
   /**
    * Replaces the file's content atomically and durably. A crash before this resolves leaves the old
    * or the new content, and possibly a file `<name>.<unique>.tmp`. The default `mode` is 0o600.
-   *
-   * With `isDurable: false`, nothing is synced. A later power loss can then leave a damaged file,
-   * or any content since the last durable replacement.
    */
-  replace(
-    path: string,
-    bytes: Uint8Array,
-    options?: { readonly mode?: number; readonly isDurable?: boolean },
-  ): Promise<void>;
+  replace(path: string, bytes: Uint8Array, options?: { readonly mode?: number }): Promise<void>;
+  /**
+   * Writes at the start of the file, and keeps any bytes beyond. Creates a missing file with mode
+   * 0o600. Neither atomic nor durable: a power loss can leave a mix of old, new and damaged bytes.
+   */
+  overwrite(path: string, bytes: Uint8Array): Promise<void>;
   /**
    * Writes at the current end of the file, also if another program has truncated or moved it.
    * Creates a missing file with `mode`, by default 0o600. Not durable.

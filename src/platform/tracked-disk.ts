@@ -49,6 +49,7 @@ export function trackDisk(disk: Disk, observer: DiskObserver): Disk {
     freeBytes: (path) => read("statfs", path, () => disk.freeBytes(path)),
     isLocked: (path) => read("open", path, () => disk.isLocked(path)),
     replace: (...args) => change("write", args[0], () => disk.replace(...args)),
+    overwrite: (path, bytes) => change("write", path, () => disk.overwrite(path, bytes)),
     append: (...args) => change("write", args[0], () => disk.append(...args)),
     rename: (...args) => change("rename", args[0], () => disk.rename(...args)),
     link: (from, to) => change("link", to, () => disk.link(from, to)),

@@ -347,7 +347,7 @@ class DiskRegistrationStore implements RegistrationStore {
       const isExtension =
         written?.status === Status && written.output === Output && written.expiresS <= Expires;
       const text = encodeTtlState({ CheckID, Output, Status, Expires });
-      await this.#files.write(path, text, { isDurable: !isExtension });
+      await this.#files.write(path, text, isExtension ? "overwrite" : "replace");
       this.#writtenTtlStates.set(id, record);
     });
   }

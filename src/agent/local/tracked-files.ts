@@ -20,16 +20,18 @@ export class TrackedFiles {
   /**
    * Replaces a file, unless it has this content already.
    *
+   * @param method `overwrite` is much cheaper, but a power failure can damage the file, and the
+   *   text must be at least as long as the previous one
    * @throws {RollcallError} `disk/failed`
    */
-  write(path: string, text: string, options?: { readonly isDurable: boolean }): Promise<void> {
+  write(path: string, text: string, method: "replace" | "overwrite" = "replace"): Promise<void> {
     return this.#changes.run(path, async () => {
       const bytes = withChecksum(text);
       const digest = digestOf(bytes);
       if (this.#digests.get(path) === digest) return;
       // After a failed change the content is unknown, but the file may exist.
       this.#digests.set(path, "");
-      await this.#disk.replace(path, bytes, options);
+      await this.#disk[method](path, bytes);
       this.#digests.set(path, digest);
     });
   }

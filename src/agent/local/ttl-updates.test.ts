@@ -14,19 +14,21 @@ test("syncs the file unless an update only extends a state that is on the disk",
   const { services, stop } = await startRegistrations(machine);
   await services.registerCheck(check({ Name: "c", TTL: HOUR }), "api");
   const replace = vi.spyOn(machine.disk, "replace");
+  const overwrite = vi.spyOn(machine.disk, "overwrite");
   const syncsOf = async (status: CheckStatus, output = "") => {
     replace.mockClear();
+    overwrite.mockClear();
     await services.updateTtl("c", status, output);
     await machine.clock.run(1000);
-    return replace.mock.calls.map(([, , options]) => options?.isDurable);
+    return [...replace.mock.calls.map(() => true), ...overwrite.mock.calls.map(() => false)];
   };
 
   expect(await syncsOf("passing")).toEqual([true]);
   expect(await syncsOf("passing")).toEqual([false]);
   await services.registerCheck(check({ Name: "c", TTL: MINUTE }), "api");
   await machine.clock.run(1000);
-  const ofState = replace.mock.calls.findLast(([path]) => path.includes("/state/"));
-  expect(ofState?.[2], "an earlier expiry").toEqual({ isDurable: true });
+  const ofState = replace.mock.calls.filter(([path]) => path.includes("/state/"));
+  expect(ofState, "an earlier expiry").toHaveLength(1);
   expect(await syncsOf("passing", "new output")).toEqual([true]);
 
   replace.mockRejectedValueOnce(new Error("no space left on device"));

@@ -22,11 +22,18 @@ export function diskConformance(subject: () => Subject): void {
       expect(await readText(disk(), at("file"))).toBe("a long first text");
       await disk().replace(at("file"), Buffer.from("short"), { mode: 0o644 });
       expect(await readText(disk(), at("file"))).toBe("short");
-      await disk().replace(at("file"), Buffer.from("new"), { isDurable: false });
-      expect(await readText(disk(), at("file"))).toBe("new");
       await disk().replace(at("file"), new Uint8Array(0));
       expect(await disk().read(at("file"))).toHaveLength(0);
       expect(await disk().list(at())).toEqual([{ name: "file", kind: "file" }]);
+    });
+
+    test("overwrite creates a file, or changes only its first bytes", async () => {
+      await disk().overwrite(at("file"), Buffer.from("old text"));
+      await disk().overwrite(at("file"), Buffer.from("new"));
+      expect(await readText(disk(), at("file"))).toBe("new text");
+      await expect(disk().overwrite(at("none", "file"), Buffer.from("a"))).rejects.toMatchObject({
+        code: "disk/failed",
+      });
     });
 
     test("append writes at the end of a file that was truncated or renamed", async () => {

@@ -2,7 +2,7 @@
  * Files. Durable changes also sync the directory: otherwise a new or renamed file can be missing
  * after a power loss, even if its content was synced.
  */
-import { constants, promises as fs, writeFile } from "node:fs";
+import { constants, promises as fs, close, open, writeFile } from "node:fs";
 import { dirname, join } from "node:path";
 import { diskError, errnoOf } from "../go-errors.ts";
 import { KeyedQueue } from "../keyed-queue.ts";
@@ -18,6 +18,7 @@ export const nodeDisk: Disk = {
   list,
   realPath,
   replace,
+  overwrite,
   append,
   rename,
   link,
@@ -80,20 +81,12 @@ function kindOf(entry: FileKind | undefined): DiskEntry["kind"] {
 async function replace(
   path: string,
   bytes: Uint8Array,
-  { mode = FILE_MODE, isDurable = true } = {},
+  options?: { readonly mode?: number },
 ): Promise<void> {
   temporaryCount += 1;
   const temporary = `${path}.${process.pid}-${temporaryCount}.tmp`;
   try {
-    if (!isDurable) {
-      // The callback form needs no file handle, and so less CPU time.
-      await new Promise<void>((resolve, reject) => {
-        writeFile(temporary, bytes, { mode }, (error) => (error ? reject(error) : resolve()));
-      });
-      return await fs.rename(temporary, path);
-    }
-
-    const file = await fs.open(temporary, "w", mode);
+    const file = await fs.open(temporary, "w", options?.mode ?? FILE_MODE);
     try {
       await file.writeFile(bytes);
       await file.sync();
@@ -106,6 +99,23 @@ async function replace(
     await fs.unlink(temporary).catch(() => undefined);
     throw diskError("open", path, error);
   }
+}
+
+/** Uses callbacks because every TTL update calls it, and a `FileHandle` costs more CPU time. */
+function overwrite(path: string, bytes: Uint8Array): Promise<void> {
+  return new Promise((resolve, reject) => {
+    open(path, constants.O_WRONLY | constants.O_CREAT, FILE_MODE, (openError, descriptor) => {
+      if (openError !== null) return reject(diskError("open", path, openError));
+
+      writeFile(descriptor, bytes, (writeError) => {
+        close(descriptor, (closeError) => {
+          const error = writeError ?? closeError;
+          if (error === null) resolve();
+          else reject(diskError("write", path, error));
+        });
+      });
+    });
+  });
 }
 
 async function append(

@@ -17,7 +17,6 @@ import type { SimRandom } from "./random.ts";
 interface Replacement {
   readonly path: string;
   readonly bytes: Uint8Array;
-  readonly isDurable: boolean;
 }
 
 /** Damage to one file. Offsets and sizes are in bytes. */
@@ -52,8 +51,6 @@ export class SimDisk implements Disk {
   readonly #files = new Map<string, DiskContent>();
   readonly #directories = new Set(["/"]);
   readonly #replacements = new Set<Replacement>();
-  /** For the content of each unsynced replacement, the content that a crash can bring back. */
-  #lastDurable = new WeakMap<DiskContent, DiskContent>();
   readonly #locked = new Set<string>();
   readonly #hangs = new Set<Readonly<{ blocks: CallFilter; released: Promise<void> }>>();
   #crashCount = 0;
@@ -91,13 +88,8 @@ export class SimDisk implements Disk {
   }
 
   /** Replaces the content of a file atomically. Ignores `mode`: this disk has no permissions. */
-  async replace(
-    path: string,
-    bytes: Uint8Array,
-    options?: Parameters<Disk["replace"]>[2],
-  ): Promise<void> {
-    const isDurable = options?.isDurable ?? true;
-    const replacement = { path: resolve("/", path), bytes: new Uint8Array(bytes), isDurable };
+  async replace(path: string, bytes: Uint8Array): Promise<void> {
+    const replacement = { path: resolve("/", path), bytes: new Uint8Array(bytes) };
     this.#assertCanCreate(path);
     this.#replacements.add(replacement);
     await this.#access("open", path);
@@ -107,6 +99,11 @@ export class SimDisk implements Disk {
     // The old content exists until the new one is complete, so both need space.
     if (bytes.byteLength > this.unusedBytes) throw diskError("open", path, errnoError("ENOSPC"));
     this.#applyReplacement(replacement);
+  }
+
+  async overwrite(path: string, bytes: Uint8Array): Promise<void> {
+    const file = await this.open(path);
+    await file.write(0, bytes);
   }
 
   async append(path: string, bytes: Uint8Array): Promise<number> {
@@ -208,11 +205,6 @@ export class SimDisk implements Disk {
   crash(): void {
     this.#crashCount += 1;
     this.#locked.clear();
-    for (const [path, content] of this.#files) {
-      const durable = this.#lastDurable.get(content);
-      if (durable !== undefined && this.#random.chance(0.5)) this.#files.set(path, durable);
-    }
-    this.#lastDurable = new WeakMap();
     for (const content of this.#files.values()) content.crash(this.#random);
     for (const replacement of this.#replacements) {
       const hasDirectory = this.#directories.has(dirname(replacement.path));
@@ -342,14 +334,10 @@ export class SimDisk implements Disk {
     throw diskError("open", path, errnoError(this.#files.has(parent) ? "ENOTDIR" : "ENOENT"));
   }
 
-  #applyReplacement({ path, bytes, isDurable }: Replacement): void {
+  #applyReplacement({ path, bytes }: Replacement): void {
     const content = new DiskContent();
     content.write(0, bytes);
-    const previous = this.#files.get(path);
-    if (isDurable) content.sync();
-    else if (previous !== undefined) {
-      this.#lastDurable.set(content, this.#lastDurable.get(previous) ?? previous);
-    }
+    content.sync();
     this.#files.set(path, content);
   }
 }

@@ -147,6 +147,7 @@ export function processDisk(disk: Disk, life: ProcessLifetime): Disk {
     read: (path) => unlessEnded(() => disk.read(path)),
     list: (path) => unlessEnded(() => disk.list(path)),
     replace: (path, bytes) => unlessEnded(() => disk.replace(path, bytes)),
+    overwrite: (path, bytes) => unlessEnded(() => disk.overwrite(path, bytes)),
     append: (path, bytes) => unlessEnded(() => disk.append(path, bytes)),
     rename: (from, to) => unlessEnded(() => disk.rename(from, to)),
     link: (from, to) => unlessEnded(() => disk.link(from, to)),

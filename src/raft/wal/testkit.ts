@@ -190,6 +190,7 @@ export class StoppingDisk implements Disk {
   list = (path: string) => this.#disk.list(path);
   replace = (path: string, bytes: Uint8Array) =>
     this.#change("replace", () => this.#disk.replace(path, bytes));
+  overwrite = (path: string, bytes: Uint8Array) => this.#disk.overwrite(path, bytes);
   append = (path: string, bytes: Uint8Array) => this.#disk.append(path, bytes);
   rename = (from: string, to: string) => this.#disk.rename(from, to);
   link = (from: string, to: string) => this.#disk.link(from, to);

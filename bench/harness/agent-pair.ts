@@ -18,6 +18,11 @@ const APP_RULES = ["key", "service", "node"]
 export const send = (agent: SecureAgent, method: string, path: string, body?: unknown) =>
   agent.http.send({ method, path, body, token: APP_TOKEN });
 
+const directories: string[] = [];
+process.on("exit", () => {
+  for (const directory of directories) rmSync(directory, { recursive: true, maxRetries: 3 });
+});
+
 export class AgentPair {
   readonly server = new SecureAgent("server", 1, nextAddress());
   readonly client = new SecureAgent("client", 1, nextAddress());
@@ -27,7 +32,7 @@ export class AgentPair {
   /** @param parent receives a directory with all files, until this process exits */
   constructor(parent: string) {
     this.#directory = mkdtempSync(join(parent, "rollcall-pair-"));
-    process.on("exit", () => rmSync(this.#directory, { recursive: true, maxRetries: 3 }));
+    directories.push(this.#directory);
 
     const rollcall = join(import.meta.dirname, "../../bin/rollcall");
     const options = { cwd: this.#directory, env: { PATH: process.env.PATH } };

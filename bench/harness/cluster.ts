@@ -9,7 +9,7 @@ import { ControlGroup, type Limits } from "./control-group.ts";
 import { Program, type Command } from "./processes.ts";
 import { send, waitFor } from "./requests.ts";
 import { kvApiOf, type KvApi } from "./workload-data.ts";
-import type { Product } from "./workload.ts";
+import type { Context, Product } from "./workload.ts";
 
 /** Each cluster has its own addresses, so that several can run at once. */
 let lastSubnet = 0;
@@ -215,3 +215,20 @@ export const startClusters = (
   directory: string,
   options?: ClusterShape,
 ) => Promise.all(products.map((product) => new Cluster(product, directory, options).start()));
+
+/**
+ * Calls `measure` once per round, each time with a new cluster of each product. Two processes of
+ * one build can differ by a quarter for their whole lives, which rounds in the same processes
+ * would hide.
+ */
+export async function forEachRound(
+  { products, directory, rounds }: Context,
+  shape: ClusterShape,
+  measure: (clusters: readonly Cluster[], round: number) => Promise<void>,
+) {
+  for (let round = 1; round <= rounds; round++) {
+    const clusters = await startClusters(products, directory, shape);
+    await measure(clusters, round);
+    await Promise.all(clusters.map((cluster) => cluster.stop()));
+  }
+}

@@ -85,39 +85,40 @@ export async function loadDns({ address, cluster }: Agent, question: string, sec
 }
 
 /**
- * Warms each cluster up with each case, and then measures the rounds. A sample that fails is
- * repeated once.
+ * Measures one round: warms up the clusters with all cases, and then takes one sample of each. A
+ * sample that fails is repeated once.
  *
+ * @param clusters in the order of their turns
  * @param cases the cases, by the ID of their row
  */
 export async function measureInTurns(
-  { rounds, rowIds, inOrder, record, fail }: Context,
+  { rowIds, record, fail }: Context,
   clusters: readonly Cluster[],
   cases: Readonly<Record<string, Case>>,
 ) {
-  for (let round = 0; round <= rounds; round++) {
-    for (const [id, { measure, without = [] }] of Object.entries(cases)) {
-      if (rowIds?.includes(id) === false) continue;
-      for (const cluster of inOrder(round, clusters)) {
-        const { name } = cluster.product;
-        if (without.includes(name)) continue;
-        if (round === 0) {
-          await measure(cluster, WARM_UP_SECONDS).catch(() => {});
-          continue;
-        }
-        await measure(cluster, SAMPLE_SECONDS)
-          .catch(async ({ message }: Error) => ({
-            ...(await measure(cluster, SAMPLE_SECONDS)),
-            repeatedAfter: message,
-          }))
-          .then(
-            ({ value, otherRows = {}, ...details }) => {
-              record(id, name, value, details);
-              for (const [other, figure] of Object.entries(otherRows)) record(other, name, figure);
-            },
-            (error) => fail(id, name, error),
-          );
-      }
-    }
+  const turns = Object.entries(cases)
+    .filter(([id]) => rowIds?.includes(id) !== false)
+    .flatMap(([id, { measure, without = [] }]) =>
+      clusters
+        .filter(({ product }) => !without.includes(product.name))
+        .map((cluster) => ({ id, measure, cluster })),
+    );
+
+  for (const { measure, cluster } of turns) await measure(cluster, WARM_UP_SECONDS).catch(() => {});
+
+  for (const { id, measure, cluster } of turns) {
+    const { name } = cluster.product;
+    await measure(cluster, SAMPLE_SECONDS)
+      .catch(async ({ message }: Error) => ({
+        ...(await measure(cluster, SAMPLE_SECONDS)),
+        repeatedAfter: message,
+      }))
+      .then(
+        ({ value, otherRows = {}, ...details }) => {
+          record(id, name, value, details);
+          for (const [other, figure] of Object.entries(otherRows)) record(other, name, figure);
+        },
+        (error) => fail(id, name, error),
+      );
   }
 }

@@ -79,6 +79,11 @@ export class Program {
     return this.#statusMB("VmRSS");
   }
 
+  /** Returns the part of `residentMB` that no other process can share. */
+  privateMB() {
+    return this.#statusMB("RssAnon");
+  }
+
   peakResidentMB() {
     return this.#statusMB("VmHWM");
   }

@@ -26,7 +26,7 @@ interface MixRound extends MixSettings, Pick<SecureClusterOptions, "command" | "
 const mean = (values: readonly number[]) => sum(values) / values.length;
 
 /**
- * Returns the CPU time in percent of a core, the mean resident memory of one agent, and the time
+ * Returns the CPU time in percent of a core, the mean memory of one agent, and the time
  * from a change to its last watcher. `counts` has the writes of the leader, a follower and a client
  * agent. `first` and `warm` each have these figures.
  *
@@ -79,14 +79,16 @@ async function measureRound(
   const followers = servers.filter((server) => server !== leader);
   const kinds = [leader, ...followers.slice(0, 1), ...clients.slice(0, 1)];
   const readWrites = countWrites(kinds.map(({ program }) => program));
-  const residentMB = (group: readonly SecureAgent[]) =>
-    mean(group.map(({ program }) => program.residentMB()));
+  const memoryOf = (group: readonly SecureAgent[]) => ({
+    residentMB: mean(group.map(({ program }) => program.residentMB())),
+    privateMB: mean(group.map(({ program }) => program.privateMB())),
+  });
   const memory = [];
   load.latenciesMs = [];
   services.checkCount = 0;
   for (let second = 0; second < settings.seconds; second += 1) {
     await sleep(1000);
-    memory.push({ server: residentMB(servers), client: residentMB(clients) });
+    memory.push({ server: memoryOf(servers), client: memoryOf(clients) });
   }
   const [seconds, after] = [(performance.now() - startedAt) / 1000, readCpu()];
   const { user, system } = process.cpuUsage(ownBefore);
@@ -101,8 +103,10 @@ async function measureRound(
     followerCpu: cpuOf(followers) / followers.length,
     clientCpu: cpuOf(clients) / clients.length,
     loadCpu: (user + system) / 1e4 / seconds,
-    serverMB: mean(memory.map(({ server }) => server)),
-    clientMB: mean(memory.map(({ client }) => client)),
+    serverMB: mean(memory.map(({ server }) => server.residentMB)),
+    serverPrivateMB: mean(memory.map(({ server }) => server.privateMB)),
+    clientMB: mean(memory.map(({ client }) => client.residentMB)),
+    clientPrivateMB: mean(memory.map(({ client }) => client.privateMB)),
     p50Ms: percentile(load.latenciesMs, 50),
     p99Ms: percentile(load.latenciesMs, 99),
     changes: load.latenciesMs.length,

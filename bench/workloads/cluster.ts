@@ -1,6 +1,6 @@
 /** Durable writes, transactions and linearizable reads in a cluster of three servers. */
 import assert from "node:assert/strict";
-import { startClusters, type Cluster } from "../harness/cluster.ts";
+import { forEachRound, type Cluster } from "../harness/cluster.ts";
 import { loadHttp, measureInTurns, type Case } from "../harness/load.ts";
 import { send, sendAll, type HttpRequest } from "../harness/requests.ts";
 import { KEYS, range, VALUE, type KvApi } from "../harness/workload-data.ts";
@@ -76,7 +76,7 @@ export const clusterWorkload: Comparison = {
   title: "Three servers",
   describe: () =>
     `Values have 256 B. Writes go to the leader, and a majority syncs each before its response.`,
-  limitSeconds: 240,
+  limitSeconds: 720,
   compares: ["previous", "etcd", "bare"],
   rows: {
     ...cases,
@@ -87,8 +87,9 @@ export const clusterWorkload: Comparison = {
     },
   },
   async run(context) {
-    const clusters = await startClusters(context.products, context.directory, { servers: 3 });
-    for (const cluster of clusters) await prepare(cluster);
-    await measureInTurns(context, clusters, cases);
+    await forEachRound(context, { servers: 3 }, async (clusters, round) => {
+      for (const cluster of clusters) await prepare(cluster);
+      await measureInTurns(context, context.inOrder(round, clusters), cases);
+    });
   },
 };

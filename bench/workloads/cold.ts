@@ -41,7 +41,8 @@ async function recordMemoryLater(
   { product, servers }: Cluster,
 ) {
   await sleep(MEMORY_DELAY_MS);
-  record(id, product.name, servers[0].program.residentMB());
+  const { program } = servers[0];
+  record(id, product.name, program.residentMB(), { privateMB: program.privateMB() });
 }
 
 async function measureKeys(products: readonly Product[], { directory, record }: Context) {

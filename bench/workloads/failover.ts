@@ -1,15 +1,15 @@
 /** The time without writes after a crash of the leader. */
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { startClusters, type Cluster } from "../harness/cluster.ts";
+import { forEachRound, type Cluster } from "../harness/cluster.ts";
 import { send, waitFor } from "../harness/requests.ts";
 import type { Comparison } from "../harness/workload.ts";
 
 const ATTEMPT_INTERVAL_MS = 25;
-/** Time for the server that was restarted last to rejoin. */
+/** Time for the new servers to finish starting. */
 const PAUSE_MS = 1000;
 
-/** The autopilot of Consul can remove a crashed server, which then returns without a vote. */
+/** With fewer than three voters, the crash would cost the cluster its quorum. */
 const waitForThreeVoters = ({ servers }: Cluster) =>
   waitFor("three voters", async () => {
     const { Servers } = (
@@ -35,17 +35,13 @@ async function failOver(cluster: Cluster, value: string) {
     );
     return writtenAt;
   };
-  try {
-    const firstWriteAt = await waitFor("a write after the crash", attempt, {
-      intervalMs: ATTEMPT_INTERVAL_MS,
-    });
-    const read = await waitFor("a read", () => send(url, kv.get("before", "consistent")));
-    assert.equal(kv.valueOf(read), value, "an acknowledged write is lost");
-    return firstWriteAt - killedAt;
-  } finally {
-    leader.start();
-    await leader.waitUntilWritable();
-  }
+
+  const firstWriteAt = await waitFor("a write after the crash", attempt, {
+    intervalMs: ATTEMPT_INTERVAL_MS,
+  });
+  const read = await waitFor("a read", () => send(url, kv.get("before", "consistent")));
+  assert.equal(kv.valueOf(read), value, "an acknowledged write is lost");
+  return firstWriteAt - killedAt;
 }
 
 export const failoverWorkload: Comparison = {
@@ -54,12 +50,12 @@ export const failoverWorkload: Comparison = {
   describe:
     () => `The time from \`kill -9\` of the leader of three servers until a follower acknowledges a write. Election timers are random, so rounds differ.
     The default \`raft_multiplier\`, 5, makes the timers five times as long.`,
-  limitSeconds: 150,
+  limitSeconds: 240,
   compares: ["previous", "etcd"],
   rows: { failover: { title: "Crash of the leader until a write", unit: "ms", better: "lower" } },
-  async run({ products, rounds, directory, inOrder, record, fail }) {
-    const clusters = await startClusters(products, directory, { servers: 3 });
-    for (let round = 1; round <= rounds; round++) {
+  async run(context) {
+    const { inOrder, record, fail } = context;
+    await forEachRound(context, { servers: 3 }, async (clusters, round) => {
       await sleep(PAUSE_MS);
       for (const cluster of inOrder(round, clusters)) {
         const { name } = cluster.product;
@@ -68,6 +64,6 @@ export const failoverWorkload: Comparison = {
           (error) => fail("failover", name, error),
         );
       }
-    }
+    });
   },
 };

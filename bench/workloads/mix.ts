@@ -47,8 +47,12 @@ export const mixWorkload: Comparison<MixSettings> = {
           } = figures;
           record(`mix-cpu${suffix}`, name, figures.cpu, { leader, follower, client, load });
           record(`mix-p50${suffix}`, name, figures.p50Ms);
-          record(`mix-server-memory${suffix}`, name, figures.serverMB);
-          record(`mix-client-memory${suffix}`, name, figures.clientMB);
+          record(`mix-server-memory${suffix}`, name, figures.serverMB, {
+            privateMB: figures.serverPrivateMB,
+          });
+          record(`mix-client-memory${suffix}`, name, figures.clientMB, {
+            privateMB: figures.clientPrivateMB,
+          });
           record(`mix-p99${suffix}`, name, figures.p99Ms, {
             changes: figures.changes,
             ...figures.counts,

@@ -1,7 +1,7 @@
 /** Blocking queries while an agent receives twice the requests that it can serve. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { required } from "../../scripts/required.ts";
-import { startClusters, type Agent, type Cluster } from "../harness/cluster.ts";
+import { forEachRound, type Agent, type Cluster } from "../harness/cluster.ts";
 import { loadHttp, WARM_UP_SECONDS } from "../harness/load.ts";
 import { startOpenLoad } from "../harness/open-load.ts";
 import { sendAll, waitFor } from "../harness/requests.ts";
@@ -172,19 +172,20 @@ export const overloadWorkload: Comparison = {
     () => `One server and one client agent each have ${SERVICES * WATCHERS} watchers of ${SERVICES} services, which change ${CHANGES_PER_SECOND} times a second in all.
     One agent receives filtered health queries at twice the rate that it has just served. The time is from sending a change to each of its watchers.`,
   compares: ["previous"],
-  limitSeconds: 600,
+  limitSeconds: 900,
   rows,
-  async run({ products, directory, rounds, inOrder, record, fail }) {
-    const clusters = await startClusters(products, directory, { clients: 1 });
-    for (const cluster of clusters) {
-      await sendAll(cluster.servers[0].url, [
-        ...range(200).map((i) => registration(SERVICES + i, "web", "web")),
-        ...range(SERVICES).map((service) => change(service, lastPort)),
-      ]);
-      const requests = range(20_000).map(() => ({ path: loadPath() }));
-      await loadHttp(cluster.client(), requests, 16, WARM_UP_SECONDS);
-    }
-    for (let round = 1; round <= rounds; round++) {
+  async run(context) {
+    const { inOrder, record, fail } = context;
+    await forEachRound(context, { clients: 1 }, async (clusters, round) => {
+      for (const cluster of clusters) {
+        await sendAll(cluster.servers[0].url, [
+          ...range(200).map((i) => registration(SERVICES + i, "web", "web")),
+          ...range(SERVICES).map((service) => change(service, lastPort)),
+        ]);
+        const requests = range(20_000).map(() => ({ path: loadPath() }));
+        await loadHttp(cluster.client(), requests, 16, WARM_UP_SECONDS);
+      }
+
       for (const [id, { agentOf }] of Object.entries(rows)) {
         for (const cluster of inOrder(round, clusters)) {
           await measure(cluster, agentOf(cluster)).then(
@@ -194,6 +195,6 @@ export const overloadWorkload: Comparison = {
           await waitUntilIdle(cluster);
         }
       }
-    }
+    });
   },
 };

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { decode, encode } from "dns-packet";
-import { startClusters, type Cluster } from "../harness/cluster.ts";
+import { forEachRound, type Cluster } from "../harness/cluster.ts";
 import { loadDns, loadHttp, measureInTurns, type Case } from "../harness/load.ts";
 import { send, sendAll, type HttpRequest } from "../harness/requests.ts";
 import { median } from "../harness/statistics.ts";
@@ -176,13 +176,14 @@ export const serverWorkload: Comparison = {
     () => `1,000 keys of 256 B, and 1,000 services on 200 nodes. KV reads and registrations use 16 connections, and lists 8. DNS has 64 open queries over UDP.
     Rollcall caches encoded results, so repeated reads are its best case; "after a change" is the time of one read without that cache.
     Watchers are blocking queries, timed from the write to the last response.`,
-  limitSeconds: 400,
+  limitSeconds: 1200,
   compares: ["previous", "etcd", "bare"],
   rows,
   async run(context) {
-    const clusters = await startClusters(context.products, context.directory);
-    const responses: HttpRequest[] = [];
-    for (const cluster of clusters) await prepare(cluster, responses);
-    await measureInTurns(context, clusters, rows);
+    await forEachRound(context, {}, async (clusters, round) => {
+      const responses: HttpRequest[] = [];
+      for (const cluster of clusters) await prepare(cluster, responses);
+      await measureInTurns(context, context.inOrder(round, clusters), rows);
+    });
   },
 };

@@ -1,7 +1,7 @@
 /** The start of an agent and of a command, and the memory of idle agents. */
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Cluster } from "../harness/cluster.ts";
+import { Cluster, type Agent } from "../harness/cluster.ts";
 import { runCommand } from "../harness/processes.ts";
 import { send, waitFor } from "../harness/requests.ts";
 import { median } from "../harness/statistics.ts";
@@ -45,10 +45,12 @@ async function measureIdle({ products, rounds, directory, record }: Context) {
       clients: hasClients ? 1 : 0,
     }).start();
     await sleep(IDLE_SECONDS * 1000);
-    record("idle-server", product.name, cluster.servers[0].program.residentMB());
+
+    const recordMemory = (id: string, { program }: Agent) =>
+      record(id, product.name, program.residentMB(), { privateMB: program.privateMB() });
+    recordMemory("idle-server", cluster.servers[0]);
     if (product.name !== "etcd") {
-      const idle = hasClients ? cluster.client() : cluster.servers[0];
-      record("idle-client", product.name, idle.program.residentMB());
+      recordMemory("idle-client", hasClients ? cluster.client() : cluster.servers[0]);
     }
   };
   await Promise.all(

@@ -32,23 +32,12 @@ export const COMMAND_LINE_FLAGS = [
  * Frees each of Maglev's jobs as soon as it is done. By default, the background thread frees them
  * only when it has nothing to compile, so they pile up under load, and the C library never returns
  * their 10 to 60 MB to the system.
+ *
+ * Both optimizing compilers keep their default thresholds. Starting Maglev earlier saved no CPU
+ * time over six minutes of the benchmark's production mix, and cost each agent 2 to 4 MB. Delaying
+ * Turbofan saved 3 to 4 MB, but cost a new server up to a quarter of its peak write rate.
  */
 const FREE_COMPILER_JOBS_FLAG = "--no-maglev-destroy-on-background";
-
-/**
- * Earlier optimization by Maglev, the faster of the two optimizing compilers. Under a light load, a
- * function that runs once a second would otherwise stay unoptimized for many minutes. The
- * benchmark's production mix needs about 5 % more CPU time in its first minute, and 5 % less in its
- * second. That was measured together with the two settings that follow.
- *
- * We do not delay the other compiler, Turbofan, and Maglev inlines functions unless the quota is
- * small. Each of those settings saved a new server 3 to 4 MB, but cost it up to a quarter of its
- * highest rate of writes.
- */
-const EARLY_MAGLEV_FLAGS = [
-  "--invocation-count-for-maglev=100",
-  "--minimum-invocations-after-ic-update=50",
-];
 
 /**
  * No long background jobs under a small CPU quota. A container with a tenth of a core may run for
@@ -99,13 +88,8 @@ const SMALL_QUOTA_CORES = 0.5;
  * The memory from which the dead buffers that V8 permits fit beside two copies of a server's state.
  */
 const AMPLE_MEMORY_BYTES = 1024 * 1024 * 1024;
-/** The time in which an agent starts. The code of the start is not worth optimizing. */
+/** The time in which an agent starts, and loads the modules of Node that it needs. */
 const START_MS = 3000;
-/**
- * The same under a small quota, together with the first requests. Early jobs of Maglev would triple
- * the p99 of those requests.
- */
-const SMALL_QUOTA_START_MS = 90_000;
 /** The interval in which the settings of the heap follow the load. */
 const HEAP_INTERVAL_MS = 1000;
 /** The modules that an agent loads while they still have their code cache. */
@@ -180,8 +164,7 @@ function tuneCompilers({ hasSmallQuota }: Quota): void {
     setFlags(SMALL_QUOTA_FLAGS);
   }
 
-  const startMs = hasSmallQuota ? SMALL_QUOTA_START_MS : START_MS;
-  setTimeout(setFlags, startMs, [FREE_COMPILER_JOBS_FLAG, ...EARLY_MAGLEV_FLAGS]).unref();
+  setTimeout(setFlags, START_MS, [FREE_COMPILER_JOBS_FLAG]).unref();
 }
 
 /** Makes V8 collect dead buffers early, if the process has little memory. */

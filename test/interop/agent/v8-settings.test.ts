@@ -44,22 +44,19 @@ test("bin/rollcall passes the documented flags", () => {
   expect(readNodeFlags()).toEqual(COMMAND_LINE_FLAGS);
 });
 
-test("an idle agent with half a core changes only the flags of the compilers", async () => {
+test("an idle agent with half a core only frees finished compiler jobs", async () => {
   expect(await listFlags(0.5, "agent")).toEqual({
     "--no-maglev-destroy-on-background": 3,
-    "--invocation-count-for-maglev": 3,
-    "--minimum-invocations-after-ic-update": 3,
   });
 });
 
 test.for(["-server", "-dev"])(
-  "below half a core, agent %s avoids long jobs, collects rarely, and optimizes early only later",
+  "below half a core, agent %s avoids long jobs and collects rarely",
   async (flag) => {
     expect(await listFlags(0.49, "agent", flag)).toMatchObject({
       "--no-turbofan": 0,
       "--no-maglev-destroy-on-background": 0,
       "--heap-growing-percent": 0,
-      "--invocation-count-for-maglev": 90,
     });
   },
 );

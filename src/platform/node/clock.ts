@@ -5,13 +5,19 @@ import type { Clock, Instant } from "../platform.ts";
 const TIMEOUT_MAX_MS = 2 ** 31 - 1;
 
 /**
+ * All processes on a machine share its monotonic clock. Without an offset, their aligned timers
+ * (`everyAligned`) would all fire at the same moment, and delay the requests that arrive then.
+ */
+const OFFSET_MS = Math.floor(Math.random() * 60_000);
+
+/**
  * Returns the monotonic time. It is as fast as `performance.now()`, whose module takes 1 ms to
  * load.
  */
 function now(): Instant {
   // Destructuring would create an iterator until V8 has optimized the caller.
   const time = process.hrtime();
-  return (time[0] * 1000 + time[1] / 1e6) as Instant;
+  return (OFFSET_MS + time[0] * 1000 + time[1] / 1e6) as Instant;
 }
 
 export const nodeClock: Clock = {

@@ -5,19 +5,19 @@
  * tab is 1. It is in the same file, so both change atomically, and a program that rewrites the file
  * removes it.
  */
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 
 const BIT_COUNT = 32;
 const LINE = /^\n[ \t]+\n$/;
 
-function lineOf(json: Uint8Array): string {
-  const bits = createHash("sha256").update(json).digest().readUInt32BE().toString(2);
+function lineOf(json: Uint8Array | string): string {
+  const bits = Number.parseInt(hash("sha256", json).slice(0, BIT_COUNT / 4), 16).toString(2);
   return `\n${bits.padStart(BIT_COUNT, "0").replaceAll("0", " ").replaceAll("1", "\t")}\n`;
 }
 
 /** Returns the content of a file with this JSON text. */
 export function withChecksum(json: string): Uint8Array {
-  return Buffer.from(json + lineOf(Buffer.from(json)));
+  return Buffer.from(json + lineOf(json));
 }
 
 /**

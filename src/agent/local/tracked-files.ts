@@ -1,5 +1,5 @@
 /** JSON files with known content, so that an unchanged file is not written again. */
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { SerialQueues, withChecksum, type Disk } from "../../platform/index.ts";
 
 export class TrackedFiles {
@@ -52,5 +52,5 @@ export class TrackedFiles {
 }
 
 function digestOf(bytes: Uint8Array): string {
-  return createHash("md5").update(bytes).digest("base64");
+  return hash("md5", bytes, "base64");
 }

@@ -23,7 +23,7 @@ import { promisify } from "node:util";
 import type { Command } from "./harness/processes.ts";
 import { Load } from "./mix/load.ts";
 import { SecureCluster } from "./mix/secure-cluster.ts";
-import { DEFAULT_SETTINGS, sizesOf, startMix } from "./mix/start-mix.ts";
+import { DEFAULT_SETTINGS, sizesOf, prepareMix } from "./mix/prepare-mix.ts";
 
 const USAGE_FILES = /^src\/(server\/usage\/|rpc\/top\/|http\/count-response)/;
 const USAGE_FUNCTIONS = new Set(["useOf"]);
@@ -124,7 +124,7 @@ function warn(text: string) {
 const load = new Load({ limitMs: 30_000, onError: warn, onIncomplete: warn, onWrong: warn });
 try {
   await cluster.start();
-  await startMix(cluster, load, settings);
+  (await prepareMix(cluster, load, settings)).run();
   await sleep(DEFAULT_SETTINGS.warmUpSeconds * 1000);
   const pids = cluster.servers.map(({ program }) => program.pid).join();
   const sampling = ["record", "-N", "-B", "-e", "cpu-clock", "-F", "4000", "-g", "-p", pids];

@@ -6,7 +6,7 @@ import { required } from "../../scripts/required.ts";
 import { forEachConcurrently, inTurn, times, type Load } from "./load.ts";
 import type { SecureAgent } from "./secure-agent.ts";
 import type { SecureCluster } from "./secure-cluster.ts";
-import type { Application, Rates } from "./start-mix.ts";
+import type { Application, Rates } from "./prepare-mix.ts";
 import { WatchedState, type Watcher } from "./watched-state.ts";
 
 const VALUE_BYTES = 256;

@@ -56,7 +56,7 @@ export function createFailure(workload: string) {
 }
 
 interface LoadOptions {
-  /** The time after which an answer is missing. */
+  /** The time after which an answer is too late. */
   readonly limitMs?: number;
   /** Receives the text of a failed request. Writes are then repeated. */
   readonly onError: Report;
@@ -97,10 +97,17 @@ export class Load {
     return inTurn(items, this.#seed);
   }
 
-  /** Starts `operation` at a fixed rate, whether or not earlier ones have ended. */
+  /**
+   * Starts `operation` at a fixed rate, whether or not earlier ones have ended. Each starts at a
+   * random point of its interval. Otherwise, an operation that runs once a second would collide
+   * with an agent's timers either always or never, and chance would decide the p99 of a round.
+   */
   repeat(name: string, perSecond: number, operation: (count: number) => Promise<unknown>) {
     const intervalMs = 1000 / perSecond;
-    let dueAt = performance.now();
+    const startedAt = performance.now();
+    let interval = 0;
+    const nextDueAt = () => startedAt + (interval++ + Math.random()) * intervalMs;
+    let dueAt = nextDueAt();
     let runningCount = 0;
     let count = 0;
     const start = () => {
@@ -116,11 +123,9 @@ export class Load {
     };
     const tick = () => {
       if (this.#isPaused) return;
-      for (; dueAt <= performance.now(); dueAt += intervalMs) start();
+      for (; dueAt <= performance.now(); dueAt = nextDueAt()) start();
       setTimeout(tick, Math.max(0, dueAt - performance.now()));
     };
-    // The operations of different kinds do not start at the same moment.
-    dueAt += (this.pick(times(100, Number)) / 100) * intervalMs;
     tick();
   }
 

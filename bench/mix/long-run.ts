@@ -30,7 +30,7 @@ import { percentile } from "../harness/statistics.ts";
 import { inTurn, Load, retry } from "./load.ts";
 import type { SecureAgent } from "./secure-agent.ts";
 import { SecureCluster } from "./secure-cluster.ts";
-import { FULL_SIZE, startMix, type Application } from "./start-mix.ts";
+import { FULL_SIZE, prepareMix, type Application } from "./prepare-mix.ts";
 
 const LIMIT_MS = 120_000;
 const CYCLE_MINUTES = 5;
@@ -229,7 +229,12 @@ async function run(cluster: SecureCluster) {
   await cluster.start();
   const watchers = Math.ceil((FULL_SIZE.watchers * instances) / FULL_SIZE.instances);
   const rateFactor = Number(values["rate-factor"]);
-  const { applications } = await startMix(cluster, load, { instances, watchers, rateFactor });
+  const { applications, run: startLoad } = await prepareMix(cluster, load, {
+    instances,
+    watchers,
+    rateFactor,
+  });
+  startLoad();
 
   const startedAt = performance.now();
   const samples: (MinuteSample & typeof counts & { changes: number })[] = [];

@@ -10,7 +10,7 @@ import { createFailure, Load } from "./load.ts";
 import type { SecureAgent } from "./secure-agent.ts";
 import { SecureCluster, type SecureClusterOptions } from "./secure-cluster.ts";
 import type { Services } from "./services.ts";
-import { sizesOf, startMix, type MixSettings } from "./start-mix.ts";
+import { prepareMix, sizesOf, type MixSettings } from "./prepare-mix.ts";
 
 const LIMIT_MS = 10_000;
 /** A program must not save CPU time by running fewer checks. */
@@ -45,11 +45,14 @@ export async function measureMix(settings: MixRound) {
 }
 
 async function measure(cluster: SecureCluster, load: Load, settings: MixRound) {
-  const { services } = await settings.schedule.alone(async () => {
+  const { services, run } = await settings.schedule.alone(async () => {
     await cluster.start();
-    return startMix(cluster, load, sizesOf(settings.size));
+    return prepareMix(cluster, load, sizesOf(settings.size));
   });
+
+  // A product whose load started earlier would be warmer, and need up to a tenth less CPU time.
   await settings.schedule.together();
+  run();
   const warmAt = performance.now() + settings.warmAfterSeconds * 1000;
 
   const measureAfter = async (delayMs: number) => {

@@ -13,7 +13,7 @@ import { nonEmpty, required } from "../../scripts/required.ts";
 import { forEachConcurrently, inTurn, times, type Load } from "./load.ts";
 import type { SecureAgent } from "./secure-agent.ts";
 import type { SecureCluster } from "./secure-cluster.ts";
-import type { Application, Rates } from "./start-mix.ts";
+import type { Application, Rates } from "./prepare-mix.ts";
 import { WatchedState, type Watcher } from "./watched-state.ts";
 
 /** The sizes of the services among 500 instances. */

@@ -9,6 +9,12 @@ import type { Load } from "./load.ts";
 import type { SecureAgent } from "./secure-agent.ts";
 
 const RETRY_MS = 1000;
+/**
+ * The time after which a change is missed rather than late. An agent acknowledges a change to its
+ * services even if it can't reach a leader, and retries at its next full sync, within two minutes.
+ * After five minutes, the timeout of the blocking query would hide a missed change.
+ */
+const MISSED_AFTER_MS = 180_000;
 
 /** An application that sends blocking queries to an agent. */
 export interface Watcher {
@@ -75,12 +81,17 @@ export class WatchedState {
     if (this.#watchers.size === 0) return Promise.resolve(undefined);
     return new Promise<number | undefined>((resolve) => {
       const waiting = new Set(this.#watchers);
+      const startedAt = performance.now();
       const timer = setTimeout(() => {
         this.#load.onWrong(`${this.#path}: ${waiting.size} watchers missed a change`);
         end(undefined);
-      }, this.#load.limitMs).unref();
+      }, MISSED_AFTER_MS).unref();
       const end = (at: number | undefined) => {
         clearTimeout(timer);
+        if (at !== undefined && at - startedAt > this.#load.limitMs) {
+          const seconds = Math.round((at - startedAt) / 1000);
+          this.#load.onWrong(`${this.#path}: a change took ${seconds} s. Is the machine too busy?`);
+        }
         this.#change = undefined;
         resolve(at);
       };

@@ -110,7 +110,7 @@ async function measure(
   cluster: Cluster,
   keyCount: number,
   settings: GrowthSettings,
-): Promise<Record<keyof typeof FIGURES, number>> {
+): Promise<Record<keyof typeof FIGURES | "privateMB", number>> {
   const [first, second] = cluster.servers;
   first.start();
   await first.waitUntilWritable();
@@ -120,8 +120,10 @@ async function measure(
   const restart = await timeStart(first, `/v1/kv/${keyAt(keyCount - 1)}`);
   const p99 = await measureP99(first, keyCount, settings);
   const memory = first.program.residentMB();
+  const privateMB = first.program.privateMB();
   const catchUp = await timeCatchUp(required(second, "the second server"), first);
-  return { memory, restart, "catch-up": catchUp, p99, stall: await measureLongestStall(first) };
+  const stall = await measureLongestStall(first);
+  return { memory, privateMB, restart, "catch-up": catchUp, p99, stall };
 }
 
 const rows = Object.entries(FIGURES).flatMap(([figure, { title, unit }]) =>
@@ -150,9 +152,14 @@ export const growthWorkload: Comparison<GrowthSettings> = {
         for (const product of inOrder(round, products)) {
           const cluster = new Cluster(product, directory, { servers: 2, bootstrapServers: 1 });
           try {
-            const figures = await measure(cluster, keyCount, settings);
+            const { privateMB, ...figures } = await measure(cluster, keyCount, settings);
             for (const [name, value] of Object.entries(figures)) {
-              record(rowIdOf(name, keyCount), product.name, value);
+              record(
+                rowIdOf(name, keyCount),
+                product.name,
+                value,
+                name === "memory" ? { privateMB } : {},
+              );
             }
           } catch (error) {
             for (const name of Object.keys(FIGURES)) {

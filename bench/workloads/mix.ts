@@ -4,7 +4,7 @@ import { atSameTime } from "../harness/at-same-time.ts";
 import { WARM_SUFFIX, warmRowsOf } from "../harness/warm-rows.ts";
 import type { Comparison, Row } from "../harness/workload.ts";
 import { measureMix } from "../mix/measure-mix.ts";
-import { DEFAULT_SETTINGS, describe, type MixSettings } from "../mix/start-mix.ts";
+import { DEFAULT_SETTINGS, describe, type MixSettings } from "../mix/prepare-mix.ts";
 
 const row = (title: string, unit: string): Row => ({ title, unit, better: "lower" });
 const firstRows = {

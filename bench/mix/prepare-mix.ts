@@ -81,8 +81,8 @@ function scaled<Name extends string>(
   return result;
 }
 
-/** Fills a started cluster, and starts the operations, which run until `load` stops. */
-export async function startMix(
+/** Fills a started cluster. The returned `run` starts the operations, which last until `load` stops. */
+export async function prepareMix(
   cluster: SecureCluster,
   load: Load,
   {
@@ -107,9 +107,11 @@ export async function startMix(
   await keys.watch(keyWatchers);
   await services.watch(watchers - keyWatchers - 2 * counts.locks);
 
-  for (const part of [services, keys, locks]) part.run(rates);
-  runLookups(load, clients, services.all, rates.lookups);
-  return { services, applications };
+  const run = () => {
+    for (const part of [services, keys, locks]) part.run(rates);
+    runLookups(load, clients, services.all, rates.lookups);
+  };
+  return { services, applications, run };
 }
 
 /** Gives each application a token with its service identity, and the policy of its team. */

@@ -93,6 +93,8 @@ function compareRow(entry: Entry, id: string, { title, unit, better }: Row) {
     values: Object.fromEntries(
       Object.entries(samples).map(([product, list]) => [product, valueOf(list)]),
     ),
+    privateMB: [rollcall, consul].map((list) => figuresOf(list, "privateMB")),
+    privateRatio: ratioOf(rollcall, consul, "privateMB", "lower")?.median,
     ratio: ratioOf(rollcall, consul, "value", better),
     cpuRatio: ratioOf(rollcall, consul, "cpuUs", "lower")?.median,
     p99Ratio: ratioOf(rollcall, consul, "p99Ms", "lower")?.median,

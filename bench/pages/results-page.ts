@@ -2,7 +2,7 @@
 import { SAME_TIME_AGENTS_MAX } from "../fleet/settings.ts";
 import { SAMPLE_SECONDS, WARM_UP_SECONDS } from "../harness/load.ts";
 import type { Entry, Results, Run } from "../harness/results.ts";
-import { sum } from "../harness/statistics.ts";
+import { median, sum } from "../harness/statistics.ts";
 import {
   compare,
   formatNumber,
@@ -52,6 +52,13 @@ function cellsOf({ title, unit, values, failures, ratio, share, cpuRatio, p99Rat
   ];
 }
 
+/** Returns the row that follows a row of resident memory; none for other rows. */
+function privateRowsOf({ privateMB, privateRatio, unit }: ComparedRow) {
+  if (privateRatio === undefined) return [];
+  const values = privateMB.map((figures) => formatNumber(median(figures)));
+  return [["… of which private", marked(privateRatio), "", "", "", ...values, "", unit]];
+}
+
 function table(groups: readonly ComparedWorkload[]) {
   const head = [
     "Workload",
@@ -66,7 +73,7 @@ function table(groups: readonly ComparedWorkload[]) {
   ];
   const rows = groups.flatMap(({ title, rows }) => [
     [`_${title}_`, ...head.slice(1).fill("")],
-    ...rows.map(cellsOf),
+    ...rows.flatMap((row) => [cellsOf(row), ...privateRowsOf(row)]),
   ]);
   return markdownTable([head, ...rows]);
 }
@@ -181,6 +188,7 @@ ${scaleOut ? scaleOutSection(scaleOut) : ""}${results.growth ? GROWTH_SECTION : 
 - Each figure is the median across rounds. Ratios are calculated per round, with the range in parentheses.
 - **Share of bare Node** compares Rollcall with a [minimal server](harness/bare-agent.mjs) on the same Node version. That server has a log and a fixed leader, but no elections, gossip, checksums or validation, and it returns canned catalog and DNS responses.
 - **CPU ratio** compares CPU time per operation across all servers. **p99 ratio** compares 99th-percentile latency under that row's load.
+- **Memory** is the resident set size. Its private part (\`RssAnon\`) excludes the binary's pages and other mapped files, which processes share and the kernel can evict.
 - **etcd** is driven through its HTTP/JSON gateway. A gRPC client would be faster, so treat its rates as a lower bound. Its single-server reads are serializable.
 - An empty cell means the feature is unsupported or wasn't measured.
 ${groups.flatMap(problemsOf).join("")}
@@ -201,7 +209,7 @@ ${groups.map(({ title, description }) => `- **${title}.** ${oneLine(description)
 
 ${describeRuns(results)}
 
-In the production mix, fleet and small-machine workloads, each round starts fresh clusters and runs the products simultaneously. They take turns only for the deployment and follower-failure phases, or when their fleets total more than ${SAME_TIME_AGENTS_MAX.toLocaleString("en-US")} agents. A round fails if its median delay exceeds 300 ms, because a CPU-starved process batches its work and looks deceptively cheap.
+Since version 2.0, every round starts new processes. In the production mix, fleet and small-machine workloads, the products run simultaneously. They take turns only for the deployment and follower-failure phases, or when their fleets total more than ${SAME_TIME_AGENTS_MAX.toLocaleString("en-US")} agents. A round fails if its median delay exceeds 300 ms, because a CPU-starved process batches its work and looks deceptively cheap.
 
 In the other workloads, the products take turns, and the order reverses each round. To measure throughput, wrk or dnsperf warms up each product for ${WARM_UP_SECONDS} s and then samples it for ${SAMPLE_SECONDS} s. The benchmark validates a response body beforehand and checks every status code during the run. A failed sample is retried once. The raw samples are in [results.json](results.json).
 

@@ -66,11 +66,17 @@ test(
     const run = { startedAt: "2026-01-01", commit: "", versions: {}, machine: {} };
     const server = { run, rounds: 3, seconds: 1, otherCores: 0, rows };
     const fleet = { ...server, rows: { "fleet-500-loss": loss } };
-    const [page] = generate(JSON.stringify({ server, fleet }), [RESULTS_PAGE]);
+    const memory = (privateMB: number) => [90, 90, 90].map((value) => ({ value, privateMB }));
+    const start = {
+      ...server,
+      rows: { "idle-server": { rollcall: memory(40), consul: memory(20) } },
+    };
+    const [page] = generate(JSON.stringify({ server, fleet, start }), [RESULTS_PAGE]);
+    expect(page).toContain("| … of which private | **0.50** |  |  |  | 40 | 20 |  | MB |");
     expect(page).toMatch(/^- 500 agents: from the loss .* Leader elections in Rollcall: 3\.$/m);
     expect(page).not.toContain("5,000 agents:");
     expect(page).toContain("**Only a trial: 3 of 5 rounds.**");
-    expect(page).toContain("ahead of Consul in 1, tied in 0, and behind in 1.");
+    expect(page).toContain("ahead of Consul in 1, tied in 1, and behind in 1.");
     expect(page).toContain("| KV read | 2.00 (1.00–9.00) | 25% |  |  | 40 | 10 |");
     expect(page).toContain("| 1,000 watchers of a key | **0.50** |");
     expect(page).toContain("| DNS, 3 A records |  |  |  |  | 5 | failed |");

@@ -14,9 +14,13 @@ const docs = readdirSync(`${root}docs`, { recursive: true, encoding: "utf8" }).m
 const MOVING = "docs/migrate/moving-from-consul.md";
 /** Continues the example of `MOVING`. */
 const BACK = "docs/migrate/back-to-consul.md";
-const pages = ["README.md", "client/README.md", "examples/README.md", ...docs].filter(
-  (page) => isExamplePage(page) && !isLanguageGuide(page) && page !== BACK,
-);
+const pages = [
+  "README.md",
+  "README.zh-CN.md",
+  "client/README.md",
+  "examples/README.md",
+  ...docs,
+].filter((page) => isExamplePage(page) && !isLanguageGuide(page) && page !== BACK);
 
 /** The tags of the pages that need further programs. */
 const PROGRAMS_OF: Readonly<Record<string, readonly string[]>> = {

@@ -45,7 +45,7 @@ interface MarkedCode {
  * their own.
  */
 export const isExamplePage = (path: string): boolean =>
-  /^(docs\/(?!runbooks\/).+|(client\/|examples\/)?README)\.md$/.test(path);
+  /^(docs\/(?!runbooks\/).+|(client\/|examples\/)?README|README\.zh-CN)\.md$/.test(path);
 
 /**
  * Example pages that need the toolchain of a language.

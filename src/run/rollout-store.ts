@@ -102,9 +102,12 @@ export class RolloutStore {
     await this.#write("PUT", "good", [], encodeCopy(settings));
   }
 
-  /** Tests the token with a write that has no effect, because no key has the Raft index 1. */
+  /**
+   * Tests the token with a delete that has no effect, because no key has the Raft index 1. Unlike a
+   * PUT, it also works when the storage is full.
+   */
   async requireWriteAccess(): Promise<void> {
-    await this.#write("PUT", "turn", [["cas", "1"]]);
+    await this.deleteTurn(1);
   }
 
   async #write(method: "PUT" | "DELETE", name: "turn" | "good", query: Query, body = "") {

@@ -36,6 +36,19 @@ describe("a running instance", () => {
     expect(await statuses(cluster)).toEqual(["critical"]);
   });
 
+  test("starts although the storage quota has no room for keys", async () => {
+    await using cluster = await startOrdersCluster({ quotaBytes: 400_000 });
+    const fill = async () => {
+      for (let at = 0; at < 400; at += 1)
+        await cluster.request("PUT", `kv/${at}`, "x".repeat(1000));
+    };
+    await expect(fill()).rejects.toThrow("no server has answered");
+
+    const wrapper = await startOne(cluster);
+    await cluster.clock.run(10_000);
+    expect([wrapper.servedMode, await statuses(cluster)]).toEqual(["v1", ["passing"]]);
+  });
+
   test("needs only an open port with a TCP check", async () => {
     await using cluster = await startOrdersCluster();
     cluster.start({ flags: ["-check=tcp"] }).interpret = () => "sick";

@@ -23,7 +23,8 @@ const RULES = {
   service: 'service "orders" { policy = "write" }',
   nodes: 'node_prefix "" { policy = "read" }',
   settings: `key_prefix "${PREFIX}" { policy = "read" }`,
-  state: `key_prefix "${PREFIX}.run/orders/" { policy = "write" }`,
+  state: `key "${PREFIX}.run/orders/turn" { policy = "write" }
+    key "${PREFIX}.run/orders/good" { policy = "write" }`,
 };
 export type Rule = keyof typeof RULES;
 
@@ -31,6 +32,7 @@ export async function startOrdersCluster({
   seed = "orders",
   serverCount = 1,
   clientCount = 1,
+  quotaBytes = 0,
 } = {}) {
   const world = simPlatform({ seed });
   const { clock } = world;
@@ -42,7 +44,7 @@ export async function startOrdersCluster({
     const name = isServer ? `s${at + 1}` : `c${at + 1 - serverCount}`;
     const settings = `${isServer ? `bootstrap_expect = ${serverCount}` : ""}
       ports { serf_wan = -1 dns = -1 } retry_interval = "1s" disable_coordinates = true
-      connect { enabled = false }
+      connect { enabled = false } limits { storage_max_bytes = ${quotaBytes} }
       acl {
         enabled = true default_policy = "deny" token_ttl = "2s"
         tokens { initial_management = "${ROOT}" agent = "${ROOT}" }

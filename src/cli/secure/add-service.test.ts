@@ -45,6 +45,8 @@ test("the token registers its service, reads its settings and finds others", asy
     ["kv/config/orders/level", {}, 403],
     ["kv/config/orders-admin/level", undefined, 403],
     ["kv/config/orders/.run/orders/turn", {}, 200],
+    ["kv/config/orders/.run/orders/good", {}, 200],
+    ["kv/config/orders/.run/orders/more/.run/orders/good", {}, 403],
     ["session/create", {}, 403],
   ] as const) {
     expect((await cluster.send(path, body)).status, path).toBe(status);

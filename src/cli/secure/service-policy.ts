@@ -22,7 +22,9 @@ function formatRules(service: string, { config, calls }: ServiceAccess): string 
     .flatMap((name) => [name === service ? "" : rule("service", name), rule("query", name)]);
   const settings = [
     rule("key_prefix", config),
-    rule("key_prefix", `${config}.run/${service}/`, "write"),
+    // A prefix rule would allow any number of keys that the history and the web UI don't show.
+    rule("key", `${config}.run/${service}/turn`, "write"),
+    rule("key", `${config}.run/${service}/good`, "write"),
   ];
 
   return [

@@ -292,6 +292,37 @@ describe("web UI", () => {
     expect(faults).toEqual([]);
   });
 
+  test("keeps a moved key if undo finds its old name taken", async () => {
+    for (const name of ["a", "b"]) await cluster.put(`/v1/kv/from/${name}`, "moved");
+    await using opened = await visit("dc1/kv/from/");
+    const { page } = opened;
+    await page.getByRole("button", { name: "Folder actions" }).click();
+    await page.getByRole("button", { name: "Copy or move…" }).click();
+    await page.getByLabel("New folder").fill("to");
+    await page.getByRole("button", { name: "Move", exact: true }).click();
+    await page.getByText(/^Moved 2 keys/).waitFor();
+
+    await cluster.put("/v1/kv/from/a", "default");
+    await page.locator(".message").getByRole("button", { name: "Undo", exact: true }).click();
+    const result = await page.getByText(/^(Undone|Couldn't undo):/).textContent();
+    expect(await cluster.read("kv/to/a?raw")).toBe("moved");
+    expect(await cluster.read("kv/from/b?raw")).toBe("moved");
+    expect(JSON.parse(await cluster.read("kv/to/?keys"))).toEqual(["to/a"]);
+    expect(result).toContain("1 key stayed in to/");
+  });
+
+  test("restores a deleted folder without its rollout state", async () => {
+    for (const name of ["a", ".run/web/turn"]) await cluster.put(`/v1/kv/rolled/${name}`, "1");
+    await using opened = await visit("dc1/kv/rolled/");
+    const { page } = opened;
+    await page.getByRole("button", { name: "Folder actions" }).click();
+    await page.getByRole("button", { name: "Delete folder…" }).click();
+    await page.getByRole("button", { name: "Delete 2 keys" }).click();
+    await page.locator(".message").getByRole("button", { name: "Undo", exact: true }).click();
+    await page.getByText(/^Undone:/).waitFor();
+    expect(JSON.parse(await cluster.read("kv/rolled/?keys"))).toEqual(["rolled/a"]);
+  });
+
   test("allows and denies connections with intentions, with undo", async () => {
     await using opened = await visit("dc1/services/search");
     const { page, faults } = opened;

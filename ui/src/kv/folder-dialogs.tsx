@@ -1,5 +1,6 @@
 /** The dialogs that copy, move and delete a folder of keys. */
 import { useState } from "preact/hooks";
+import { parseRunKey } from "../../../src/status/index.ts";
 import { asArguments, commandLine } from "../components/command-line.ts";
 import { client } from "../api/connection.ts";
 import { copyFolder, createKeys, deleteKeys, type KeyRecord } from "./kv-changes.ts";
@@ -58,8 +59,9 @@ export function DeleteFolder({
         return;
       }
       await api.kv.deleteTree(folder);
+      const restorable = before.filter(({ Key }) => parseRunKey(Key) === undefined);
       sayChanged(`Deleted ${folder} with ${countOf(before.length, "key")}`, () =>
-        createKeys(api, before),
+        createKeys(api, restorable),
       );
       close();
     } catch (failure) {
@@ -108,8 +110,17 @@ export function CopyFolder({ dc, folder, close }: CopyFolderProps) {
     const copies: KeyRecord[] = [];
     const removed: KeyRecord[] = [];
     const undo = async (): Promise<void> => {
-      await createKeys(api, removed);
-      await deleteKeys(api, copies);
+      // If an original can't be restored, its copy is the only key that still has the value.
+      const missing = new Set(removed.map(({ Key }) => Key));
+      for (const { Key } of await createKeys(api, removed)) missing.delete(Key);
+      const spare = copies.filter(({ Key }) => !missing.has(folder + Key.slice(target.length)));
+
+      const keptCount = copies.length - (await deleteKeys(api, spare)).length;
+      if (keptCount > 0) {
+        throw new Error(
+          `${countOf(keptCount, "key")} stayed in ${target} because of later changes`,
+        );
+      }
     };
 
     setBusy(true);

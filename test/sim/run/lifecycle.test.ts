@@ -39,8 +39,9 @@ describe("a running instance", () => {
   test("starts although the storage quota has no room for keys", async () => {
     await using cluster = await startOrdersCluster({ quotaBytes: 400_000 });
     const fill = async () => {
-      for (let at = 0; at < 400; at += 1)
+      for (let at = 0; at < 400; at += 1) {
         await cluster.request("PUT", `kv/${at}`, "x".repeat(1000));
+      }
     };
     await expect(fill()).rejects.toThrow("no server has answered");
 

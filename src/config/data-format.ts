@@ -10,9 +10,9 @@
  * | 2      | The manifest of the log always counts, so no release that ignores it may change the log |
  */
 import { join } from "node:path";
-import { RollcallError } from "../errors/index.ts";
+import { messageOf, RollcallError } from "../errors/index.ts";
 import { PREVIOUS_VERSION, VERSION } from "../model/index.ts";
-import { verifiedText, withChecksum, type Disk } from "../platform/index.ts";
+import { verifiedText, withChecksum, type Disk, type Logger } from "../platform/index.ts";
 
 const FORMAT = 2;
 
@@ -21,6 +21,12 @@ interface StoredFormat {
   readonly format: number;
   /** The release that has given the directory this format. */
   readonly written_by: string;
+  /**
+   * The last release that started on the directory, so that a later one can refuse a skipped
+   * upgrade. Releases before 2.0 neither write nor remove it, so it outlasts a rollback unless the
+   * operator deletes the file. It can also be missing or outdated after a start on a full disk.
+   */
+  readonly last_used_by?: string;
 }
 
 /**
@@ -32,13 +38,16 @@ const pathOf = (dataDir: string): string => join(dataDir, "data-format");
 /**
  * Checks that this program can use a data directory. Changes nothing on the disk.
  *
- * @returns whether the directory has the current format
+ * @returns the file's content, or undefined if there is no file
  * @throws {RollcallError} `config/invalid` if the files are too new or too old for this program, or
  *   their format is unknown; `disk/failed`
  */
-export async function requireSupportedDataFormat(disk: Disk, dataDir: string): Promise<boolean> {
+export async function requireSupportedDataFormat(
+  disk: Disk,
+  dataDir: string,
+): Promise<StoredFormat | undefined> {
   const bytes = await disk.read(pathOf(dataDir));
-  if (bytes === undefined) return false;
+  if (bytes === undefined) return undefined;
   const stored = parseFormat(bytes);
   if (stored === undefined) {
     throw new RollcallError(
@@ -48,7 +57,7 @@ export async function requireSupportedDataFormat(disk: Disk, dataDir: string): P
   }
   // Version 1.3.0 leaves this file as 1.2.0 wrote it. A check of `written_by` would refuse the
   // directories that were upgraded correctly, so only the format counts.
-  if (stored.format === FORMAT) return true;
+  if (stored.format === FORMAT) return stored;
   if (stored.format < FORMAT) {
     throw new RollcallError(
       "config/invalid",
@@ -64,14 +73,29 @@ export async function requireSupportedDataFormat(disk: Disk, dataDir: string): P
 }
 
 /**
- * Writes the current format, unless the directory has it. The caller holds the lock.
+ * Records the current format and release, unless the file has both. The caller holds the lock.
  *
  * @throws like `requireSupportedDataFormat`
  */
-export async function recordDataFormat(disk: Disk, dataDir: string): Promise<void> {
-  if (await requireSupportedDataFormat(disk, dataDir)) return;
-  const stored: StoredFormat = { format: FORMAT, written_by: VERSION };
-  await disk.replace(pathOf(dataDir), withChecksum(JSON.stringify(stored)));
+export async function recordDataFormat(disk: Disk, logger: Logger, dataDir: string): Promise<void> {
+  const stored = await requireSupportedDataFormat(disk, dataDir);
+  if (stored?.last_used_by === VERSION) return;
+
+  const next: StoredFormat = {
+    format: FORMAT,
+    written_by: VERSION,
+    ...stored,
+    last_used_by: VERSION,
+  };
+  try {
+    await disk.replace(pathOf(dataDir), withChecksum(JSON.stringify(next)));
+  } catch (error) {
+    if (stored === undefined) throw error;
+    // The format is already recorded, and an upgraded agent must start even on a full disk.
+    logger.warn("Could not record this version in the data directory; retrying at the next start", {
+      error: messageOf(error),
+    });
+  }
 }
 
 function parseFormat(bytes: Uint8Array): StoredFormat | undefined {

@@ -24,7 +24,7 @@ const NO_DATA_DIR: DataDir = { importedIndex: undefined, keepLockedUntil: () => 
  * @throws {RollcallError} `disk/failed` if another agent uses the directory
  */
 export async function openDataDir(
-  { platform: { clock, disk }, loaded: { config }, onFailure }: StartAgentOptions,
+  { platform: { clock, disk }, logger, loaded: { config }, onFailure }: StartAgentOptions,
   { importConsulData }: PreparedStart,
   scope: DisposableScope,
 ): Promise<DataDir> {
@@ -39,6 +39,6 @@ export async function openDataDir(
   );
 
   const importedIndex = await importConsulData?.();
-  await recordDataFormat(disk, config.dataDir);
+  await recordDataFormat(disk, logger, config.dataDir);
   return { importedIndex, keepLockedUntil: (closing) => void (filesClosed = closing) };
 }

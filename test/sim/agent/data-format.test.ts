@@ -14,14 +14,33 @@ async function readFormatAfterStart(platform: SimPlatform, argv: string[]): Prom
 
 test.each(Object.entries(ROLES))("a %s writes the format of a new directory", async (_, argv) => {
   const stored = await readFormatAfterStart(simPlatform({ seed: 1 }), argv);
-  expect(stored).toEqual({ format: 2, written_by: VERSION });
+  expect(stored).toEqual({ format: 2, written_by: VERSION, last_used_by: VERSION });
 });
 
-test("an agent accepts its own format from a later release, and keeps the file", async () => {
+test("an agent accepts its own format from a later release, and keeps its other fields", async () => {
   const platform = simPlatform({ seed: 1 });
-  const stored = { format: 2, written_by: "9.0.0", added: true };
+  const stored = { format: 2, written_by: "9.0.0", last_used_by: "9.1.0", added: true };
   await writeFile(platform, PATH, JSON.stringify(stored));
+  expect(await readFormatAfterStart(platform, CLIENT)).toEqual({
+    ...stored,
+    last_used_by: VERSION,
+  });
+});
+
+test("an upgraded agent starts on a full disk, and records its version at the next start", async () => {
+  const platform = simPlatform({ seed: 1 });
+  const stored = { format: 2, written_by: "1.2.0" };
+  await readFormatAfterStart(platform, CLIENT);
+  await writeFile(platform, PATH, JSON.stringify(stored));
+
+  platform.disk.capacityBytes = 0;
   expect(await readFormatAfterStart(platform, CLIENT)).toEqual(stored);
+
+  platform.disk.capacityBytes = Infinity;
+  expect(await readFormatAfterStart(platform, CLIENT)).toEqual({
+    ...stored,
+    last_used_by: VERSION,
+  });
 });
 
 test.each([

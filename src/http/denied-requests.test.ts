@@ -2,6 +2,7 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
 import { DENY_ALL, requireAccess } from "../acl/index.ts";
+import { RollcallError } from "../errors/index.ts";
 import { RepeatLimit } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { parseQuery } from "./query-string.ts";
@@ -53,16 +54,23 @@ test.each([
   ["PUT", "/v1/session/renew/ID", "/v1/session/renew/<hidden>"],
   ["PUT", "/v1/kv/slots/ID?acquire=ID", "/v1/kv/slots/<hidden>?acquire=<hidden>"],
   ["PUT", "/v1/kv/a?flags=1&release=ID", "/v1/kv/a?flags=1&release=<hidden>"],
+  ["GET", "/v1/kv/_rexec/ID/job", "/v1/kv/_rexec/<hidden>/job"],
   ["GET", "/v1/kv/orders/ID", "/v1/kv/orders/ID"],
 ])("logs %s %s as %s", async (method, path, logged) => {
   const id = "8f246b77-f3e1-ff88-5b48-8ec93abf3e05";
   const platform = simPlatform({ seed: 1 });
-  await using server = await startTestServer({ platform, config: { logLevel: "DEBUG" } });
+  const handlers = {
+    "KVS.Apply": () => {
+      throw new RollcallError("request/bad", `invalid session "${id}"`);
+    },
+  };
+  await using server = await startTestServer({ platform, handlers, config: { logLevel: "DEBUG" } });
 
   await server.send({ method, path: path.replaceAll("ID", id) });
 
   const urls = new Set(server.lines.map(({ fields }) => fields["url"]));
   expect([...urls]).toEqual([logged.replace("ID", id)]);
+  expect(JSON.stringify(server.lines).includes(id)).toBe(logged.includes("ID"));
 });
 
 // V8 keeps the whole string in memory for each part of it.

@@ -362,7 +362,10 @@ export class Dispatcher {
     }
     const isUnexpected = error instanceof Error && !(error instanceof RollcallError);
     const stack = isUnexpected && error.stack !== undefined ? { stack: error.stack } : {};
-    this.#logger.error("Request error", { ...logFields(logged), error: text, ...stack });
+    // An error can quote an ID that is still valid, such as one sent to the wrong datacenter.
+    const { path, rawQuery } = logged.target;
+    const shown = SECRET_ID_URL.test(`${path}?${rawQuery}`) ? hideUuids(text) : text;
+    this.#logger.error("Request error", { ...logFields(logged), error: shown, ...stack });
   }
 }
 
@@ -392,7 +395,7 @@ const describe = ({ exchange, target }: LoggedRequest) => ({
 });
 
 /** Matches the URLs that can contain the ID of a session or a prepared query. */
-const SECRET_ID_URL = /^\/v1\/(?:session|query)\/|[?&](?:acquire|release)=/;
+const SECRET_ID_URL = /^\/v1\/(?:session|query|kv\/_rexec)\/|[?&](?:acquire|release)=/;
 
 function logFields(logged: LoggedRequest): LogFields {
   const { rawQuery } = logged.target;

@@ -1,4 +1,5 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
+import { MemoryBudget } from "../../limits/index.ts";
 import { decodeConfigEntry } from "../../mesh/config-entries/index.ts";
 import { ZERO_QUERY, type NetworkCoordinate, type PreparedQuery } from "../../model/index.ts";
 import type { Methods } from "../../rpc/index.ts";
@@ -234,4 +235,16 @@ test("stores a template with a condition only while all servers know conditions"
   await define(server, { Service }, { Template });
   expect(await run(server)).toHaveLength(4);
   expect(await run(server, { QueryIDOrName: "qdb" })).toEqual([]);
+});
+
+test("a failover keeps the query's ID out of the name that a full memory pool logs", async () => {
+  const server = cluster();
+  const Targets = [{ Peer: "other", Datacenter: "", Partition: "", Namespace: "" }];
+  const Failover = { ...ZERO_QUERY.Service.Failover, Targets };
+  const id = await define(server, { Service: "missing", Failover });
+  using open = vi.spyOn(MemoryBudget.prototype, "open");
+
+  await run(server);
+
+  expect(open.mock.calls.map(([, name]) => name)).toEqual([`prepared query ${id.slice(0, 8)}`]);
 });

@@ -234,7 +234,8 @@ async function failOver(
     Failovers += 1;
     const Query = { ...query, Service: { ...query.Service, Peer } };
     // Each call contains the whole query, and can wait for long, so it needs a memory account.
-    using account = memory.open("requests", `prepared query ${query.ID}`);
+    // A full pool logs the account's name, so the name has only the start of the secret ID.
+    using account = memory.open("requests", `prepared query ${query.ID.slice(0, 8)}`);
     if (!account.grow(memoryUpTo(query, Infinity))) throw account.exceeded();
     try {
       answer = await (Peer === ""

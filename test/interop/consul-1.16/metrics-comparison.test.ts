@@ -5,7 +5,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { eventually, http, startCluster, type Implementation } from "../harness/index.ts";
-import { OCCASIONAL_METRICS, OMITTED_METRICS } from "./emissions/known-differences.ts";
 
 const token = "5d7c1a52-0c7e-4b0e-9a57-3f1f6f0f4c11";
 const headers = { "X-Consul-Token": token };
@@ -32,6 +31,31 @@ const WRITES: Readonly<Record<string, object>> = {
 };
 const READS = `kv/a catalog/nodes?dc=dc1 catalog/nodes catalog/services catalog/service/web?tag=a catalog/service/none health/service/web?tag=a
   health/service/none health/connect/web health/state/any catalog/services?cached catalog/services?cached agent/connect/ca/leaf/web`;
+
+/** The metrics that Rollcall does not report, without the prefix `consul_`, by the reason. */
+const OMITTED: Readonly<Record<string, RegExp>> = {
+  "They describe Go": /^(go_|runtime_(free_count|heap_objects|malloc_count|num_goroutines) )/,
+  "They describe BoltDB": /^raft_boltdb_(?!logsPerBatch|storeLogs|writeCapacity)/,
+  "Consul 1.14 has deprecated the names with a double prefix": /^consul_/,
+  "They describe caches that work differently": /^(cache_|acl_token_cache_|leaf_certs_)/,
+  "They describe inner steps of hashicorp/raft":
+    /^raft_(net_|barrier|commitNumLogs|fsm_enqueue|leader_dispatchNumLogs|rpc_appendEntries_processLogs|transition_|verify_leader)/,
+  "Connections are not counted; `rpc.request` counts calls":
+    /^(grpc_(client|server)_|rpc_(accept_conn|raft_handoff) )/,
+  "Reads have no timers; `rpc.server.call` measures each method":
+    /^(config_entry_(get|list|resolve)|rpc_consistentRead)/,
+  "`status` and `index` describe a replication": /^leader_replication_\w+_(apply|fetch) /,
+  "Only a federation through mesh gateways has federation states": /federation_state/,
+  "`members.servers`, `members.clients` and `serf.member.*` describe the pool":
+    /^memberlist_(node_instances|size_|queue_)/,
+  "It is unlimited": /^process_virtual_memory_max_bytes /,
+};
+/**
+ * Both programs report these only after a delay or a failure, which the workload does not cause on
+ * purpose.
+ */
+const OCCASIONAL =
+  /^(memberlist_(degraded|msg_suspect|msg_dead)|client_rpc_(failed|error)|rpc_request_error|serf_(queue|member_update|coordinate_zero)|raft_rpc_requestVote|fsm_coordinate)/;
 
 /** Adds the label names of each metric that has a measurement, by its name and type. */
 function parseMetrics(text: string, into: Map<string, Set<string>>): void {
@@ -97,7 +121,7 @@ test(
       collectMetrics("rollcall"),
     ]);
     expect([...consul.keys()]).toContain("leader_replication_acl_tokens_status gauge");
-    const excused = [...Object.values(OMITTED_METRICS), OCCASIONAL_METRICS, /^client_rpc_failed/];
+    const excused = [...Object.values(OMITTED), OCCASIONAL];
     const compared = [...consul.keys()].filter(
       (key) => rollcall.has(key) || !excused.some((pattern) => pattern.test(key)),
     );

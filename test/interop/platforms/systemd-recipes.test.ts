@@ -11,7 +11,7 @@
  * @module-tag curl
  * @module-tag jq
  */
-import { beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { blocksOf } from "../docs/page-blocks.ts";
 import { PageShell } from "../docs/page-shell.ts";
 import { readGuide } from "../docs/read-guide.ts";
@@ -44,10 +44,11 @@ const waitForClient = (script: string, expected: string) =>
 beforeAll(async () => {
   machines = await SystemdMachines.start([SERVER, CLIENT]);
   operator = new PageShell(machines.box.command([]));
-  return async () => {
-    operator[Symbol.dispose]();
-    await machines[Symbol.asyncDispose]();
-  };
+});
+
+afterAll(async () => {
+  operator[Symbol.dispose]();
+  await machines[Symbol.asyncDispose]();
 });
 
 beforeAll(async () => {

@@ -57,7 +57,7 @@ export class NoInstanceError extends Error {
   readonly service: string;
 
   constructor(service: string) {
-    super(`the service ${service} has no healthy instance that the token may read`);
+    super(`service ${service} has no healthy instance that the token can read`);
     this.service = service;
   }
 }

@@ -55,7 +55,7 @@ export class Follower<T> {
     } finally {
       this.#waiting.delete(settle);
     }
-    throw this.#error ?? new Error(`the agent has sent no state within ${timeoutMs} ms`);
+    throw this.#error ?? new Error(`the agent sent no state within ${timeoutMs} ms`);
   }
 
   close(): void {

@@ -94,7 +94,7 @@ export class LiveConfig<T> implements AsyncDisposable {
         // The schema would replace the hidden keys by its defaults.
         if (isPartial) {
           throw (this.#error = new InvalidConfigError([
-            `${folder}: the token may not read all keys`,
+            `${folder}: the token cannot read all keys`,
           ]));
         }
 

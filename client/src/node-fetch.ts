@@ -72,7 +72,7 @@ function createFetch(module: "node:http" | "node:https", options: object): Runti
   const http = nodeModule(module) as Http | undefined;
   const streams = nodeModule("node:stream") as Streams | undefined;
   if (http === undefined || streams === undefined) {
-    throw new TypeError("the option tls and Unix sockets are supported in Node only");
+    throw new TypeError("the tls option and Unix sockets are only supported in Node");
   }
   const agent = new http.Agent({ keepAlive: true, ...options });
   return (url, { method, headers, body, signal }) =>

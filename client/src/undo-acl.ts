@@ -35,7 +35,7 @@ const READ = { consistency: "consistent" } as const;
 function typeOf(name: string) {
   const [type = ""] = name.split("/");
   if (type in TYPES) return TYPES[type as keyof typeof TYPES];
-  const text = `the request has changed ${name}; tokens and auth methods have no undo, because the history never records their secrets`;
+  const text = `the request changed ${name}; changes to tokens and auth methods cannot be undone, because the history never records their secrets`;
   throw new UndoError("unsupported", text);
 }
 

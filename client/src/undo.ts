@@ -151,7 +151,7 @@ export async function planUndo(api: Api, index: number, options: UndoOptions): P
     rows.some((row) => row.Kind === "intention" && textOf(row).includes('"LegacyID"')) &&
       "The intentions of this destination lose their IDs and metadata. Afterward, write them by name or as a config entry.",
     keys.length > 0 &&
-      "Keys that the token may not read, or that the history does not record, stay as they are.",
+      "Keys that the token cannot read, or that the history does not record, are left unchanged.",
     ...aclSteps.flatMap((step) => [
       ...(step.current === undefined ? describeLostLinks(step, aclRows, textOf) : []),
       ...(step.deletedPolicies ?? []).map(
@@ -206,20 +206,19 @@ async function readRequest(
     if (gap !== undefined) throw new UndoError("gap", gap);
   }
   if (rows.length === 0) {
-    throw new UndoError("unknown", `the index ${index} has no change that the token may read`);
+    throw new UndoError("unknown", `index ${index} has no change that the token can read`);
   }
   for (const row of rows) {
     const { Kind, Name, Action, Previous, Withheld } = row;
     if (Kind === "acl") requireAclUndo(row);
     if (!KINDS.includes(Kind)) {
-      const text = `the request has changed ${Kind} ${Name}; only keys, config entries, intentions, policies, roles and binding rules have an undo`;
+      const text = `the request changed ${Kind} ${Name}; undo only supports keys, config entries, intentions, policies, roles and binding rules`;
       throw new UndoError("unsupported", text);
     }
     // JSON replaces such bytes, so the name would be that of another key.
     if (Name.includes("\ufffd")) throw new UndoError("unsupported", `${Name} is not valid UTF-8`);
     if (Withheld || (Action !== "created" && !Previous)) {
-      const reason =
-        Withheld === "permission" ? "needs the permission to write it" : "was not kept";
+      const reason = Withheld === "permission" ? "needs permission to write it" : "was not kept";
       throw new UndoError("withheld", `the previous value of ${Kind} ${Name} ${reason}`);
     }
   }

@@ -37,8 +37,8 @@ const IMMEDIATE_PAUSE_MAX_MS = 1000;
 const RETRY_PAUSE_MAX_MS = 5000;
 
 const HIDDEN_INDEX =
-  "this web page cannot read the header X-Consul-Index, which watches need: " +
-  "the agent must send the header Access-Control-Expose-Headers: X-Consul-Index";
+  "this web page cannot read the X-Consul-Index header, which watches need: the " +
+  "agent must send Access-Control-Expose-Headers: X-Consul-Index";
 
 /** Runs one query, which blocks only with an index. */
 type BlockingQuery<T> = (

@@ -118,7 +118,7 @@ export function templatedPolicy(template: string, name = ""): NamedPolicy {
   const known = TEMPLATES.get(template);
   if (known === undefined) throw refused(`no such ACL templated policy with Name "${template}"`);
   if (known.needsName && name === "") {
-    throw refused(`templated policy "${template}" needs the variable Name`);
+    throw refused(`templated policy "${template}" requires the Name variable`);
   }
   const title = name === "" ? template : `${template} "${name}"`;
   return policyOf(`templated policy ${title}`, known.rules(name));

@@ -123,7 +123,7 @@ const quoteStart = (name: string): string =>
 export const unresolvedError = (): RollcallError =>
   new RollcallError(
     "request/forbidden",
-    "Permission denied: no server could resolve the token, because this agent cannot call the servers or the primary datacenter: its log has the reason. Meanwhile, use the token acl.tokens.agent_recovery of this agent",
+    "Permission denied: no server could resolve the token, because this agent cannot reach the servers or the primary datacenter: check its log. In the meantime, use this agent's acl.tokens.agent_recovery token",
   );
 
 function lacksPermission(

@@ -141,7 +141,7 @@ async function createMachine(memoryBytes = 25_000_000) {
 const FAILED = "request/refused";
 
 test.each(["-1s", "73h"])("cache.persist refuses %s", async (value) => {
-  await expect(configOf(`cache { persist = "${value}" }`)).rejects.toThrow("from 0 to 72h");
+  await expect(configOf(`cache { persist = "${value}" }`)).rejects.toThrow("between 0 and 72h");
   expect(testConfig.cache.persistMs).toBe(0);
 });
 

@@ -138,7 +138,7 @@ export class CacheFile implements SavedResults, AsyncDisposable {
       if (bytes === undefined) return;
       const { Scope, Results } = parseSecretFile(bytes) as Record<string, unknown>;
       if (Scope !== this.#scope) {
-        throw new Error("it has another version, datacenter or ACL policy");
+        throw new Error("it has a different version, datacenter or ACL policy");
       }
       if (!Array.isArray(Results) || !Results.every(isRecord)) throw new Error("invalid results");
       for (const record of Results) this.#put(record);

@@ -49,7 +49,7 @@ export function createDeparture(
     try {
       await leave();
     } catch (error) {
-      const text = "This server stops, although its cluster needs its vote. Start it again";
+      const text = "This server is stopping even though its cluster needs its vote. Start it again";
       logger.error(text, { error: messageOf(error) });
       await handOver();
     }

@@ -52,7 +52,7 @@ test("after the policy of DNS is deleted, the agent warns, and ?explain=dns name
   await clock.run(60_000);
   expect([await explain(), count(WARNING)]).toEqual([[1], 0]);
 
-  const SUBJECT = "The token of DNS on n1 (acl.tokens.dns)";
+  const SUBJECT = "The DNS token on n1 (acl.tokens.dns)";
   await send(`PUT acl/policy/${ID}`, { ...ALL, Rules: SERVICES });
   expect(await explain()).toEqual([0, `${SUBJECT} lacks node:read on "n1"`]);
   await send(`PUT acl/policy/${ID}`, ALL);

@@ -63,7 +63,7 @@ export async function checkDnsAccess(
     else if (isUsed()) access.fault = "none";
     if (JSON.stringify(fault) === JSON.stringify(reported)) return;
     reported = fault;
-    if (fault === undefined) logger.info("The token of DNS can read services again");
+    if (fault === undefined) logger.info("The DNS token can read services again");
     else logger.warn(...fault);
   };
   while (!signal.aborted) {
@@ -95,11 +95,11 @@ function faultOf({ accessor, authorizer }: ResolvedToken): Fault | undefined {
   );
   if (missing.length === 0) return undefined;
   return [
-    "DNS responses will contain no services: set acl.tokens.dns, or give their token the templated policy builtin/dns",
+    "DNS responses will contain no services: set acl.tokens.dns, or give the DNS token the builtin/dns templated policy",
     {
       accessor,
       missing: missing.map((resource) => `${resource}:read`).join(","),
-      hint: "if DNS has worked before, see docs/runbooks/tokens.md#a-deleted-policy",
+      hint: "if DNS used to work, see docs/runbooks/tokens.md#a-deleted-policy",
     },
   ];
 }

@@ -53,7 +53,7 @@ export async function readNodeId(disk: Disk, source: NodeIdSource): Promise<stri
     hasRaft(source) && (await disk.read(join(dataDir, "raft", "wal", "hard-state"))) !== undefined;
   const advice = hasLog
     ? `This server has Raft data: write its ID to the file. "rollcall recover ${dataDir}" lists the IDs of all servers`
-    : "Delete the file, and the agent creates a new ID";
+    : "Delete the file to generate a new ID";
   if (id !== "") return parseNodeId(id, `NodeID in ${path} is invalid`, `. ${advice}`);
   if (!hasLog) return undefined;
   const text = `failed to setup node ID: ${path} is empty or missing. ${advice}`;
@@ -140,12 +140,14 @@ async function repairCopies(
   const previous = await readRaftNodeId(disk, dataDir);
   if (previous !== id) {
     if (previous !== undefined) {
-      logger.warn("node_id differs from the ID with which the Raft data was written", { previous });
+      logger.warn("node_id differs from the ID in the Raft data", { previous });
     }
     await writeRaftNodeId(disk, dataDir, id);
   }
   if (configured !== "" || (await readIdFile(disk, dataDir)).toLowerCase() === id) return;
-  logger.warn("The file node-id is damaged or missing; restoring the ID of the Raft data", { id });
+  logger.warn("The node-id file is damaged or missing; restoring the ID from the Raft data", {
+    id,
+  });
   await writeIdFile(disk, dataDir, id);
 }
 

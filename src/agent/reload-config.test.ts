@@ -12,7 +12,7 @@ async function startWithFile(hcl: string) {
     await writeFile(platform, "/etc/a.hcl", next);
     const before = running.lines.length;
     await platform.clock.until(running.agent.reload());
-    return /\[WARN\].* need a restart.*: keys=(.*)/.exec(
+    return /\[WARN\].* require an agent restart.*: keys=(.*)/.exec(
       running.lines.slice(before).join("\n"),
     )?.[1];
   };

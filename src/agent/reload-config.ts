@@ -47,7 +47,7 @@ export async function reloadConfig(
   logCertificateFaults(logger.named("tls"), await tryCertificates(platform, config, loadedTls));
   for (const warning of next.warnings) logger.warn(warning);
   const keys = keysNeedingRestart(options.loaded, next).join(", ");
-  if (keys !== "") logger.warn("Changed keys need a restart of the agent to take effect", { keys });
+  if (keys !== "") logger.warn("Changed keys require an agent restart to take effect", { keys });
   base.replaceConfig(config);
   base.tls.replace(loadedTls);
   options.logger.setLevel?.(parseLogLevel(config.logLevel) ?? "info");

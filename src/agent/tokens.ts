@@ -62,8 +62,8 @@ export async function withPersistedTokens(
   if (persisted === undefined) {
     if (await expected.hasExisted()) {
       throw invalidConfig(
-        `unable to load persisted tokens from ${file}: ${fault ?? "the file is missing"}. ` +
-          `To use the tokens of the configuration, delete ${expected.marker}. Then set the others again with "rollcall acl set-agent-token"`,
+        `unable to load persisted tokens from ${file}: ${fault ?? "the file is missing"}. To use the configured tokens, delete ` +
+          `${expected.marker}. Then set the others again with "rollcall acl set-agent-token"`,
       );
     }
     if (fault !== undefined) logger.warn("unable to load persisted tokens", { file, error: fault });

@@ -33,7 +33,7 @@ import { textOf } from "./output.ts";
 const REDIRECTS_MAX = 10;
 /** The length limit of a `Location` header, and of the URL that results from it. */
 const REDIRECT_MAX_CHARS = 16_384;
-const LONG_REDIRECT = `the URL of the redirect has more than ${REDIRECT_MAX_CHARS} characters`;
+const LONG_REDIRECT = `the redirect URL has more than ${REDIRECT_MAX_CHARS} characters`;
 const TIMEOUT = "context deadline exceeded (Client.Timeout exceeded while awaiting headers)";
 
 const DEFAULT_HEADERS: HeaderLists = {
@@ -186,7 +186,7 @@ async function restrictRedirect(
   const refuse = (problem: string): string =>
     clientError(next.method, showUrl(next.url), `a redirect ${problem} is not followed`);
   if (apiPorts.includes(to.port) && to.port !== from.port) {
-    return refuse("to the port of the agent's API");
+    return refuse("to the agent's API port");
   }
   if (to.host.toLowerCase() === from.host.toLowerCase()) return next;
   if (!READ_METHODS.has(next.method)) return refuse(`of ${next.method} to another host`);

@@ -43,7 +43,7 @@ function deriveCaConfig(
     );
     if (name === undefined) {
       warnings.push(
-        `connect.ca_config.${given} has no effect in this version: the provider ${provider} has no such setting`,
+        `connect.ca_config.${given} has no effect in this version: the ${provider} provider has no such setting`,
       );
     }
     return [name ?? given, value] as const;

@@ -60,7 +60,7 @@ function deriveReceiver(name: string, block: ReceiverBlock, errors: string[]): R
   const label = `notify.receiver ${goQuote(name)}`;
   const { level = "critical", after = "15s" } = block;
   if (!RECEIVER_NAME.test(name)) {
-    errors.push(`${label}: a name has 1 to 64 letters, digits and the characters . _ -`);
+    errors.push(`${label}: a name must be 1 to 64 letters, digits or the characters . _ -`);
   }
   if (level !== "critical" && level !== "warning") {
     errors.push(`${label}: level must be "critical" or "warning"`);

@@ -24,7 +24,7 @@ export function deriveUi(settings: Settings, findings: Diagnostics): RuntimeConf
     );
   } else if (!["", "prometheus"].includes(metricsProvider)) {
     findings.warnings.push(
-      `The web UI shows no metrics of ui_config.metrics_provider ${goQuote(metricsProvider)}: it supports only "prometheus"`,
+      `The web UI cannot show metrics from ui_config.metrics_provider ${goQuote(metricsProvider)}: it supports only "prometheus"`,
     );
   }
   return {

@@ -102,7 +102,7 @@ const RULES: readonly Rule[] = [
       (target) => !isCidr(target) && !isIp(target) && !/^(\*\.)?[\w.-]+$/.test(target),
     );
     if (bad === undefined) return undefined;
-    return `external_check_targets: ${JSON.stringify(bad)} is no network, address or name without a port`;
+    return `external_check_targets: ${JSON.stringify(bad)} must be a network, address or name without a port`;
   },
   ({ http }) => {
     const bad = http.allowWriteHttpFrom.find((cidr) => !isCidr(cidr));
@@ -135,7 +135,9 @@ const RULES: readonly Rule[] = [
   positive("cache.entry_fetch_max_burst"),
   ({ history }) => (history.retentionMs < 0 ? "history.retention cannot be negative" : undefined),
   ({ cache: { persistMs } }) =>
-    persistMs < 0 || persistMs > PERSIST_MAX_MS ? "cache.persist must be from 0 to 72h" : undefined,
+    persistMs < 0 || persistMs > PERSIST_MAX_MS
+      ? "cache.persist must be between 0 and 72h"
+      : undefined,
   ({ server, gossip }) =>
     server && gossip.advertiseReconnectTimeoutMs !== 0
       ? "advertise_reconnect_timeout can only be used on a client"

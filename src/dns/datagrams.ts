@@ -119,7 +119,7 @@ class AddressSockets implements AsyncDisposable {
     }
     const [error = ""] = faults;
     if (error !== "" && error !== this.#fault) {
-      const text = "Cannot bind address, DNS replies may have another source address";
+      const text = "Cannot bind address, DNS replies may use a different source address";
       this.#options.logger.warn(text, { error });
     }
     this.#fault = error;

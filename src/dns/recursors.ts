@@ -313,7 +313,7 @@ function decodeResponse(
   questionBytes: number,
 ): RecursorResponse {
   if (bytes.length < QUESTION_OFFSET) throw malformed("response is truncated");
-  if (u16(bytes, 0) !== u16(query, 0)) throw malformed("response has another ID");
+  if (u16(bytes, 0) !== u16(query, 0)) throw malformed("response has a different ID");
   const flags = u16(bytes, 2);
   if ((flags & FLAGS.QR) === 0 || (flags & OPCODE_BITS) !== 0) throw malformed("not a response");
   const rcode = flags & RCODE_BITS;
@@ -324,7 +324,7 @@ function decodeResponse(
   if (u16(bytes, 4) !== 1) throw malformed("response does not repeat the question");
   const questionEnd = QUESTION_OFFSET + questionBytes;
   for (let at = QUESTION_OFFSET; at < questionEnd; at++) {
-    if (bytes[at] !== query[at]) throw malformed("response has another question");
+    if (bytes[at] !== query[at]) throw malformed("response has a different question");
   }
   const answerCount = u16(bytes, 6);
   const recordCount = answerCount + u16(bytes, 8) + u16(bytes, 10);
@@ -383,6 +383,6 @@ function addressRecords({ bytes, answers }: RecursorResponse): ResourceRecord[] 
 }
 
 function requireAddressSize(address: Uint8Array, sizeBytes: number): Uint8Array {
-  if (address.length !== sizeBytes) throw malformed("address has a wrong length");
+  if (address.length !== sizeBytes) throw malformed("address has the wrong length");
   return address;
 }

@@ -48,7 +48,7 @@ import { WrapPolicy } from "./wrap-policy.ts";
 export function requireValidMemberName(name: string): void {
   if (name === "") throw invalidConfig("a member needs a name");
   if (name.length <= NAME_MAX_CHARS) return;
-  const text = `the name of a member has more than ${NAME_MAX_CHARS} characters`;
+  const text = `the member name has more than ${NAME_MAX_CHARS} characters`;
   throw invalidConfig(text);
 }
 

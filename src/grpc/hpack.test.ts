@@ -34,7 +34,7 @@ test.each([
   ["a short text", "010561", "unexpected end"],
   ["padding with a 0", "018100", "invalid padding"],
   ["a byte of padding", "0181ff", "invalid padding"],
-  ["the end symbol", "0184ffffffff", "a text contains its end"],
+  ["the end symbol", "0184ffffffff", "a string contains the EOS symbol"],
   ["a repeated entry above the limit", `4001610162${"be".repeat(40)}`, "the headers are too large"],
 ])("refuses %s", (_, hex, error) => {
   expect(() => decode(hex)).toThrow(error);

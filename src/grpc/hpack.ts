@@ -167,7 +167,7 @@ function decodeHuffman(bytes: Buffer): Buffer {
       isPadding &&= bit === 1;
       const symbol = SYMBOLS[length]?.[offset];
       if (symbol === undefined) continue;
-      if (symbol === END_OF_STRING) throw invalid("a text contains its end");
+      if (symbol === END_OF_STRING) throw invalid("a string contains the EOS symbol");
       decoded.push(symbol);
       length = offset = 0;
       isPadding = true;

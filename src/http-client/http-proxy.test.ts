@@ -214,7 +214,7 @@ test.each([
 
 test.each([
   [["05ff"], "accepts none of the offered authentication methods"],
-  [["0502", "0101"], "refuses the user name or the password"],
+  [["0502", "0101"], "rejected the username or password"],
   [["0500", "05050001000000000000"], "connection refused"],
   [["4854"], "does not speak SOCKS5"],
   [["05"], "deadline exceeded"],

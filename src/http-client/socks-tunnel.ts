@@ -11,7 +11,7 @@ const METHOD = { none: 0, password: 2 };
 const ADDRESS = { ipv4: 1, name: 3, ipv6: 4 };
 /** The meanings of the codes in a reply (RFC 1928 §6). */
 const FAILURES: Readonly<Record<number, string>> = {
-  2: "the rules of the proxy forbid the connection",
+  2: "the proxy's rules forbid the connection",
   3: "network unreachable",
   4: "host unreachable",
   5: "connection refused",
@@ -60,13 +60,13 @@ async function authenticate(stream: Duplex, userInfo: string | undefined): Promi
   const [user = "", password = ""] = userInfo.split(/:(.*)/s).map(decodePercent);
   stream.write(Buffer.of(PASSWORD_VERSION, ...withLength(user), ...withLength(password)));
   const [, status] = await readBytes(stream, 2);
-  if (status !== 0) throw failed("the proxy refuses the user name or the password");
+  if (status !== 0) throw failed("the proxy rejected the username or password");
 }
 
 async function connect(stream: Duplex, { host, port }: IpAddress): Promise<void> {
   stream.write(Buffer.of(VERSION, CONNECT, 0, ...encodeHost(host), port >> 8, port & 0xff));
   const [, code = 0, , type, nameLength = 0] = await readBytes(stream, 5);
-  if (code !== 0) throw failed(FAILURES[code] ?? `the proxy has failed with the code ${code}`);
+  if (code !== 0) throw failed(FAILURES[code] ?? `the proxy failed with code ${code}`);
 
   // The reply ends with an address, whose first byte was read above, and with a port.
   const restBytes = type === ADDRESS.name ? nameLength : type === ADDRESS.ipv6 ? 15 : 3;

@@ -77,7 +77,7 @@ test.each<[string, Record<string, string>, Http?]>([
   ["a sandboxed page", { ...OWN, origin: "null" }],
   ["an origin without CORS", { ...OWN, origin: "https://evil.example" }, CORS],
 ])("rejects a write from %s", (_, headers, http) => {
-  expect(() => writeWithoutToken(browserRequests(http), headers)).toThrow("of another origin");
+  expect(() => writeWithoutToken(browserRequests(http), headers)).toThrow("on another origin");
 });
 
 // The page at http://evil.example:8500 resolves its name to the agent's address: DNS rebinding.

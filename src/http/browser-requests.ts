@@ -102,7 +102,7 @@ export class BrowserRequests {
       : "To allow it";
     const error = new RollcallError(
       "request/forbidden",
-      `Rejected a write from a web page of another origin: ${goQuote(origin ?? "")}. ${advice}, set Access-Control-Allow-Origin and Access-Control-Allow-Methods in http_config.response_headers`,
+      `Rejected a write from a web page on another origin: ${goQuote(origin ?? "")}. ${advice}, set Access-Control-Allow-Origin and Access-Control-Allow-Methods in http_config.response_headers`,
     );
     // Any page can send a POST without a preflight, and a proxy may add a token to it.
     if (!mayBeProxied || method === "POST") throw error;

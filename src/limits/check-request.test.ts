@@ -14,7 +14,7 @@ test.each([
   ["the request", [LONG]],
 ])("refuses a long text in %s", (path, args) => {
   expect(() => checkRequest(args, 10_000, "write")).toThrow(
-    `${path} has a text with more than 8000 characters`,
+    `${path} has a string with more than 8000 characters`,
   );
 });
 

@@ -28,7 +28,7 @@ export const tooManyValues = (): LimitError =>
 export const nameTooLong = (field: string): LimitError =>
   new LimitError(
     "name_length",
-    `${field} has a text with more than ${LIMITS.name_length.value} characters`,
+    `${field} has a string with more than ${LIMITS.name_length.value} characters`,
   );
 
 const tooManyElements = (field: string): LimitError =>

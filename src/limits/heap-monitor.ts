@@ -60,4 +60,4 @@ export function monitorHeap({ clock, host, logger, memory }: HeapMonitorOptions)
 
 /** Returns the error of a request that is refused while `MemoryBudget.isHeapFull`. */
 export const heapFull = (): LimitError =>
-  new LimitError("heap", "The memory of this agent is nearly full. Delete data, or retry later.");
+  new LimitError("heap", "This agent's memory is nearly full. Delete data, or retry later.");

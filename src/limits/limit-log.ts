@@ -28,7 +28,7 @@ export class LimitError extends RollcallError {
 }
 
 export const replyTooLarge = (): LimitError =>
-  new LimitError("reply_size", "the response is too large: request a part of the data");
+  new LimitError("reply_size", "the response is too large: request less data");
 
 /** Size of a check without its texts, in msgpack. */
 const RECORD_BYTES = 128;

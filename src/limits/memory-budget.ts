@@ -66,9 +66,9 @@ const TEXTS: Readonly<Record<Pool, string>> = {
   requests: "Too many requests or connections at the same time. Retry later.",
   replies:
     "Too many large replies at the same time. The request was executed; repeat it only if it is a read.",
-  mesh: "The proxies of this agent need too much memory",
+  mesh: "This agent's proxies need too much memory",
   local:
-    "The services and checks of this agent need too much memory. Raise limits.memory_max_bytes and restart the agent, or register them with several agents.",
+    "This agent's services and checks need too much memory. Raise limits.memory_max_bytes and restart the agent, or spread them across several agents.",
   raft: "Too many large Raft messages at the same time",
 };
 

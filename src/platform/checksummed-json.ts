@@ -29,7 +29,9 @@ export function verifiedText(bytes: Uint8Array): string {
   const end = Math.max(0, bytes.length - BIT_COUNT - 2);
   const line = Buffer.from(bytes.subarray(end)).toString("latin1");
   if (end > 0 && LINE.test(line) && line !== lineOf(bytes.subarray(0, end))) {
-    throw new Error("wrong checksum (after an edit by hand, delete the last line, which is blank)");
+    throw new Error(
+      "wrong checksum (if you edited the file by hand, delete the last line, which is blank)",
+    );
   }
   return new TextDecoder("utf-8", { fatal: true }).decode(bytes);
 }

@@ -3,7 +3,7 @@ import { DISK_DEADLINE_MS, withDiskDeadlines, withoutDiskDeadlines } from "./dis
 import { simPlatform } from "./sim/index.ts";
 import { pause } from "./timers.ts";
 
-const HUNG = /the disk does not respond/;
+const HUNG = /the disk is not responding/;
 const PATHS = Array.from({ length: 200 }, (_, i) => `/${i}`);
 const statusesOf = async (calls: readonly Promise<unknown>[]): Promise<Set<string>> =>
   new Set((await Promise.allSettled(calls)).map(({ status }) => status));

@@ -24,7 +24,7 @@ const ERRNO_TEXTS: Readonly<Record<string, string>> = {
   EFBIG: "file too large",
   EHOSTUNREACH: "no route to host",
   /** Our own code for a hung disk, which Linux does not have. See disk-deadlines.ts. */
-  EHUNG: "the disk does not respond",
+  EHUNG: "the disk is not responding",
   EINVAL: "invalid argument",
   EIO: "input/output error",
   EISDIR: "is a directory",
@@ -155,7 +155,7 @@ export function clientMessageOf(error: unknown): string {
 function fullClientMessageOf(error: unknown): string {
   const isDiskFailure = error instanceof RollcallError && error.code === "disk/failed";
   if (!isDiskFailure || error.cause === undefined) return messageOf(error);
-  return `${ERRORS[error.code].text}: ${ERRNO_TEXTS[errnoOf(error.cause) ?? ""] ?? "see the log of the agent"}`;
+  return `${ERRORS[error.code].text}: ${ERRNO_TEXTS[errnoOf(error.cause) ?? ""] ?? "see the agent's log"}`;
 }
 
 /**

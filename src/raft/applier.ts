@@ -250,7 +250,7 @@ export class Applier<Result> {
     assert(index === this.#applied.index + 1, "entries are applied in order");
     assert(index <= this.#commitIndex, "only committed entries are applied");
     const isSkipped = skipped.size > 0 && skipped.has(index);
-    if (isSkipped) logger.warn("skipped a log entry that raft/skipped-entries names", { index });
+    if (isSkipped) logger.warn("skipped a log entry listed in raft/skipped-entries", { index });
     let result: Result | undefined;
     try {
       if (entry.type === "command" && !isSkipped) {

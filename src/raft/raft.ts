@@ -82,7 +82,7 @@ const DISK_OUTAGE_MS = 1000;
  */
 const DISK_TEXTS = {
   full: "no space left on device",
-  failed: "the disk of the leader accepts no writes",
+  failed: "the leader's disk is not accepting writes",
 } as const;
 
 /**

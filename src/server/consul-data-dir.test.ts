@@ -55,7 +55,7 @@ test("answers like Consul after a start on its BoltDB, and after a restart", asy
   const hcl = `acl { enabled = true default_policy = "deny" tokens { default = "11111111-2222-3333-4444-555555555555" } }`;
   for (const importCount of [1, 0]) {
     await using server = await startServer(platform, hcl, "127.0.0.11");
-    const imports = server.lines.filter((line) => line.includes("imported the data of Consul"));
+    const imports = server.lines.filter((line) => line.includes("imported Consul's data"));
     expect(imports).toHaveLength(importCount);
     for (const [request, response] of Object.entries(recorded)) {
       // The server registers its own node again.

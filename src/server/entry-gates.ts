@@ -10,8 +10,8 @@ import type { Gates } from "./feature-gates.ts";
 export function faultBesideConsul(gates: Gates, entry: ConfigEntry): string | undefined {
   const old = gates.blockerOf("config entries of Consul 1.16");
   const later = old === undefined ? undefined : laterFieldOf(entry);
-  if (later !== undefined) return `The server ${old} runs Consul 1.8, which does not know ${later}`;
+  if (later !== undefined) return `Server ${old} runs Consul 1.8, which does not support ${later}`;
   const consul = gates.blockerOf("config entries after Consul 1.16");
   const newest = consul === undefined ? undefined : newestFieldOf(entry);
-  return newest && `The server ${consul} runs a version of Consul that may not know ${newest}`;
+  return newest && `Server ${consul} runs a version of Consul that may not support ${newest}`;
 }

@@ -226,7 +226,7 @@ export class FeatureGates implements Gates {
       const missing = this.featureMissingOn(server, state);
       if (missing === undefined) continue;
       throw refused(
-        `The snapshot uses ${missing.feature}, which the server ${server.name} with Consul ${server.tags.Version} does not know: ${missing.record}. Replace that server first.`,
+        `The snapshot uses ${missing.feature}, which server ${server.name} (Consul ${server.tags.Version}) does not support: ${missing.record}. Replace that server first.`,
       );
     }
   }

@@ -24,7 +24,7 @@ const ADVICE: ReadonlyArray<readonly [pattern: RegExp, advice: string]> = [
   ],
   [
     /^server closed a connection with a certificate|^client closed|remote error: tls: (bad|unknown|revoked|unsupported) /,
-    "the other side may not accept the certificate of this agent: its log has the reason",
+    "the other side may not accept this agent's certificate: check its log",
   ],
   [
     /^Non-TLS connection/,
@@ -36,21 +36,21 @@ const ADVICE: ReadonlyArray<readonly [pattern: RegExp, advice: string]> = [
     "one side uses TLS and the other does not: compare verify_outgoing and the ports",
   ],
   [/expired or is not yet valid/, "renew the certificate, and compare the clocks of both machines"],
-  [/expired certificate/, "renew the certificate of this agent"],
+  [/expired certificate/, "renew this agent's certificate"],
   [
     /certificate is valid for/,
     "verify_server_hostname requires certificates for server.<datacenter>.<domain>",
   ],
   [
     /unknown (certificate )?authority/,
-    "ca_file must contain the authority that signed the certificate of the other side; if it does, run rollcall validate on that agent",
+    "ca_file must contain the authority that signed the other side's certificate; if it does, run rollcall validate on that agent",
   ],
   [
     /incompatible key usage/,
     "the extendedKeyUsage, keyUsage or nsCertType of the other side's certificate excludes its role: rollcall validate on that agent shows which",
   ],
-  [/unsupported versions|protocol version/, "compare tls_min_version of both sides"],
-  [/EOF/, "the other side closed the connection: its log has the reason"],
+  [/unsupported versions|protocol version/, "compare tls_min_version on both sides"],
+  [/EOF/, "the other side closed the connection: check its log"],
 ];
 
 /** The errors of a connection that the other side has closed. Timing decides which one occurs. */

@@ -360,7 +360,7 @@ export class TlsConfigurator {
     };
     const accepted = await network.secureAccepted(stream, { signal, tls });
     if (this.#isOfMesh(accepted) && !this.#isOfMesh(accepted, "agent/client/")) {
-      throw new RollcallError("net/dial", "tls: the certificate of a service is not accepted here");
+      throw new RollcallError("net/dial", "tls: service certificates are not accepted here");
     }
     return accepted;
   }

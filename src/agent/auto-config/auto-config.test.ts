@@ -146,7 +146,7 @@ test("requests its configuration again if the stored one is that of another node
   await writeFile(clientMachine(), FILE, stored.replace('"NodeName": "n2"', '"NodeName": "n3"'));
   const restarted = await world.clock.until(startClient(), 60_000);
   running.push(restarted);
-  expect(restarted.lines.join("\n")).toContain("it is that of another node");
+  expect(restarted.lines.join("\n")).toContain("it belongs to another node");
   expect(await readText(clientMachine(), FILE)).toContain('"NodeName": "n2"');
 });
 

@@ -167,7 +167,7 @@ function withKey(
   if (certificate === undefined) {
     throw new RollcallError(
       "wire/malformed",
-      "the server has issued no certificate: set connect.enabled on the servers",
+      "the server did not issue a certificate: set connect.enabled on the servers",
     );
   }
   checkCertificate(certificate.CertPEM, PrivateKeyPEM);

@@ -41,7 +41,7 @@ export class StoredResponse {
       const response = AutoConfigResponse.fromJson(parseSecretFile(bytes));
       const { Config, Certificate } = response;
       checkCertificate(Certificate?.CertPEM ?? "", Certificate?.PrivateKeyPEM ?? "");
-      if (Config?.NodeName !== this.#nodeName) throw new Error("it is that of another node");
+      if (Config?.NodeName !== this.#nodeName) throw new Error("it belongs to another node");
       this.#logger.info("read persisted configuration", { path });
       return response;
     } catch (error) {

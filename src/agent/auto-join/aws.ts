@@ -84,7 +84,7 @@ async function findInstances(api: Api, args: Arguments): Promise<readonly string
     const body = formBody({ ...filters, ...(NextToken === "" ? {} : { NextToken }) });
     const text = await call(api, { "content-type": FORM["content-type"][0] }, body);
     const [response] = elementsAt(parseXml(text), "DescribeInstancesResponse");
-    if (response === undefined) throw new Error(`${api.endpoint}: not a response of EC2`);
+    if (response === undefined) throw new Error(`${api.endpoint}: not an EC2 response`);
     return {
       items: elementsAt(response, "reservationSet/item/instancesSet/item"),
       next: xmlText(response, "nextToken"),

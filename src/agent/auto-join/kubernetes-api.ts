@@ -40,7 +40,7 @@ export async function findKubernetesApi(cloud: Cloud, args: Arguments): Promise<
   }
   const address = host.env("KUBERNETES_SERVICE_HOST");
   if (!address) {
-    throw new Error("there is no kubeconfig file, and the agent does not run in a pod");
+    throw new Error("there is no kubeconfig file, and the agent is not running in a pod");
   }
   const port = Number(host.env("KUBERNETES_SERVICE_PORT") || "443");
   // The token is read each time, because Kubernetes replaces it.
@@ -84,7 +84,7 @@ async function readKubeconfig(cloud: Cloud, path: string): Promise<KubernetesApi
   if (token === "" && cert === undefined) {
     const hasPlugin = valueAt(user, "exec") !== undefined;
     const problem = hasPlugin ? "credential plugins are not supported" : "there is no credential";
-    throw new Error(`${path}: ${problem}. Use the token of a service account`);
+    throw new Error(`${path}: ${problem}. Use a service account token`);
   }
   const serverName = textAt(cluster, "tls-server-name");
   return {

@@ -231,7 +231,7 @@ test.each([
   ["azure tag_name=a", AZURE, "use either tag_name and tag_value, or resource_group"],
   ["os tag_key=a tag_value=b", OPENSTACK, "auth_url or OS_AUTH_URL is required"],
   [`os tag_key=a tag_value=b region=x ${LOGIN}`, OPENSTACK, "no Compute API in region x"],
-  ["k8s", KUBERNETES, "there is no kubeconfig file, and the agent does not run in a pod"],
+  ["k8s", KUBERNETES, "there is no kubeconfig file, and the agent is not running in a pod"],
   ["k8s host_network=maybe", KUBERNETES, "host_network must be true or false"],
 ] as const)("provider=%s fails", async (text, routes, expected) => {
   const cloud = await simCloud(routes);

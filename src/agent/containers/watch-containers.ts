@@ -110,12 +110,12 @@ class ContainerWatch {
           signal: connection.signal,
           onData: () => connection.wake(),
         }).then(
-          () => connection.end(new Error("the engine closed the stream of events")),
+          () => connection.end(new Error("the engine closed the event stream")),
           (error: unknown) => connection.end(error),
         );
         while (!connection.signal.aborted) {
           const isComplete = await this.#compare(connection.signal);
-          if (lastError !== "") logger.info("Connected to the container engine again");
+          if (lastError !== "") logger.info("Reconnected to the container engine");
           lastError = "";
           await connection.wait(platform, isComplete ? COMPARE_INTERVAL_MS : RETRY_MS);
         }
@@ -125,7 +125,7 @@ class ContainerWatch {
         const text = messageOf(error);
         if (text !== lastError) {
           logger.warn(
-            "Cannot read the containers, whose services stay registered; check containers.host, and that the agent's user may use the socket",
+            "Cannot list containers, so their services stay registered; check containers.host and the agent's access to the socket",
             {
               error: text,
             },
@@ -183,7 +183,7 @@ class ContainerWatch {
       .map(([id]) => id);
     for (const id of ended) {
       await services.deregisterService(id);
-      logger.info("Deregistered the service of a container that does not run", { service: id });
+      logger.info("Deregistered a stopped container's service", { service: id });
     }
     return isComplete;
   }
@@ -214,7 +214,7 @@ class ContainerWatch {
     const definition = { ...withContainerHealth(service, current), Token: token() };
     if (!this.#isRegistered(definition)) {
       await services.registerService(definition, { origin: "api", replaceExistingChecks: true });
-      logger.info("Registered the service of a container", { service: service.ID });
+      logger.info("Registered a container's service", { service: service.ID });
     }
     const health = definition.Checks?.find(
       ({ CheckID }) => CheckID === healthCheckIdOf(service.ID),
@@ -243,7 +243,7 @@ class ContainerWatch {
   #report(problems: Set<string>, problem: string, label: { readonly container: string }): void {
     const key = `${label.container}: ${problem}`;
     if (!this.#reported.has(key) && !problems.has(key)) {
-      this.#options.logger.warn("Cannot register a container as its labels require", {
+      this.#options.logger.warn("Cannot register a container from its labels", {
         ...label,
         problem,
       });

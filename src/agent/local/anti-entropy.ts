@@ -241,7 +241,7 @@ export class AntiEntropy implements Disposable {
       const isNodeAffected = (this.#syncError ?? this.#removalError) !== undefined;
       this.#deniedServices = isNodeAffected ? [] : findDeniedServices(state);
       const unloggedCount = this.#refusalCount - LOGGED_REFUSALS_MAX;
-      if (unloggedCount > 0) logger.warn("Further records not synced", { count: unloggedCount });
+      if (unloggedCount > 0) logger.warn("Additional records not synced", { count: unloggedCount });
     }
   }
 
@@ -300,7 +300,7 @@ export class AntiEntropy implements Disposable {
     const { owner } = nameConflict;
     if (owner !== undefined) {
       throw refused(
-        `The node '${owner.Node}' belongs to the agent at ${owner.Address} with the node ID ${owner.ID}. This agent does not update the catalog until that one has failed or left. If both agents must run, give this one another node_name`,
+        `The node '${owner.Node}' belongs to the agent at ${owner.Address} with node ID ${owner.ID}. This agent will not update the catalog until the other one fails or leaves. To run both, give this agent a different node_name`,
       );
     }
 

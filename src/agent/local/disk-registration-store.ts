@@ -444,7 +444,7 @@ class DiskRegistrationStore implements RegistrationStore {
         if (state.checks.has(check) || (serviceId !== "" && !state.services.has(serviceId))) {
           continue;
         }
-        logger.error("A check has no valid file; a critical check replaces it", { check });
+        logger.error("A check has no valid file; replacing it with a critical check", { check });
         await replace(check, serviceId);
       }
       this.#restoredLists.delete(owner);

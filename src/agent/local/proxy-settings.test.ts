@@ -107,7 +107,7 @@ test("logs once that the changed settings of a running proxy do not fit into mem
   const Defaults = { EnvoyClusterJSON: "x".repeat(100_000) };
   await agent.put("/v1/config", { ...DEFAULTS, UpstreamConfig: { Defaults } });
   await agent.platform.clock.run(20_000);
-  expect(agent.lines.filter((line) => line.includes("Cannot read the settings"))).toEqual([
+  expect(agent.lines.filter((line) => line.includes("Cannot read proxy settings"))).toEqual([
     expect.stringContaining("limit: memory_mesh"),
   ]);
 });

@@ -82,7 +82,7 @@ export class ProxySettings implements Disposable {
   }
 
   #logRefusal(service: string, error: unknown): void {
-    this.#options.logger.warn("Cannot read the settings of a proxy from config entries", {
+    this.#options.logger.warn("Cannot read proxy settings from config entries", {
       service,
       error: messageOf(error),
     });

@@ -207,7 +207,7 @@ test("refuses a long node name", async () => {
   await using agent = await startTestAgent("");
   const node = onNode("x".repeat(8001));
   expect(await requestClusters(agent, { host: "127.0.0.1", port: 8502 }, "", node)).toBe(
-    "node_name has a text with more than 8000 characters (limit: name_length)",
+    "node_name has a string with more than 8000 characters (limit: name_length)",
   );
 });
 

@@ -201,7 +201,7 @@ test("refuses long names before it stores them", async () => {
   using agent = await agentUnderTest();
   const long = "a".repeat(1_000_000);
   for (const request of [{ service: long }, { token: long }]) {
-    await expect(agent.get(request)).rejects.toThrow("the name of the service is too long");
+    await expect(agent.get(request)).rejects.toThrow("service name is too long");
   }
 });
 

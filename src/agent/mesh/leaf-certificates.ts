@@ -138,7 +138,7 @@ export class LeafCertificates implements Disposable {
 
   #entryOf({ token, service, dnsNames = [], isMeshGateway }: LeafRequest): Entry {
     if (token.length + service.length > CALLER_MAX_CHARS) {
-      throw refused("the token or the name of the service is too long");
+      throw refused("the token or service name is too long");
     }
     const key = hashableKeyOf(JSON.stringify([token, service, dnsNames, isMeshGateway]));
     const known = this.#entries.get(key);

@@ -126,7 +126,7 @@ interface Encoded {
 }
 
 const tooLarge = (): LimitError =>
-  new LimitError("memory_mesh", "the services of the proxy do not fit into memory");
+  new LimitError("memory_mesh", "the proxy's services do not fit in memory");
 
 /** The memory of a resource, without its name and content. */
 const RESOURCE_BYTES = 256;
@@ -237,7 +237,7 @@ export class ProxyConfiguration implements Disposable {
       do await scheduler.yield("bulk", "proxies");
       while (!this.#isDisposed && steps.next().done !== true);
     } catch (error) {
-      logger.error("Cannot update a proxy, not even its intentions: correct its settings", {
+      logger.error("Cannot update a proxy or its intentions: correct its settings", {
         proxy,
         error: messageOf(error),
       });
@@ -268,7 +268,7 @@ export class ProxyConfiguration implements Disposable {
     if (mustWait && last === undefined) return;
 
     if ((snapshot.identities ?? [snapshot]).some(hasTooManyRules)) {
-      limitLog.exceeded("intention_rules_size", id, "the proxy denies all further sources");
+      limitLog.exceeded("intention_rules_size", id, "the proxy denies all remaining sources");
     }
     this.#logFaults(snapshot);
 
@@ -413,7 +413,7 @@ export class ProxyConfiguration implements Disposable {
     // The limit must fit the names twice, because during a change Envoy has the old and the new
     // ones.
     if (2 * measureRequest(encoded.resources) > LIMITS.xds_request_size.value) {
-      throw new LimitError("xds_request_size", "an Envoy could not list all clusters of the proxy");
+      throw new LimitError("xds_request_size", "Envoy could not list all of the proxy's clusters");
     }
     if (!this.#account.resize(measureResources(encoded.resources))) throw this.#account.exceeded();
     this.#previous = snapshot;

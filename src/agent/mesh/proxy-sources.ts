@@ -183,7 +183,7 @@ export function repeat(
     },
     onError: (error) => {
       limitLog.report(error, name);
-      logger.warn("Cannot read the state of the service mesh; proxies keep their configuration", {
+      logger.warn("Cannot read the service mesh state; proxies keep their configuration", {
         name,
         error: messageOf(error),
       });

@@ -54,7 +54,7 @@ test.each([
   [withReceiver("", 'ui_url = "https://me:secret@a/ui/"'), "without credentials"],
   [withReceiver("", 'ui_url = "https://a/ui/?token=secret"'), "without credentials"],
   [withReceiver("", 'receiver "ops" { url = "http://b" }'), "is defined more than once"],
-  [withReceiver("", 'receiver "a b" { url = "http://b" }'), "a name has 1 to 64 letters"],
+  [withReceiver("", 'receiver "a b" { url = "http://b" }'), "a name must be 1 to 64 letters"],
   [withReceiver("", 'receiver "b" {}'), 'notify.receiver "b": url must be a valid URL'],
   [`${withReceiver("")} server = false`, "notify requires server = true"],
   ['notify { heartbeat_url = "http://a" }', "requires a notify.receiver"],

@@ -269,7 +269,7 @@ export class ClusterIdentity {
     if ([...this.#serverCounts.keys()].some((id) => id !== next.id)) this.onClusterChange();
     if (next.id === previous.id) return;
 
-    logger.info("The cluster ID of this server has changed", { id: next.id });
+    logger.info("This server's cluster ID has changed", { id: next.id });
     const { [CLUSTER_TAG]: _previous, ...others } = lan.local.tags;
     lan.setTags({ ...others, ...this.tags }).catch(warn);
   }

@@ -46,7 +46,7 @@ test.each([undefined, "-dev"] as const)(
   "the client of a server in the mode %s refuses a development server, whichever side joins",
   async (mode) => {
     await using dc = await startMachines(mode);
-    await expect(join(dc, DEV, CLIENT)).rejects.toThrow("cannot share its cluster");
+    await expect(join(dc, DEV, CLIENT)).rejects.toThrow("must be the only server in its cluster");
     await dc.clock.run(5000);
     await expectClientOf(dc, SERVER);
     await expect(join(dc, CLIENT, DEV)).rejects.toThrow(REFUSAL);

@@ -87,6 +87,7 @@ function kindOf(tags: Tags): "dev" | "durable" | undefined {
 const secondServerError = (name: string): RollcallError =>
   new RollcallError(
     "gossip/refused",
-    `Member '${name}' is another server, but a server with -dev cannot share its cluster with one. ` +
-      `Start further agents as clients, with "-dev -server=false", or start all servers with -server instead of -dev`,
+    `Member '${name}' is another server, but a -dev server must be the only server in its ` +
+      'cluster. Start additional agents as clients with "-dev -server=false", or start ' +
+      "all servers with -server instead of -dev",
   );

@@ -35,9 +35,7 @@ export async function discoveryWarnings({
       try {
         const { name, unknown } = parseDiscovery(text);
         for (const argument of unknown) {
-          warnings.push(
-            `${key}: the argument ${argument} of provider ${name} is unknown, and has no effect`,
-          );
+          warnings.push(`${key}: ignoring unknown argument ${argument} for provider ${name}`);
         }
       } catch (error) {
         warnings.push(`${key}: an entry cannot find any agent: ${messageOf(error)}`);

@@ -393,7 +393,7 @@ test(
     await dc.clock.run(3 * MINUTE_MS);
     expect(await dc.tagged("clock", { at: "c1" })).toEqual(["s2 +1h"]);
     expect(await dc.gauges("s1")).toEqual(["wrong_clock  1"]);
-    expect(dc.log("s2").match(/The clock of this server differs/g)).toHaveLength(1);
+    expect(dc.log("s2").match(/This server's clock differs/g)).toHaveLength(1);
     expect(dc.updates("c1")).toHaveLength(1);
     {
       // Only s2 still responds to s1, which must not conclude that its own clock is wrong.

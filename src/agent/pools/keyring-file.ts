@@ -51,7 +51,7 @@ export async function readKeyring(
       // after the configuration has been validated.
       if (encrypt === "" && !autoConfig.isEnabled) {
         throw invalidConfig(
-          `the keyring file ${keyringFile} is missing. Set encrypt to the primary key of the cluster. To run without encryption, delete ${expected.marker}`,
+          `the keyring file ${keyringFile} is missing. Set encrypt to the cluster's primary key. To run without encryption, delete ${expected.marker}`,
         );
       }
       logger.warn("The keyring file is missing; only encrypt applies", { file: keyringFile });
@@ -141,7 +141,7 @@ export async function openKeyring(
 }
 
 function parseKeyringFile(bytes: Uint8Array, file: string): readonly string[] {
-  const advice = "Delete the file, and set encrypt to the primary key of the cluster";
+  const advice = "Delete the file and set encrypt to the cluster's primary key";
   let keys: unknown;
   try {
     keys = parseSecretFile(bytes);

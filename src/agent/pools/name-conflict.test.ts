@@ -78,12 +78,12 @@ test.each(SECOND_AGENTS)(
     await dc.clock.run(130_000);
     expect(await dc.records()).toEqual(before);
     expect(await dc.conflicts()).toContain(`${FIRST} ${SECOND}:8301`);
-    expect(dc.log(FIRST)).toMatch(/Another running agent has the name.*10\.0\.1\.2:8301/);
+    expect(dc.log(FIRST)).toMatch(/Another running agent has the same node name.*10\.0\.1\.2:8301/);
     expect(dc.log(SECOND)).toContain(`The node 'app' belongs to the agent at ${FIRST}`);
-    expect(dc.log(SECOND)).toContain("give this one another node_name");
+    expect(dc.log(SECOND)).toContain("give this agent a different node_name");
 
     await dc.clock.until(dc.agentAt(SECOND).agent.leave());
-    if (name === "app") expect(dc.log(SECOND)).toContain("This agent stops without a leave");
+    if (name === "app") expect(dc.log(SECOND)).toContain("This agent is stopping without leaving");
     await dc.stop(SECOND);
     await dc.clock.run(50_000);
     expect(await dc.records()).toEqual(before);

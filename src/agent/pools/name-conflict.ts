@@ -67,7 +67,7 @@ export class NameConflict {
   allowsLeave(): boolean {
     if (this.#owner?.Node !== this.#name) return true;
     this.#logger.warn(
-      'This agent stops without a leave, which would remove another agent with its name. If that agent no longer runs, remove the node with "rollcall force-leave".',
+      'This agent is stopping without leaving, because leaving would remove another agent with the same name. If that agent is no longer running, remove the node with "rollcall force-leave".',
       { name: this.#name, address: this.#owner.Address },
     );
     return false;
@@ -142,7 +142,7 @@ export class NameConflict {
     while (!lan.stopped.aborted && (await lan.answersPing(member))) {
       this.#liveAddress = address;
       this.#logger.error(
-        "Another running agent has the name of this node, and only one of them can update the catalog. Stop the newer agent, and give it another node_name. If it is a clone, also delete node-id in its data directory.",
+        "Another running agent has the same node name, and only one of them can update the catalog. Stop the newer agent and give it a different node_name. If it is a clone, also delete node-id from its data directory.",
         { name: member.name, address },
       );
       // The pool does not forward the messages of the second agent, so the first one learns of it

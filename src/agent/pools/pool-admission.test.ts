@@ -100,8 +100,8 @@ test.each<[string, readonly JoiningMember[], string]>([
 
 test("the error for a conflicting ID says how to fix it", () => {
   expect(errorOf([joining("a", CLIENT), joining("b", CLIENT)])).toContain(
-    'delete "node-id" in the data directory of the copy, on a server also "raft", and start its agent again; if one of them is gone, ' +
-      'run "rollcall force-leave a" or "rollcall force-leave b" for that one',
+    'delete "node-id" (and "raft" on a server) from the copy\'s data directory and restart its agent; if one of them is gone, ' +
+      'run "rollcall force-leave a" or "rollcall force-leave b" to remove it',
   );
 });
 

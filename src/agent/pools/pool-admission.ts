@@ -136,8 +136,9 @@ export function admitToWan(members: readonly JoiningMember[]): void {
 
 function conflictHelp(first: string, second: string): string {
   return (
-    `: if one machine is a copy of the other, delete "node-id" in the data directory of the copy, on a server also "raft", and start its agent ` +
-    `again; if one of them is gone, run "rollcall force-leave ${first}" or "rollcall force-leave ${second}" for that one`
+    ': if one machine is a copy of the other, delete "node-id" (and "raft" on a ' +
+    "server) from the copy's data directory and restart its agent; if one of them is " +
+    `gone, run "rollcall force-leave ${first}" or "rollcall force-leave ${second}" to remove it`
   );
 }
 

@@ -183,7 +183,7 @@ export class Pools implements AsyncDisposable {
     const foreign = selectForeignLists(lists).map(({ address }) => address);
     if (foreign.length === 0 || hasCluster()) return [];
     this.#options.logger.warn(
-      'The join addresses belong to different clusters. This agent joins the cluster of most addresses; check the others with "rollcall status"',
+      'The join addresses belong to different clusters. Joining the cluster with the most addresses; check the others with "rollcall status"',
       { skipped: foreign.join(",") },
     );
     return foreign;

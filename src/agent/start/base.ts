@@ -151,7 +151,7 @@ function reportConnectionLimit(
     limitLog.exceeded(
       "open_files",
       host,
-      `Closed one of ${limit} connections. Raise the limit of open files.`,
+      `Closed one of ${limit} connections. Raise the open file limit.`,
     ),
   );
 }

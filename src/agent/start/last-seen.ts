@@ -51,7 +51,7 @@ export async function requireRecentlySeen(
   if (isAlone && (await joinsOnlyItself(platform, config))) return;
 
   const advice = isAlone
-    ? `It was the only server, and so has the only copy of its data. If its addresses to join do not lead to a new cluster, delete ${path}`
+    ? `It was the only server, so it has the only copy of its data. If its join addresses do not point to a new cluster, delete ${path}`
     : `If its data still belongs to the cluster, delete ${path}. Only if other servers have newer data, start it with an empty data directory`;
   const age = formatDuration(config.serverRejoinAgeMaxMs * MILLISECOND);
   throw new RollcallError(

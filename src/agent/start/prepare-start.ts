@@ -56,7 +56,7 @@ function warnAboutOpenFiles({ host }: Platform, logger: Logger, maxPerClient: nu
   const openFilesMax = host.processResources()?.openFilesMax ?? Infinity;
   if (maxPerClient < openFilesMax) return;
   logger.warn(
-    "limits.http_max_conns_per_client allows more connections than this process can open; raise the limit of open files (ulimit -n), or lower the setting",
+    "limits.http_max_conns_per_client allows more connections than this process can open; raise the open file limit (ulimit -n), or lower the setting",
     { http_max_conns_per_client: maxPerClient, open_files_max: openFilesMax },
   );
 }

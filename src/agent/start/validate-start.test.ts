@@ -106,7 +106,7 @@ test.each<[hcl: string, error: string, files?: Readonly<Record<string, string>>]
 test.each([
   [
     'retry_join = ["provider=gce project_id=s3cret tag_value=g"]',
-    "retry_join: the argument project_id of provider gce is unknown, and has no effect",
+    "retry_join: ignoring unknown argument project_id for provider gce",
   ],
   [
     'retry_join = ["provider=vsphere password=s3cret", "10.0.0.2"]',

@@ -122,7 +122,7 @@ function hookOf(value: unknown): WatchHandler {
     !/^https?$/.test(parsed.url.scheme) ||
     parsed.url.authority === ""
   ) {
-    throw fault(`'path' is not the URL of a server: ${path}`);
+    throw fault(`'path' is not a server URL: ${path}`);
   }
   const headers = Object.entries((config["header"] ?? {}) as WatchConfig).map(([name, values]) => [
     name.toLowerCase(),

@@ -248,7 +248,7 @@ test("acl:read sees the versions, and only acl:write restores them", async () =>
   const index = await lab.change(`DELETE acl/policy/${lab.policy.ID}`);
   expect(await lab.run("history -diff", reader)).toContain('- key_prefix "shop/"');
   expect(await lab.run("history -diff", other)).not.toContain("shop");
-  expect(await lab.run(`undo ${index}`, other)).toContain("no change that the token may read");
+  expect(await lab.run(`undo ${index}`, other)).toContain("no change that the token can read");
   expect(await lab.run(`undo ${index}`, reader)).toMatch(/^Error! .*acl:write/);
   const Policy = { ID: lab.policy.ID, Name: "shop" };
   expect((await lab.send("PUT acl/restore", { Policy }, reader)).status).toBe(403);
@@ -316,7 +316,8 @@ test("neither the files nor the responses have a secret of a token or an auth me
     await lab.change(`PUT acl/token/${lab.token.AccessorID}`, { Description: "x" }),
     await lab.change(`DELETE acl/token/${lab.token.AccessorID}`),
   ];
-  for (const index of indexes) expect(await lab.run(`undo ${index}`)).toContain("have no undo");
+  for (const index of indexes)
+    expect(await lab.run(`undo ${index}`)).toContain("cannot be undone, because");
   await lab.cluster.world.clock.run(2000);
   const { disk } = lab.leader.platform;
   let files = "";

@@ -127,7 +127,7 @@ test(
       await clock.run(2000);
     }
 
-    expect(agent.lines.join()).toContain("shorter than history.retention");
+    expect(agent.lines.join()).toContain("covers less than history.retention");
     expect(await history("prefix=prod/")).toEqual({
       rows: ["a", "b", "b", "a"].map((key) => `prod/${key} 1 quiet`),
       gaps: [],

@@ -187,7 +187,7 @@ test("undo writes only after the confirmation", async () => {
       + old
 
     This reverts 1 change from request 4.
-    Keys that the token may not read, or that the history does not record, stay as they are.
+    Keys that the token cannot read, or that the history does not record, are left unchanged.
     Type "yes" to continue: 
     Nothing was changed.
     ",

@@ -36,7 +36,7 @@ export const BUILTIN_FUNCTIONS: TemplateFunctions = {
     const [start = 0, end = sequence.length] = indexes.map((index) => Number(asInteger(index)));
     if (indexes.length > 2) throw templateError("expected at most 2 indexes");
     if (start < 0 || start > end || end > sequence.length) {
-      throw templateError(`range ${start}:${end} is outside of the length ${sequence.length}`);
+      throw templateError(`range ${start}:${end} is out of bounds for length ${sequence.length}`);
     }
     return sequence.slice(start, end);
   },
@@ -70,7 +70,9 @@ function readElement(value: Value, index: Value): Value {
   const sequence = asSequence(value);
   const element = sequence[Number(asInteger(index))];
   if (element === undefined) {
-    throw templateError(`index ${formatValue(index)} is outside of the length ${sequence.length}`);
+    throw templateError(
+      `index ${formatValue(index)} is out of bounds for length ${sequence.length}`,
+    );
   }
   return isList(sequence) ? element : BigInt(asString(element).charCodeAt(0));
 }

@@ -144,7 +144,7 @@ test.each([
   ['{{ . | include "size" "64" }}', '"64" is not a prefix length for 127.0.0.1'],
   ['{{ . | limit 0 | exclude "size" "wrong" }}', '"wrong" is not a prefix length'],
   ['{{ . | sort "constructor" }}', 'unknown sort key "constructor"'],
-  ['{{ . | math "address" "1" }}', '"1" is not a number with a sign'],
+  ['{{ . | math "address" "1" }}', '"1" is not a signed number'],
   ['{{ printf "%d" "a" }}', "cannot format a string with %d"],
 ])("rejects %s: %s", (template, reason) => {
   expect(() => expand(template)).toThrow(reason);

@@ -157,7 +157,7 @@ class Parser {
 
   #parseName(): string {
     const name = this.#tokens.pop()?.constant;
-    if (typeof name !== "string") throw templateError("expected the quoted name of a template");
+    if (typeof name !== "string") throw templateError("expected a quoted template name");
     return name;
   }
 

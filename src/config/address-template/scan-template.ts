@@ -88,7 +88,7 @@ function parseInteger(source: string): bigint {
   const digits = INTEGER.exec(source)?.[1]?.replaceAll("_", "");
   const value = digits === undefined ? undefined : BigInt(digits.replace(/^0(?=\d)/, "0o"));
   if (value === undefined || value > INT64_MAX) {
-    throw templateError(`${source} is not an integer of 64 bits`);
+    throw templateError(`${source} is not a 64-bit integer`);
   }
   return source.startsWith("-") ? -value : value;
 }

@@ -74,7 +74,7 @@ export const OPERATIONS: Readonly<Record<string, (subnet: Subnet, operand: strin
 
 function parseOffset({ addressBits }: Subnet, text: string): bigint {
   if (!/^[+-]\d+$/.test(text)) {
-    throw templateError(`${JSON.stringify(text)} is not a number with a sign, such as "+1"`);
+    throw templateError(`${JSON.stringify(text)} is not a signed number, such as "+1"`);
   }
   const offset = BigInt(text);
   if (BigInt.asIntN(addressBits === 32 ? 33 : 64, offset) !== offset) {

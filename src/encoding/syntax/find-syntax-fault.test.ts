@@ -75,7 +75,7 @@ test("never throws for mangled texts, and reports a place inside of the text", (
   fc.assert(
     fc.property(fc.string({ unit, maxLength: 30 }), syntaxes, (text, syntax) => {
       const fault = findSyntaxFault(text, syntax);
-      expect(fault?.message ?? "").not.toContain("the parser has failed");
+      expect(fault?.message ?? "").not.toContain("the parser failed");
       expect(fault?.place?.offset ?? 0).toBeLessThan(Math.max(1, text.length));
     }),
   );

@@ -63,7 +63,7 @@ function findYamlFault(text: string): Finding | undefined {
     return documents.map(findWrongName).find((finding) => finding !== undefined);
   } catch (error) {
     // The library is recursive, so deep nesting overflows the stack.
-    return { message: `the parser has failed: ${(error as Error).message}`, offset: undefined };
+    return { message: `the parser failed: ${(error as Error).message}`, offset: undefined };
   }
 }
 

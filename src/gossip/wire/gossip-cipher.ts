@@ -73,7 +73,7 @@ export function encrypt(
   additionalData: Uint8Array = NO_BYTES,
 ): Uint8Array {
   const { key, nonce, version = 1 } = encryption;
-  if (nonce.length !== NONCE_BYTES) throw new RangeError("a nonce has 12 bytes");
+  if (nonce.length !== NONCE_BYTES) throw new RangeError("a nonce must be 12 bytes");
   const cipher = createCipheriv(key.algorithm, key.secret, nonce);
   cipher.setAAD(additionalData);
   const padding = paddingLength(plain.length, version);

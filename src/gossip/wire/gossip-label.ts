@@ -24,7 +24,7 @@ const NO_LABEL = new Uint8Array(0);
  */
 export function withLabel(label: Uint8Array, message: Uint8Array): Uint8Array {
   if (label.length === 0) return message;
-  if (label.length > LABEL_BYTES_MAX) throw new RangeError("a label has at most 255 bytes");
+  if (label.length > LABEL_BYTES_MAX) throw new RangeError("a label must be at most 255 bytes");
   return Buffer.concat([Uint8Array.of(LABEL_BYTE, label.length), label, message]);
 }
 

@@ -11,5 +11,7 @@ test("reads a list with 500 pages", async () => {
 });
 
 test("refuses a list whose pages repeat", async () => {
-  await expect(readPages(pagesUntil(3, "2"))).rejects.toThrow("the pages of the list repeat");
+  await expect(readPages(pagesUntil(3, "2"))).rejects.toThrow(
+    "the list returned the same page twice",
+  );
 });

@@ -135,7 +135,7 @@ export async function readPages<T>(
     if (next === "") return all;
     page = next;
   }
-  throw new Error("the pages of the list repeat");
+  throw new Error("the list returned the same page twice");
 }
 
 /** Returns a value in a JSON document; undefined if it or one of its parents does not exist. */

@@ -81,9 +81,7 @@ async function setConfiguration(request: HttpRequest): Promise<HttpResponse> {
 
 function requireOwnDatacenter({ query, config }: HttpRequest): void {
   if (["", config.datacenter].includes(query.get("dc"))) return;
-  throw badRequest(
-    `An agent has only the certificates of its own datacenter, ${config.datacenter}`,
-  );
+  throw badRequest(`An agent only has certificates for its own datacenter, ${config.datacenter}`);
 }
 
 async function getAgentRoots(request: HttpRequest): Promise<HttpResponse> {

@@ -56,7 +56,7 @@ export async function withDnsToken(
     reasonOf = () => `is refused: ${messageOf(error)}`;
   }
 
-  const subject = `The token of DNS on ${config.nodeName} (${describeSlot(request)})`;
+  const subject = `The DNS token on ${config.nodeName} (${describeSlot(request)})`;
   const Nodes: CheckServiceNode[] = [];
   const Excluded: ExcludedInstance[] = [...found.Excluded];
   for (const instance of found.Nodes) {

@@ -58,7 +58,7 @@ async function listChanges(request: HttpRequest): Promise<HttpResponse> {
   });
   const Gaps = [...(value.Gaps ?? [])];
   if (named === undefined && blocked.length > 0) {
-    const Reason = "blocked by http_config.block_endpoints of this agent";
+    const Reason = "blocked by this agent's http_config.block_endpoints";
     Gaps.push({ FromIndex: 0, ToIndex: meta.Index, From: null, To: null, Kinds: blocked, Reason });
   }
   const Changes = (value.Changes ?? []).map((one) =>
@@ -91,7 +91,7 @@ function timeOf({ query, context }: HttpRequest, name: string): number {
   if (agoNs !== undefined && agoNs >= 0) {
     return Math.max(1, Math.floor(context.platform.clock.wallMs() - agoNs / MILLISECOND));
   }
-  throw badRequest(`Invalid ${name}: use a duration such as 2h, or a time of RFC 3339`);
+  throw badRequest(`Invalid ${name}: use a duration such as 2h, or an RFC 3339 timestamp`);
 }
 
 async function purge(request: HttpRequest): Promise<HttpResponse> {

@@ -32,7 +32,7 @@ export async function applyById(
   given: Intention,
 ): Promise<void> {
   const [field] = unenforceableFieldsOf(given);
-  if (field !== undefined) throw refused(`The servers do not know ${field}: upgrade them`);
+  if (field !== undefined) throw refused(`The servers do not support ${field}: upgrade them`);
   const options = {
     ...DEFAULT_QUERY,
     Datacenter: request.query.get("dc"),

@@ -15,7 +15,7 @@ async function followRequest(request: HttpRequest): Promise<HttpResponse> {
   const { authorizer } = await callerOf(request);
   const [source, destination] = [query.get("source"), query.get("destination")];
   if ([source, destination].some((name) => name === "" || name === "*")) {
-    throw badRequest("The parameters source and destination must each name one service");
+    throw badRequest("The source and destination parameters must each specify one service");
   }
   const Datacenter = query.get("dc") || config.datacenter;
   const { troubleshoot } = await import("../../mesh/troubleshoot/index.ts");

@@ -253,9 +253,9 @@ export function readSigner(certificatePem: string, privateKeyPem: string): Signe
   const certificate = readAuthorityCertificate(certificatePem);
   const privateKey = readPrivateKey(privateKeyPem);
   if (privateKey === undefined) {
-    throw refused(`error parsing the private key of the CA: ${NO_SUPPORTED_KEY}`);
+    throw refused(`error parsing the CA's private key: ${NO_SUPPORTED_KEY}`);
   }
-  if (!certificate.ca) throw refused("the root certificate is not one of a CA");
+  if (!certificate.ca) throw refused("the root certificate is not a CA certificate");
   if (!certificate.checkPrivateKey(privateKey)) {
     throw refused("the private key does not belong to the root certificate");
   }

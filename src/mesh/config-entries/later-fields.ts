@@ -60,7 +60,7 @@ export function unsupportedPartOf(entry: ConfigEntry): string | undefined {
   const extension = extensionsOfEntry(entry).find(({ Name }) => !isBuiltExtension(Name));
   return (
     describe(entry.Kind, unsupportedFeatureOf(entry.Kind)) ??
-    (unknown && describe(unknown, "a field of a later version of Consul")) ??
+    (unknown && describe(unknown, "a field from a later version of Consul")) ??
     (extension && describe("EnvoyExtensions", `the extension "${extension.Name}"`)) ??
     findInFields(entry, ({ name, parent }) => describe(name, unsupportedFeatureOf(name, parent)))
   );

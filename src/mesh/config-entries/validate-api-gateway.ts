@@ -124,7 +124,7 @@ function validateListener(listener: Listener, tls: GatewayTlsConfig): string | u
     return `MaxRequestHeadersKB needs an HTTP listener, and a value from 1 to ${REQUEST_HEADERS_MAX_KB}`;
   }
   if (tls.SDS?.ClusterName === "" || tls.SDS?.CertResource === "") {
-    return `TLS.SDS of the listener "${listener.Name}" needs ClusterName and CertResource`;
+    return `TLS.SDS on listener "${listener.Name}" needs ClusterName and CertResource`;
   }
   return validateTls({ ...tls, ECDHCurves: null });
 }
@@ -134,7 +134,7 @@ export const validateHostname = (host: string): string | undefined =>
 
 export const validateCertificateFiles = (entry: CertificateEntry): string | undefined =>
   entry.Certificate === "" || entry.PrivateKey === ""
-    ? "Certificate and PrivateKey must be the paths of files on the gateway's machine"
+    ? "Certificate and PrivateKey must be file paths on the gateway's machine"
     : undefined;
 
 /** The length of the shortest RSA key that Envoy accepts. */

@@ -33,7 +33,7 @@ export function validateModifiers({ Add, Set, Remove }: HeaderModifiers): string
     return `contains a name or value of more than ${LENGTH_MAX_BYTES} bytes`;
   }
   const invalid = names.find((name) => !HEADER_NAME.test(name) || name.toLowerCase() === "host");
-  if (invalid !== undefined) return `cannot change the header ${JSON.stringify(invalid)}`;
+  if (invalid !== undefined) return `cannot change the ${JSON.stringify(invalid)} header`;
   for (const [name, value] of written) {
     const error = validateValue(value);
     if (error !== undefined) return `value of "${name}" ${error}`;

@@ -144,6 +144,6 @@ export function measurePermissions(permissions: readonly { readonly Action: stri
  */
 export function requireFewPermissions({ Name, Permissions }: SourceIntention): void {
   if (measurePermissions(Permissions ?? []) <= LIMITS.intention_rules_size.value) return;
-  const text = `The permissions of the source ${goQuote(Name)} are too many or too long`;
+  const text = `The permissions for source ${goQuote(Name)} are too many or too long`;
   throw new LimitError("intention_rules_size", text);
 }

@@ -120,7 +120,7 @@ export class Authorizer implements Disposable {
     } catch (error) {
       if (signal.aborted) return;
       const text = messageOf(error);
-      logger.error("Changes of intentions have an effect only after 30 s", { error: text });
+      logger.error("Intention changes will take up to 30 s to apply", { error: text });
     }
   }
 

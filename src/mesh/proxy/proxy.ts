@@ -44,7 +44,7 @@ export async function runProxy(options: ProxyOptions, signal: AbortSignal): Prom
     const failures = await listeners.apply(settings);
     if (isFirst && failures.length > 0) throw failures[0];
     for (const failure of failures) {
-      logger.error("Cannot start a listener; change the settings of the proxy to try again", {
+      logger.error("Cannot start a listener; change the proxy's settings to try again", {
         error: messageOf(failure),
       });
     }

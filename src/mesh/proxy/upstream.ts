@@ -87,7 +87,7 @@ export async function listenUpstream(options: UpstreamOptions): Promise<AsyncDis
   const stopped = new AbortController();
   upstream.follow(stopped.signal).catch((error: unknown) => {
     if (!stopped.signal.aborted) {
-      logger.error("Cannot read the instances of an upstream; restart the proxy", {
+      logger.error("Cannot read an upstream's instances; restart the proxy", {
         upstream: settings.name,
         error: messageOf(error),
       });
@@ -154,7 +154,7 @@ class Upstream {
     using deadline = deadlineSignal(clock, settings.connectTimeoutMs, {
       timeoutError: deadlineExceeded,
     });
-    client.once("close", () => deadline.abort(new Error("the program closed the connection")));
+    client.once("close", () => deadline.abort(new Error("the application closed the connection")));
     await Promise.race([this.#known, rejection(deadline.signal)]);
     const { service, load } = await this.#connect(deadline.signal);
     deadline[Symbol.dispose]();

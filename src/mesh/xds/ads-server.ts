@@ -208,11 +208,14 @@ class AdsCall implements CallHandler, ProxySubscriber {
       const request = decodeMessage(DELTA_REQUEST, bytes) as unknown as DeltaRequest;
       const error = stream.receive(request);
       if (error === undefined) continue;
-      logger.error("Envoy refused a change of its configuration, and keeps the previous one", {
-        proxy,
-        type: request.type_url,
-        error,
-      });
+      logger.error(
+        "Envoy refused a configuration change and is keeping its previous configuration",
+        {
+          proxy,
+          type: request.type_url,
+          error,
+        },
+      );
     }
     if (stream.ruleVersions !== undefined) {
       this.#reportListener?.();
@@ -221,7 +224,7 @@ class AdsCall implements CallHandler, ProxySubscriber {
     for (const response of stream.takeResponses()) {
       this.#call.send(toFrames([encodeDecoded(`${SERVICE}.DeltaDiscoveryResponse`, response)]));
     }
-    if (stream.isSettled) logger.debug("Envoy uses its latest configuration", { proxy });
+    if (stream.isSettled) logger.debug("Envoy is using its latest configuration", { proxy });
     this.#countMemory();
   }
 }

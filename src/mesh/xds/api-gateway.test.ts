@@ -151,7 +151,7 @@ test.each([
   [route({ Filters: { RetryFilter: { RetryOn: ["often"] } } }), "invalid condition"],
   [route({ Filters: { JWT } }), "does not support JWT"],
   [gateway({ MaxRequestHeadersKB: 9000 }), "from 1 to 8192"],
-  [decode(FILES), "must be the paths of files"],
+  [decode(FILES), "must be file paths"],
 ])("refuses what Envoy would not apply: %#", (entry, error) => {
   expect(() => normalizeConfigEntry(entry)).toThrow(error);
 });

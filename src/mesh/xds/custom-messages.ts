@@ -18,7 +18,7 @@ const CLOSED = "the listener closes all connections";
 /** The type of each setting, and the result of an invalid one. */
 const SETTINGS = {
   envoy_public_listener_json: [LISTENER, CLOSED],
-  envoy_local_cluster_json: [CLUSTER, "the proxy does not reach its service"],
+  envoy_local_cluster_json: [CLUSTER, "the proxy cannot reach its service"],
   envoy_listener_tracing_json: [`${HTTP_CONNECTIONS}.Tracing`, "the proxy ignores it"],
   envoy_listener_json: [LISTENER, CLOSED],
   // Falling back to the standard cluster is safe here, because it has the same TLS, and the same
@@ -29,7 +29,7 @@ type Key = keyof typeof SETTINGS;
 const KEYS = Object.keys(SETTINGS) as readonly Key[];
 
 /** The error text that replaces the JSON of a setting that exceeds `envoy_json_values`. */
-const TOO_LARGE = `the custom messages have more than ${LIMITS.envoy_json_values.value} values together`;
+const TOO_LARGE = `the custom messages have more than ${LIMITS.envoy_json_values.value} values in total`;
 
 function parse(key: Key, json: string): TypedMessage | string {
   if (json === TOO_LARGE) return json;

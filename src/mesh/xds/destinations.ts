@@ -57,7 +57,10 @@ export const faultsOfDestinations = (proxy: ProxySnapshot): readonly string[] =>
     .filter(({ service, config }) => {
       return addressesOf(proxy, service, config).length < (config.Addresses?.length ?? 0);
     })
-    .map(({ service }) => `Destination of ${service}: an address is too long, or like another`);
+    .map(
+      ({ service }) =>
+        `Destination of ${service}: an address is too long or too similar to another`,
+    );
 
 type Dialed = DialedDestination & NamedAddress;
 

@@ -78,7 +78,7 @@ test.each([
     "tcp",
     { GrpcService: { Target: { Service: { Name: "x" } } } },
     /unreachable/,
-    ["x is no upstream of the proxy"],
+    ["x is not one of the proxy's upstreams"],
   ],
 ])("asks the service, or fails each check: %s, %j", (protocol, Config, cluster, errors) => {
   const { listener, faults } = extended(extension("ext-authz", { Config }), { protocol });

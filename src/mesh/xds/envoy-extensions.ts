@@ -51,7 +51,7 @@ const BUILDERS: Readonly<Record<BuiltExtension, (given: EnvoyExtension) => Exten
 /** Returns the extension, or why there is none. */
 const build = oncePer((given: EnvoyExtension): Extension | string => {
   const { Name } = given;
-  if (!isBuiltExtension(Name)) return `Rollcall does not support the extension ${goQuote(Name)}`;
+  if (!isBuiltExtension(Name)) return `Rollcall does not support the ${goQuote(Name)} extension`;
   try {
     return BUILDERS[Name](given);
   } catch (error) {

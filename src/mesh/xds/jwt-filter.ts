@@ -66,7 +66,7 @@ export const faultOfProvider = oncePer((provider: JwtProvider): string | undefin
   const { JSONWebKeySet, Locations, Forwarding } = provider;
   const headers = [Forwarding?.HeaderName, ...(Locations ?? []).map((one) => one?.Header?.Name)];
   if (headers.some((name) => name !== undefined && !HEADER_NAME.test(name))) {
-    return "the name of a header is invalid";
+    return "a header name is invalid";
   }
   const { Local, Remote } = JSONWebKeySet ?? {};
   if (!Remote) {

@@ -86,7 +86,7 @@ const typeNameIn = (url: string): string => url.slice(url.lastIndexOf("/") + 1);
  * @throws {RollcallError} `request/refused` for an unknown one
  */
 export function typeOf(name: string): Type {
-  if (!allDefinitions().has(name)) throw refused(`unknown type of an Envoy message: ${name}`);
+  if (!allDefinitions().has(name)) throw refused(`unknown Envoy message type: ${name}`);
   if (!isLoaded.has(name)) load(name, allDefinitions());
   return root.lookupType(name);
 }

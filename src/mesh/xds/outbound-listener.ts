@@ -188,8 +188,7 @@ class FilterChains {
     }
     const ports = [...new Set(destinations.map(({ port }) => port))];
     if (ports.length * this.#all.length > LIMITS.repeated_mesh_records.value) {
-      const text =
-        "intentions permit the proxy too many services, and destinations with too many ports";
+      const text = "intentions give the proxy access to too many services and destination ports";
       throw new LimitError("repeated_mesh_records", text);
     }
     const repeated = ports.flatMap((port) =>

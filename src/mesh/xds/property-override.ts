@@ -100,9 +100,10 @@ function parsePatch({ ResourceFilter, Op, Path, Value }: Static<typeof PatchArgu
   const services = (Services ?? []).map(nameOfService);
   if (services.includes("")) throw refused("service name is required");
   if (services.length > 0 && direction === "inbound") {
-    throw refused("Services is only valid for the TrafficDirection outbound");
+    throw refused("Services is only valid when TrafficDirection is outbound");
   }
-  if ((Op === "add") === (Value === null)) throw refused("add needs a Value, and remove has none");
+  if ((Op === "add") === (Value === null))
+    throw refused("add requires a Value, and remove must not have one");
   const type = RESOURCE_TYPES[resourceType] ?? "";
   const path: Field[] = [];
   for (const name of Path.replace(/^\/+/, "").split("/")) {

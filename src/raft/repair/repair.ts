@@ -135,7 +135,7 @@ export class Repair implements Disposable {
       const advice =
         applier.failure === undefined
           ? 'Start the other servers. If their data is lost, run "rollcall recover"'
-          : 'If it fails on all servers, write its index into "raft/skipped-entries" on each, and restart them';
+          : 'If it fails on all servers, add its index to "raft/skipped-entries" on each one and restart them';
       logger.error(`this server is damaged, and no leader can repair it. ${advice}`, { reason });
       return;
     }
@@ -155,7 +155,7 @@ export class Repair implements Disposable {
     const { installing, log, lost: lostBefore } = core.state;
     if (installing > 0) return;
     const { logger } = this.#options;
-    logger.warn("setting the state of this server aside, to get that of the leader", { reason });
+    logger.warn("setting this server's state aside to fetch the leader's", { reason });
     const lost = latestOf(lostBefore, log.last);
     const discards = (this.#mark?.discards ?? 0) + 1;
     restart(() => this.#discard({ reason, lost, isStateWrong: true, discards }));

@@ -187,7 +187,7 @@ export async function readSkippedEntries({ disk, directory }: Location): Promise
   const path = `${directory}/skipped-entries`;
   const text = Buffer.from((await disk.read(path)) ?? []).toString();
   if (/^[\d\s]*$/.test(text)) return new Set(text.match(/\d+/g)?.map(Number));
-  throw invalidConfig(`${path} must contain only indexes, one on each line`);
+  throw invalidConfig(`${path} must contain only indexes, one per line`);
 }
 
 /** Whether the log continues the snapshot. An unreadable term does not count as a conflict. */

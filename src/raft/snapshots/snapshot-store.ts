@@ -122,7 +122,7 @@ class FileSnapshotStore implements SnapshotStore {
       if (meta?.length === 0) await disk.rename(`${from}/meta.json`, `${to}/${id}.meta.json`);
       else if (meta !== undefined) await disk.replace(`${to}/${id}.meta.json`, meta);
     } catch (error) {
-      logger.warn("failed to keep the files of a snapshot", { id, error: messageOf(error) });
+      logger.warn("failed to keep a snapshot's files", { id, error: messageOf(error) });
     }
     // Remove meta.json explicitly, because a removal is durable, and a renaming is not.
     await disk.remove(`${from}/meta.json`);

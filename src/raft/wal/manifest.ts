@@ -78,7 +78,7 @@ export class Manifest {
     if (own !== undefined && own.term === copy?.term && own.vote === copy.vote) return manifest;
     if (own === undefined ? stored !== undefined : stored === undefined && bytes !== undefined) {
       const file = own === undefined ? "hard-state" : NAME;
-      logger.error("a file of the log is missing or corrupt; writing it again", { file });
+      logger.error("a log file is missing or corrupt; rewriting it", { file });
     }
     await manifest.saveHardState(manifest.hardState).catch((error: unknown) => {
       // A server with a full disk must start. Its next vote writes both files.

@@ -158,7 +158,7 @@ async function findSegments(
     const read = readSegmentHeader(await readSegment(file, HEADER_BYTES));
     const isHeaderValid =
       read?.sequence === named.sequence && read.previousIndex === named.previousIndex;
-    if (!names.includes(name)) logger.error("a segment of the log is missing", { path });
+    if (!names.includes(name)) logger.error("a log segment is missing", { path });
     else if (!isHeaderValid) {
       logger.error("corrupt segment header; using the file name instead", { path });
     }

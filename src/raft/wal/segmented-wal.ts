@@ -27,7 +27,7 @@ const RECENT_BYTES_MAX = 4 * 1024 * 1024;
 const VERIFY_BYTES = 256 * 1024;
 const STALLED = {
   kind: "failed",
-  reason: `a call of the disk has not returned for ${STALL_MS / 1000} s`,
+  reason: `a disk operation has not returned for ${STALL_MS / 1000} s`,
 } as const;
 
 /**
@@ -53,7 +53,7 @@ export async function openWal(options: WalOptions): Promise<Wal> {
       }
       await chain.deleteObsolete();
     } catch (error) {
-      logger.warn("failed to update the files of the log", { error: messageOf(error) });
+      logger.warn("failed to update the log files", { error: messageOf(error) });
     }
     return new SegmentedWal(options, { chain, recovered, manifest, watch });
   } catch (error) {

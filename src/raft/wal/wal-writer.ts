@@ -189,8 +189,8 @@ export class WalWriter implements AsyncDisposable {
     const before = this.#outage;
     if (before?.kind === outage?.kind && before?.reason === outage?.reason) return;
     this.#outage = outage;
-    if (outage === undefined) this.#options.logger.info("the disk accepts writes again");
-    else this.#options.logger.error("the disk accepts no writes", { error: outage.reason });
+    if (outage === undefined) this.#options.logger.info("the disk is accepting writes again");
+    else this.#options.logger.error("the disk is not accepting writes", { error: outage.reason });
     this.#options.onOutage();
   }
 

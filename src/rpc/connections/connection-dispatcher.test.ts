@@ -155,7 +155,7 @@ test("accepts Raft over TLS only from servers", async () => {
     return [seen, logged];
   };
   expect(await raftFrom(true)).toEqual([["raft 10.0.0.1 a"], []]);
-  const refusal = "Raft connection refused: the certificate is not that of a server";
+  const refusal = "Raft connection refused: the certificate is not a server certificate";
   expect(await raftFrom(false)).toEqual([[], [refusal]]);
 });
 

@@ -264,7 +264,7 @@ export class ConnectionDispatcher implements Disposable {
         return rpc(stream, "multiplexed", peer.host, onRequest, accepted.isServer);
       case CONNECTION_TYPE.raft:
         if (accepted.isServer) return raft(stream, peer.host, onRequest);
-        logger.warn("Raft connection refused: the certificate is not that of a server", {
+        logger.warn("Raft connection refused: the certificate is not a server certificate", {
           from: peer.host,
         });
         break;

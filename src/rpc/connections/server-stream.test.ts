@@ -404,7 +404,7 @@ test(
     const { peer, stream } = startStream(async ({ Key }) => (Key === "a" ? repeated : nothing));
     stream.data(requests("a", "b"));
     await yieldToEventLoop();
-    const error = "the response is too large: request a part of the data (limit: reply_size)";
+    const error = "the response is too large: request less data (limit: reply_size)";
     expect(peer.replies()).toEqual([`1 ${error}`, "2"]);
   },
 );

@@ -104,7 +104,8 @@ export function createFailOpenReporter(clock: Clock, meter: Meter, logger: Logge
     meter.count("discovery.fail_open", 1, [["service", service]]);
     const omitted = repeats.admit(service);
     if (omitted === undefined) return;
-    const message = "Service fails open: no instance is healthy, so lookups return failing ones";
+    const message =
+      "Service is failing open: no instance is healthy, so lookups return failing ones";
     logger.warn(message, { service, instances: Nodes.length, ...omitted });
   };
 }

@@ -16,7 +16,7 @@ test("an entry with the newest fields has its own method, also when it is forwar
 });
 
 test.each([
-  ["invalid config entry kind: file-system-certificate", "does not know all fields"],
+  ["invalid config entry kind: file-system-certificate", "does not support all fields"],
   ["No cluster leader", "No cluster leader"],
   ["Permission denied", "true"],
   [undefined, "true"],

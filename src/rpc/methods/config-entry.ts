@@ -275,7 +275,7 @@ export const CONFIG_ENTRY = {
         if (messageOf(error).includes("Permission denied")) return;
         if (!messageOf(error).includes("invalid config entry kind")) throw error;
         throw refused(
-          "A server runs a version of Consul that does not know all fields of this config entry. Replace the servers first.",
+          "A server runs a version of Consul that does not support all fields in this config entry. Replace the servers first.",
         );
       });
       return call("ConfigEntry.Apply", apply, args);

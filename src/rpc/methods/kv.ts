@@ -132,7 +132,7 @@ export const KV = {
     args: requestArgs(FencedRequest),
     reply: unconvertedReply(msgpackCodec(bool())),
     fallback: () => {
-      const text = "The leader runs Consul, which does not support the parameter fence";
+      const text = "The leader runs Consul, which does not support the fence parameter";
       return Promise.reject(refused(text));
     },
   }),
@@ -145,7 +145,7 @@ export const KV = {
     args: requestArgs(ExpiringRequest),
     reply: unconvertedReply(msgpackCodec(bool())),
     fallback: () => {
-      const text = "The leader runs Consul, which does not support the parameter ttl";
+      const text = "The leader runs Consul, which does not support the ttl parameter";
       return Promise.reject(refused(text));
     },
   }),
@@ -186,7 +186,7 @@ export const KV = {
     reply: listAnswer("Versions", KeyVersion),
     fallback: () =>
       Promise.reject(
-        new RollcallError("request/not-found", "The servers keep no versions of keys"),
+        new RollcallError("request/not-found", "The servers do not keep key versions"),
       ),
   }),
   "KVS.ListKeys": query<KeyListQuery, { readonly Keys: readonly string[] }>({

@@ -27,7 +27,7 @@ const configEntry = (Entry: AnyValue): Uint8Array => encode("service-router", { 
 test("refuses long names before any handler uses them", async () => {
   const long = "x".repeat(17_000);
   await expect(call("Catalog.Register", { Service: { Tags: [long] } })).rejects.toThrow(
-    "Service.Tags has a text with more than 8000 characters",
+    "Service.Tags has a string with more than 8000 characters",
   );
   await expect(
     call("ConfigEntry.Apply", configEntry({ Kind: "service-router", Name: long })),

@@ -45,7 +45,10 @@ export class CallRecorder {
   record(options: RecordingOptions, signal: AbortSignal): Promise<Top> {
     checkTopQuery(options.query);
     if (this.#requestCount >= LIMITS.top_recordings.value) {
-      throw new LimitError("top_recordings", "Other recordings are running. Retry after their end");
+      throw new LimitError(
+        "top_recordings",
+        "Other recordings are running. Retry when they finish",
+      );
     }
     this.#requestCount += 1;
     return this.#run(options, signal).finally(() => (this.#requestCount -= 1));

@@ -58,10 +58,7 @@ export function summarizeAfterOthers(
 ): Promise<CatalogSummary> {
   const queue = queueOf(scheduler);
   if (queue.size >= LIMITS.waiting_requests.value) {
-    throw new LimitError(
-      "waiting_requests",
-      "Too many summaries of the catalog at the same time. Retry later.",
-    );
+    throw new LimitError("waiting_requests", "Too many concurrent catalog summaries. Retry later.");
   }
   return queue.run(() => summarizeInPortions(view, scheduler, options));
 }

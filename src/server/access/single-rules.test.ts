@@ -215,7 +215,7 @@ test("limits the summaries of the catalog that wait, until they are finished", a
   const { view, scheduler } = contextAfter();
   const summarize = () => summarizeAfterOthers(view, scheduler, { timeOf: () => null });
   const waiting = Array.from({ length: LIMITS.waiting_requests.value }, summarize);
-  expect(summarize).toThrow("Too many summaries");
+  expect(summarize).toThrow("Too many concurrent catalog summaries");
   await waiting[0];
   expect(summarize).not.toThrow();
 });

@@ -141,7 +141,7 @@ async function openBucket(cloud: Cloud, { bucket, ...location }: S3Location): Pr
     const [result] = elementsAt(document, root);
     if (result !== undefined) return result;
     const [error] = elementsAt(document, "Error");
-    throw new Error(`${endpoint}: ${error ? xmlText(error, "Code") : "not a response of S3"}`);
+    throw new Error(`${endpoint}: ${error ? xmlText(error, "Code") : "not an S3 response"}`);
   };
 
   return { send, sendForXml };

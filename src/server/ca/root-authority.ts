@@ -48,7 +48,10 @@ export class RootAuthority implements DatacenterAuthority {
     if (activeRoot === undefined) {
       logger.info("initialized primary datacenter CA with provider", fields);
     } else if (activeRoot.ID !== root.ID) {
-      logger.warn("the CA provider has another root; activated it without cross-signing", fields);
+      logger.warn(
+        "the CA provider has a different root; activated it without cross-signing",
+        fields,
+      );
     }
   }
 

@@ -102,7 +102,7 @@ export class VaultClient {
         failureCount = 0;
       } catch (error) {
         if (!signal.aborted) {
-          logger.error("cannot renew the token of the CA", { error: messageOf(error) });
+          logger.error("cannot renew the CA's token", { error: messageOf(error) });
         }
         waitMs = backoffMs((failureCount += 1));
       }
@@ -129,8 +129,7 @@ export class VaultClient {
     if (leftS > Number(creation_ttl) / 2) return leftS;
     // The token is near its maximum lifetime.
     if (this.#settings.authMethod === undefined) {
-      const text =
-        "the Vault token of the CA cannot be renewed: set another Token before it expires";
+      const text = "the CA's Vault token cannot be renewed: set a new Token before it expires";
       this.#options.logger.warn(text, { seconds: leftS });
     } else {
       this.#login = undefined;

@@ -118,7 +118,7 @@ export function credentialsOf(method: AuthMethod | undefined): readonly string[]
   if (type === "kubernetes" && !("token_path" in params)) return [SERVICE_ACCOUNT_TOKEN];
   const hasOwnKeys = type === "aws" && "access_key" in params && "secret_key" in params;
   const usesMachine = ["aws", "azure", "gcp"].includes(type) && !hasOwnKeys;
-  return usesMachine ? [...files, `the ${type} identity of the machine`] : files;
+  return usesMachine ? [...files, `the machine's ${type} identity`] : files;
 }
 
 /**

@@ -331,7 +331,7 @@ test.each([
   [{ Token: "t\n" }, "Token must not contain"],
   [{ Token: "t", RootPKIPath: "" }, "must provide a valid path to a root PKI backend"],
   [{ Token: "t", RootPKIPath: "/dc1" }, "must differ"],
-  [{ Token: "t", Address: "unix:///run/vault" }, "Address must be the URL of Vault"],
+  [{ Token: "t", Address: "unix:///run/vault" }, "Address must be a Vault URL"],
   [{ Token: "t", CertFile: "c" }, "both client cert and client key must be provided"],
   [{ AuthMethod: "approle" }, "invalid value of 'AuthMethod'"],
   [

@@ -187,7 +187,7 @@ export class VaultProvider implements CaProvider {
     await this.#client.text(ofMount("DELETE", intermediate, "")).catch((error: unknown) => {
       const fields = { path: intermediate.path, error: messageOf(error) };
       this.#options.logger.warn(
-        "cannot remove the previous mount of the CA; remove it in Vault",
+        "cannot remove the CA's previous mount; remove it in Vault",
         fields,
       );
     });
@@ -293,7 +293,7 @@ export class VaultProvider implements CaProvider {
    */
   #try(method: VaultRequest["method"], mount: Mount, name: string, body?: object): Promise<Fields> {
     return this.#call(method, mount, name, body).catch((error: unknown) => {
-      this.#options.logger.debug("cannot tidy the mount of the CA", { error: messageOf(error) });
+      this.#options.logger.debug("cannot tidy the CA's mount", { error: messageOf(error) });
       return {};
     });
   }

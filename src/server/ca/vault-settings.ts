@@ -111,7 +111,7 @@ export function requireValidVaultSettings(config: Config): void {
     [root.path === "", "must provide a valid path to a root PKI backend"],
     [intermediate.path === "", "must provide a valid path for the intermediate PKI backend"],
     [isSameMount(root, intermediate), "RootPKIPath and IntermediatePKIPath must differ"],
-    [!isUrl, "Address must be the URL of Vault, such as https://vault.example.com:8200"],
+    [!isUrl, "Address must be a Vault URL, such as https://vault.example.com:8200"],
     [
       (tls.certFile === "") !== (tls.keyFile === ""),
       "both client cert and client key must be provided",

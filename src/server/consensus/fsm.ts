@@ -223,7 +223,7 @@ export function skipTypes(types: readonly number[], logger: Logger): SkipsType {
   const unseen = new Set(types);
   return (type) => {
     if (unseen.delete(type)) {
-      logger.warn("dropping records of a later version of Consul (skip_record_types)", { type });
+      logger.warn("dropping records from a later version of Consul (skip_record_types)", { type });
     }
     return types.includes(type);
   };

@@ -44,9 +44,7 @@ export function reportMissing({ gates }: EndpointContext, noun: string): void {
 export function requireTemplateSupport({ gates }: EndpointContext, what: string): void {
   const blocker = gates.blockerOf("templated policies");
   if (blocker === undefined) return;
-  throw refused(
-    `${what} need Rollcall or Consul 1.17 on all servers; upgrade the server ${blocker}`,
-  );
+  throw refused(`${what} need Rollcall or Consul 1.17 on all servers; upgrade server ${blocker}`);
 }
 
 export const NAME_RULE = "Only alphanumeric characters, '-' and '_' are allowed";

@@ -155,7 +155,7 @@ async function createLoginToken(
   // The provider had time to respond. A token must not outlive its auth method, which deletes its
   // tokens.
   if (acl.authMethod(method.Name)?.ModifyIndex !== method.ModifyIndex) {
-    throw refused("The auth method has changed during the login");
+    throw refused("The auth method changed during login");
   }
 
   const bindings = logins.bindingsOf(acl.bindingRules(method.Name), method, identity);

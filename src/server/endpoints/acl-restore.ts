@@ -89,7 +89,7 @@ function checkedLinks(links: readonly AclLink[] | null, acl: AclView): readonly 
   const byId = new Map<string, AclLink>();
   for (const link of links ?? []) {
     if (validateUuid(link.ID) !== undefined) {
-      throw refused(`Invalid restore: the policy ID ${goQuote(link.ID)} of the role is not a UUID`);
+      throw refused(`Invalid restore: the role's policy ID ${goQuote(link.ID)} is not a UUID`);
     }
     const { ID, Name } = acl.policy(link.ID) ?? { ...link, ID: link.ID.toLowerCase() };
     byId.set(ID, { ID, Name });

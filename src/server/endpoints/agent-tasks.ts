@@ -86,9 +86,7 @@ export class AgentTasks {
   /** Ends all tasks, because this server no longer leads. */
   clear(): void {
     for (const { node, settle } of this.#pending.values()) {
-      settle(
-        refused(`The leader has changed before the agent on ${node} has confirmed the change`),
-      );
+      settle(refused(`The leader changed before the agent on ${node} confirmed the change`));
     }
   }
 }

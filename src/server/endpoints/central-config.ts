@@ -51,7 +51,7 @@ export function* withCentralConfig(
     // `Service.Proxy` counts toward the size too, because the merge also copies these settings.
     totalBytes += memoryUpTo([settings, Service.Proxy], maxBytes);
     if (totalBytes > maxBytes) {
-      const text = "the merged settings of the proxies are too large: request fewer instances";
+      const text = "the merged proxy settings are too large: request fewer instances";
       throw new LimitError("merged_settings_size", text);
     }
     return { ...record, Service: mergeCompletely(Service, settings) };

@@ -167,7 +167,7 @@ test("refuses what a server of Consul 1.8 in the cluster does not know", async (
   const endpoints = server();
   endpoints.others.consulServer = "n2";
   await expect(put(endpoints, { Kind: "mesh" })).rejects.toThrow(
-    "The server n2 runs Consul 1.8, which does not know mesh",
+    "Server n2 runs Consul 1.8, which does not support mesh",
   );
   expect(await put(endpoints, DEFAULTS)).toBe(true);
   endpoints.others.consulServer = undefined;

@@ -132,7 +132,7 @@ export async function createBootstrapEntries(
     // `Hash` is that of the entry as it was written, but Consul 1.8 stores none.
     if ([stored.Hash, configEntryHash(stored)].includes(configEntryHash(entry))) continue;
     context.logger.warn(
-      'An entry of config_entries.bootstrap differs from the stored one, and has no effect; apply it with "rollcall config write"',
+      'An entry in config_entries.bootstrap differs from the stored one and has no effect; apply it with "rollcall config write"',
       { kind: entry.Kind, name: entry.Name },
     );
   }
@@ -153,7 +153,7 @@ export async function createBootstrapEntries(
     }
   }
   for (const [{ Kind: kind, Name: name }, error] of refusals) {
-    const text = "Cannot create an entry of config_entries.bootstrap; correct it and reload";
+    const text = "Cannot create an entry from config_entries.bootstrap; correct it and reload";
     context.logger.error(text, { kind, name, error });
   }
 }

@@ -50,7 +50,7 @@ async function nameAuthorizer(
     // request one.
     if (id.kind === "agent" && ca?.signsAgents !== true) {
       throw refused(
-        "certificates of agents need auto_encrypt.allow_tls or auto_config.authorization on the servers",
+        "agent certificates require auto_encrypt.allow_tls or auto_config.authorization on the servers",
       );
     }
   };

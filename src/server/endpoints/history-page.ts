@@ -355,7 +355,10 @@ function parseCursor(text: string): Cursor {
   if (text === "") return { index: Infinity, skipCount: 0 };
   const [, index, skipCount] = /^(\d{1,15})\.(\d{1,9})$/.exec(text) ?? [];
   if (index !== undefined) return { index: Number(index), skipCount: Number(skipCount) };
-  throw new RollcallError("request/bad", "Invalid before: use Next of the previous page");
+  throw new RollcallError(
+    "request/bad",
+    "Invalid before: use the Next value from the previous page",
+  );
 }
 
 function concernsService({ Kind, details: { Service } }: RecordedChange, name: string): boolean {

@@ -48,7 +48,7 @@ const waitForKey = queryHandler(({ Key }: Methods["KVS.Versions"]["args"]) => ({
 export const listVersions: Handler<"KVS.Versions"> = async (context, args, signal, caller) => {
   const { history, store } = context;
   if (!history.keepsValues) {
-    const text = "The servers keep no versions of keys: limits.kv_versions is 0";
+    const text = "The servers do not keep key versions: limits.kv_versions is 0";
     throw new RollcallError("request/not-found", text);
   }
   const { meta } = await waitForKey(context, args, signal);

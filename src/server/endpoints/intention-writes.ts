@@ -141,7 +141,7 @@ function sourceWithId({ platform, store }: Context, given: Intention): SourceInt
   // The state machine refuses a duplicate only if its name has the same case, so check the others
   // here.
   if (twin !== undefined && twin.ID !== given.ID && twin.SourceName !== given.SourceName) {
-    throw refused(`The source ${goQuote(twin.SourceName)} has an intention already`);
+    throw refused(`Source ${goQuote(twin.SourceName)} already has an intention`);
   }
   return sourceOf(intention);
 }
@@ -224,6 +224,6 @@ function requireWithinLimits(
   if (!source.Permissions?.length && (next.Sources?.length ?? 0) <= countBefore) return;
   // A secondary datacenter writes the whole entry with one command, so it must fit into one.
   if (encodeCommand(configEntryCommand("upsert", next)).length > LIMITS.command_size.value) {
-    throw new LimitError("command_size", `The intentions for ${next.Name} are too large together`);
+    throw new LimitError("command_size", `The combined intentions for ${next.Name} are too large`);
   }
 }

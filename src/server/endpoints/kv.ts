@@ -91,14 +91,14 @@ export const kvHandlers: Handlers<"KVS"> = {
       // may hold the lock then, so the loop checks again.
       if (!Errors.some(({ OpIndex }) => OpIndex === 0)) return Errors.length === 0;
     }
-    throw refused(`the key ${goQuote(Lock)} of the lock is written too often; try again`);
+    throw refused(`lock key ${goQuote(Lock)} is being written too often; try again`);
   },
   "KVS.ApplyExpiring": async (context, { Op, DirEnt: given, TtlMs, Token: token }) => {
     checkWrite(context, Op, given);
     if (TtlMs <= 0 || (Op !== "set" && Op !== "cas")) throw refused("Invalid ttl");
     const other = context.gates.blockerOf("key TTL");
     if (other !== undefined) {
-      throw refused(`Keys cannot have a TTL while the server ${other} runs Consul`);
+      throw refused(`Keys cannot have a TTL while server ${other} runs Consul`);
     }
     const DirEnt = { ...given, ExpiresAt: context.platform.clock.wallMs() + TtlMs };
     const body = { Datacenter: context.datacenter, Op, DirEnt };
@@ -295,7 +295,7 @@ export function replicatedKeyFault(
   });
   if (found === undefined) return undefined;
   const { prefix, from } = found;
-  return `Permission denied: keys under '${prefix}' are copied from datacenter '${from}', and are written there`;
+  return `Permission denied: keys under '${prefix}' are copied from datacenter '${from}' and must be written there`;
 }
 
 function* listEntries(

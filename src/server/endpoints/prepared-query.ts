@@ -158,7 +158,7 @@ function requireKnownExpressions({ gates }: EndpointContext, query: PreparedQuer
   const other = hasExpressions(query) && gates.blockerOf("expressions in query templates");
   if (!other) return;
   throw refused(
-    `Templates can contain only variables and match(N) while the server ${other} runs an earlier version. Upgrade that server first`,
+    `Templates can contain only variables and match(N) while server ${other} runs an earlier version. Upgrade that server first`,
   );
 }
 

@@ -293,7 +293,7 @@ export class ExternalNode implements Disposable {
       .call("Txn.Apply", { Datacenter, Ops, Token: serverToken?.() ?? "" })
       .then(({ Errors }) => Errors?.[0]?.What, messageOf);
     if (error === undefined || error.endsWith("index is stale")) return;
-    logger.warn("Cannot write the health of an external node", { node: this.#node.Node, error });
+    logger.warn("Cannot update an external node's health", { node: this.#node.Node, error });
   }
 }
 

@@ -134,7 +134,7 @@ test.each([
   dc.refusal.What = error;
   dc.register("db1", { TCP: "10.9.0.1:5432" });
   await dc.run(6000);
-  const text = "Cannot write the health of an external node";
+  const text = "Cannot update an external node's health";
   expect(dc.warnings.find((line) => "error" in line && "node" in line)).toEqual(
     isLogged ? { text, node: "db1", error } : undefined,
   );

@@ -175,7 +175,7 @@ export class JournalFiles implements Disposable {
     const { logger, meter } = this.#options;
     meter.count("history.disk_errors");
     if (!this.#hasFailed) {
-      logger.warn("failed to use the files of the history; it can get gaps", {
+      logger.warn("failed to access the history files; the history may have gaps", {
         error: messageOf(error),
       });
     }

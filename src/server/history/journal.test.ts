@@ -107,7 +107,7 @@ test("drops the oldest values of the heaviest writer, and keeps all rows, also a
   expect([...lab.counters.keys()]).toEqual(["history.reductions"]);
   expect(lab.fileSizes().length).toBeLessThan(20);
   expect(lab.warnings).toEqual([
-    expect.stringMatching(/shorter than history.retention.*previous values.*loud/),
+    expect.stringMatching(/covers less than history.retention.*previous values.*loud/),
   ]);
 });
 

@@ -198,7 +198,11 @@ export class Journal {
     const admitted = yield* this.#budget.admit(entry);
     if (admitted !== entry) {
       const lost = admitted.gap === "" ? "previous values" : "names";
-      this.#warn("more changes arrive than the history records completely", lost, writerOf(author));
+      this.#warn(
+        "changes are arriving too fast for the history to record in full",
+        lost,
+        writerOf(author),
+      );
     }
     yield* encodeInAdvance(admitted);
 
@@ -431,7 +435,7 @@ export class Journal {
    */
   async #reduce(segments: readonly Segment[], pause: Pause): Promise<void> {
     const reduction = chooseReduction(segments);
-    const message = "the history is full, and so is shorter than history.retention";
+    const message = "the history is full, so it covers less than history.retention";
     this.#warn(message, reduction?.lost ?? "oldest changes", reduction?.heaviestWriter ?? "");
     if (reduction === undefined) {
       return this.retain(this.segments.filter((one) => one !== segments[0]));

@@ -69,7 +69,7 @@ export async function openConsulSource(
         throw damaged(raftDir, `entries ${range} are neither in a snapshot nor in the log`);
       }
       if (hasObsolete || term < Math.max(1, last.term)) {
-        throw damaged(path, `entry ${index} has the term ${term}, which is out of order`);
+        throw damaged(path, `entry ${index} has term ${term}, which is out of order`);
       }
       last = entry;
       yield entry;

@@ -59,7 +59,9 @@ async function expectRefusal(platform: SimPlatform, text: string | RegExp): Prom
   const before = [checksumsOf(platform), await platform.disk.list("/data/raft")];
   const importing = platform.clock.until(runImport(platform));
   await expect(importing).rejects.toThrow(text);
-  await expect(importing).rejects.toThrow(/^cannot import the data of .* Nothing was changed$/);
+  await expect(importing).rejects.toThrow(
+    /^cannot import Consul's data in .* Nothing was changed$/,
+  );
   expect([checksumsOf(platform), await platform.disk.list("/data/raft")]).toEqual(before);
 }
 
@@ -207,7 +209,7 @@ describe("refuses, and changes nothing", () => {
     [
       "a log of Rollcall",
       { ...boltFiles(LOG), "raft/wal/hard-state": Buffer.of() },
-      "both programs",
+      "both Consul and Rollcall",
     ],
     ["an earlier backup", { ...WAL, "raft/consul-backup/raft.db": Buffer.of() }, "earlier import"],
   ])("%s", async (_, files, text) => expectRefusal(await machineWith(files), text));
@@ -272,7 +274,7 @@ test.each<[string, string, Files]>([
   resumed[Symbol.dispose]();
   await expect(platform.clock.until(importing)).rejects.toThrow(/stop (it|Consul)/i);
   expect(Object.keys(checksumsOf(platform)).sort()).toEqual(Object.keys(later).sort());
-  expect(lines).toContainEqual(expect.stringContaining("cannot tell whether a Consul"));
+  expect(lines).toContainEqual(expect.stringContaining("cannot tell whether Consul"));
 });
 
 test("does not continue with an empty log if that of an interrupted import was deleted", async () => {
@@ -305,12 +307,12 @@ test("logs its progress every few seconds", async () => {
   const lines: string[] = [];
   await clock.until(runImport(platform, recordingLogger(lines)));
   expect([...new Set(lines)]).toEqual([
-    "checking the data of Consul",
+    "checking Consul's data",
     "checking the snapshot",
     "checking the log",
-    "importing the data of Consul",
+    "importing Consul's data",
     "writing the log",
     "verifying the log",
-    "imported the data of Consul",
+    "imported Consul's data",
   ]);
 });

@@ -54,8 +54,9 @@ const BATCH_BYTES = MIB;
 const RESERVE_BYTES = 32 * MIB;
 
 const REPLACE_ADVICE =
-  'If other servers have a quorum, remove this one with "consul force-leave NODE", move the directory away, and start again: ' +
-  "they send it all data. Otherwise try whether Consul still starts and can save a snapshot, or restore a backup";
+  'If other servers have a quorum, remove this one with "consul force-leave NODE", ' +
+  "move the directory away, and restart it to replicate their data. Otherwise, " +
+  "check whether Consul still starts and can save a snapshot, or restore a backup";
 
 export class DataDirImport {
   readonly #options: ImportOptions;
@@ -82,13 +83,13 @@ export class DataDirImport {
    * @throws {RollcallError} `config/invalid`
    */
   async check(): Promise<CheckedSource> {
-    this.#logger.info("checking the data of Consul", { directory: this.#directory });
+    this.#logger.info("checking Consul's data", { directory: this.#directory });
     try {
       await this.#requireOnlyConsulFiles();
       await this.#requireFreePort();
       if (!(await this.#requireUnlocked())) {
         this.#logger.warn(
-          'cannot tell whether a Consul in another container uses the directory: the program "flock" is missing or has failed',
+          'cannot tell whether Consul is using the directory from another container: "flock" is missing or failed',
         );
       }
       await using source = await openConsulSource(this.#platform, this.#directory, this.#logger);
@@ -116,7 +117,7 @@ export class DataDirImport {
     if (typeof found === "object") return await this.#complete(found.lastIndex);
     if (checked === undefined) throw this.#refusal(changedError());
     const { lastIndex, hardState } = checked;
-    this.#logger.info("importing the data of Consul", { last_index: lastIndex, ...hardState });
+    this.#logger.info("importing Consul's data", { last_index: lastIndex, ...hardState });
     try {
       await this.#removeTemporaryFiles();
       await this.#writeWal();
@@ -135,13 +136,14 @@ export class DataDirImport {
   async #requireOnlyConsulFiles(): Promise<void> {
     if (await this.#hasRollcallLog("wal")) {
       throw invalidConfig(
-        "it also has a log of Rollcall, so both programs have run on it. To continue with the log of Rollcall, move away " +
-          `${BOLT_NAME}, wal/${WAL_META_NAME}, and the files in wal/ whose names start with 20 digits. Or replace the server. ${REPLACE_ADVICE}`,
+        "it also contains a Rollcall log, so both Consul and Rollcall have used it. To " +
+          `continue with the Rollcall log, move away ${BOLT_NAME}, wal/${WAL_META_NAME}, and the files in wal/ whose ` +
+          `names start with 20 digits. Alternatively, replace the server. ${REPLACE_ADVICE}`,
       );
     }
     if ((await this.#list("")).includes(BACKUP_NAME)) {
       throw invalidConfig(
-        `${this.#path(BACKUP_NAME)} is left from an earlier import. Move it away`,
+        `${this.#path(BACKUP_NAME)} is left over from an earlier import. Move it elsewhere`,
       );
     }
   }
@@ -161,7 +163,7 @@ export class DataDirImport {
       await using _listener = await this.#platform.network.listen(address, (s) => void s.destroy());
     } catch (error) {
       throw invalidConfig(
-        `${messageOf(error)}. If Consul still runs at ${hostPort(address)}, stop it`,
+        `${messageOf(error)}. If Consul is still running at ${hostPort(address)}, stop it`,
       );
     }
   }
@@ -236,7 +238,7 @@ export class DataDirImport {
       wal.hardState.term === hardState.term && wal.hardState.vote === hardState.vote;
     if (isSameVote && wal.lastIndex === lastIndex && read.finish() === digest) return;
     throw invalidConfig(
-      "the imported log differs from the one that was checked. If Consul still runs, stop it. Otherwise the disk is faulty",
+      "the imported log differs from the one that was checked. If Consul is still running, stop it. Otherwise the disk is faulty",
     );
   }
 
@@ -290,7 +292,7 @@ export class DataDirImport {
     }
     await disk.removeDirectory(this.#path(NEW_WAL_NAME));
     await writeImportRecord(disk, this.#directory, { lastIndex, isComplete: true });
-    this.#logger.info("imported the data of Consul", { last_index: lastIndex, backup });
+    this.#logger.info("imported Consul's data", { last_index: lastIndex, backup });
     return lastIndex;
   }
 
@@ -329,7 +331,7 @@ export class DataDirImport {
   #refusal(error: unknown): unknown {
     if (!(error instanceof RollcallError)) return error;
     const advice = error.code === "wire/malformed" ? `. ${REPLACE_ADVICE}` : "";
-    const text = `cannot import the data of Consul in ${this.#directory}: ${error.message}${advice}. Nothing was changed`;
+    const text = `cannot import Consul's data in ${this.#directory}: ${error.message}${advice}. Nothing was changed`;
     return new RollcallError("config/invalid", text, { cause: error });
   }
 
@@ -356,4 +358,4 @@ function closeAfterOutage(wal: Wal, clock: Clock): Disposable {
 }
 
 const changedError = (): RollcallError =>
-  invalidConfig("its files have changed during the import. Stop Consul first");
+  invalidConfig("its files changed during the import. Stop Consul first");

@@ -50,7 +50,7 @@ export function controlApiGateways(options: ControllerOptions): Disposable {
       } catch (error) {
         stopWaiting();
         if (signal.aborted) return;
-        logger.warn("Cannot bind the routes of API gateways; retrying", {
+        logger.warn("Cannot bind API gateway routes; retrying", {
           error: messageOf(error),
         });
         await pause(platform.clock, RETRY_MS, signal);

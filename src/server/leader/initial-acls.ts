@@ -155,7 +155,7 @@ async function createManagementToken(
     await markSecretPermanently(options, SecretID);
     if (exists) return;
     logger.warn(
-      "The token in acl.tokens.initial_management was deleted, and is not created again; remove the setting or give it a new secret",
+      "The token in acl.tokens.initial_management was deleted and will not be recreated; remove the setting or give it a new secret",
     );
     return;
   }

@@ -226,7 +226,7 @@ export class KvReplicator implements Disposable {
   #refuseEmptySource(): void {
     const { rule } = this.#options;
     if (this.#isFollowing) return;
-    const detail = `${rule.from} has no keys under "${rule.prefix}"; keeping the keys of this datacenter`;
+    const detail = `${rule.from} has no keys under "${rule.prefix}"; keeping this datacenter's keys`;
     throw refused(detail);
   }
 
@@ -310,7 +310,7 @@ export class KvReplicator implements Disposable {
       const responses = await this.#callSource("ACL.Authorize", args, signal);
       const denied = responses.find(({ Allow }) => !Allow);
       if (denied === undefined) return;
-      const detail = `Permission denied: the replication token cannot read ${goQuote(denied.Segment)} in ${Datacenter}; keeping the keys of this datacenter`;
+      const detail = `Permission denied: the replication token cannot read ${goQuote(denied.Segment)} in ${Datacenter}; keeping this datacenter's keys`;
       throw new RollcallError("request/forbidden", detail);
     } catch (error) {
       if (!hasNoAcls(error)) throw error;

@@ -381,7 +381,7 @@ function maintainCa({ clock, logger, ca, isUsed }: CaMaintenanceOptions): Dispos
         else await pause(clock, CA_RETRY_MS, signal);
       } catch (error) {
         if (signal.aborted) return;
-        const text = "failed to maintain the CA of the service mesh";
+        const text = "failed to maintain the service mesh CA";
         logger.error(text, { error: messageOf(error) });
         await pause(clock, CA_RETRY_MS, signal);
       }

@@ -142,7 +142,7 @@ test("beside a server of Consul 1.8, copies what it can store, reports the rest,
       .map(({ Kind }) => Kind),
   ).toEqual(["proxy-defaults", "service-resolver", "service-splitter"]);
   expect(secondary.errors()).toEqual([
-    'mesh "mesh": The server old runs Consul 1.8, which does not know mesh (and 4 more)',
+    'mesh "mesh": Server old runs Consul 1.8, which does not support mesh (and 4 more)',
     "",
   ]);
   expect(secondary.states).toMatchObject([{ Written: 3 }, { Written: 3 }]);

@@ -77,7 +77,7 @@ interface Round extends CopyContext {
 function requireComplete<V extends object>(answer: Answer<V>): Answer<V> {
   if (answer.meta.IsFilteredByAcls !== true) return answer;
   throw refused(
-    "the replication token may not read all: it needs mesh:read, and service:read and intentions:read for all services",
+    "the replication token cannot read everything: it needs mesh:read, and service:read and intentions:read for all services",
   );
 }
 

@@ -101,7 +101,7 @@ export class RaftPeerReconciler implements Disposable {
       // A server that is already a peer only causes a warning. Its removal could cost the quorum,
       // and Consul versions between 1.16 and 1.22 know some of the features.
       logger.warn(
-        "A Raft peer may be too old for the state of this cluster, and then loses data. Upgrade it, or remove it.",
+        "A Raft peer may be too old for this cluster's state and could lose data. Upgrade or remove it.",
         fields,
       );
     }

@@ -145,7 +145,7 @@ export class TokenMaintenance implements Disposable {
       const policy = { ...ZERO_POLICY, ID, Name: `legacy-${ID}`, Description, Rules };
       await apply(aclCommand.setPolicy({ ...policy, Hash: policyHash(policy) }));
       links.push({ ID, Name: policy.Name });
-      logger.info("moved the rules of a legacy token to a policy", { policy: policy.Name });
+      logger.info("moved a legacy token's rules to a policy", { policy: policy.Name });
     }
     const converted = {
       ...token,

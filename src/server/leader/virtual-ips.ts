@@ -71,7 +71,7 @@ export function maintainVirtualIps(
         timer[Symbol.dispose]();
       }
     } catch (error) {
-      logger.warn("Cannot give virtual IPs to services", { error: messageOf(error) });
+      logger.warn("Cannot assign virtual IPs to services", { error: messageOf(error) });
     }
     isRunning = false;
   };

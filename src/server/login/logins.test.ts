@@ -106,7 +106,7 @@ test("limits the logins that wait for a provider", async () => {
   provider.documents["/jwks"] = undefined;
   const waiting = Promise.all(Array.from({ length: 128 }, () => login()));
   expect(await login()).toContain(
-    "128 other logins wait for the identity provider; try again later (limit: waiting_requests)",
+    "128 other logins are waiting for the identity provider; try again later (limit: waiting_requests)",
   );
   const startedAt = platform.clock.now();
   expect(new Set(await platform.clock.until(waiting)).size).toBe(1);

@@ -127,7 +127,7 @@ export class Logins {
       this.#open.set(method, open);
     }
     if (open.pendingCount === LIMITS.waiting_requests.value) {
-      const text = `${open.pendingCount} other logins wait for the identity provider; try again later`;
+      const text = `${open.pendingCount} other logins are waiting for the identity provider; try again later`;
       throw new LimitError("waiting_requests", text);
     }
     open.pendingCount += 1;

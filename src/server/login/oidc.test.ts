@@ -117,7 +117,7 @@ test("gives policies and templated policies to logins", async () => {
     Policies: [{ Name: "readers" }],
     TemplatedPolicies: [{ TemplateName: "builtin/node", TemplateVariables: { Name: "ann-1" } }],
   });
-  await expect(bind(templated)).rejects.toThrow("needs the variable Name");
+  await expect(bind(templated)).rejects.toThrow("requires the Name variable");
   await expect(bind({ ...templated, BindName: "builtin/zz" })).rejects.toThrow("builtin/zz");
   await expect(bind({ ...templated, BindVars: { Name: "${value.zz}" } })).rejects.toThrow(
     "invalid BindVars: 1:3: unknown variable accessed: value.zz",
@@ -240,12 +240,12 @@ test("refuses a bearer token for an auth method that requires the browser", asyn
   const { delegate } = await oidcUnderTest();
   const Auth = { AuthMethod: "people", BearerToken: "x", Meta: null };
   const login = delegate.call("ACL.Login", { Datacenter: "", Auth });
-  await expect(login).rejects.toThrow("needs a login with the browser");
+  await expect(login).rejects.toThrow("requires a browser login");
 });
 
 test("refuses a login whose auth method changes meanwhile", async () => {
   const oidc = await oidcUnderTest();
   const completed = complete(oidc, await start(oidc)).catch(String);
   await oidc.call("ACL.AuthMethodDelete", { AuthMethodName: "people" });
-  expect(await completed).toContain("The auth method has changed during the login");
+  expect(await completed).toContain("The auth method changed during login");
 });

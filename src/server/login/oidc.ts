@@ -58,7 +58,7 @@ export const oidc: AuthMethodType = {
   selectable: jwt.selectable,
   variablesOf: (identity) => jwt.variablesOf(identity),
   open: (settings, platform) => ({
-    authenticate: () => Promise.reject(refused("this auth method needs a login with the browser")),
+    authenticate: () => Promise.reject(refused("this auth method requires a browser login")),
     browser: openBrowserLogin(settings, platform),
   }),
 };

@@ -66,9 +66,9 @@ export class ClockComparison implements Disposable {
     const offsetMs = offsetFromMajority(await this.#collectOffsets());
     if (Math.abs(offsetMs - this.#offsetMs) < CHANGE_MIN_MS) return;
     this.#offsetMs = offsetMs;
-    if (offsetMs === 0) return logger.info("No difference from the other servers' clocks is known");
+    if (offsetMs === 0) return logger.info("No clock skew detected against the other servers");
     logger.error(
-      "The clock of this server differs from those of the other servers, so tokens expire and certificates begin at the wrong time. Synchronize the clocks, for example with NTP",
+      "This server's clock differs from the other servers' clocks, so tokens expire and certificates become valid at the wrong time. Synchronize the clocks, for example with NTP",
       { offset_s: Math.round(offsetMs / 1000) },
     );
   }

@@ -45,8 +45,11 @@ export function monitorCpuStarvation({
     if (isStarved === wasStarved) return;
     const fields = { percent_of_core: Math.round(100 * cpuRatio) };
     if (isStarved) {
-      logger.error("This server gets too little CPU time. Raise its limit, or move it", fields);
-    } else logger.info("This server gets enough CPU time again", fields);
+      logger.error(
+        "This server is not getting enough CPU time. Raise its limit or move it",
+        fields,
+      );
+    } else logger.info("This server is getting enough CPU time again", fields);
     onChange(isStarved);
   });
 }

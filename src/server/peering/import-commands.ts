@@ -140,7 +140,7 @@ const mapOf = <T>(map: Readonly<Record<string, T>>): Record<string, T> | null =>
 function toInstance(message: Instance, PeerName: string, name: string): CheckServiceNode {
   const { Node, Service, Checks } = message;
   if (!Node?.Node || !Service?.ID || foldCase(Service.Service) !== foldCase(name)) {
-    throw refused(`an instance has no node or no ID, or is not one of ${goQuote(name)}`);
+    throw refused(`an instance has no node or no ID, or does not belong to ${goQuote(name)}`);
   }
   // Consul's state machine refuses other IDs, so that its servers would diverge.
   if (!/^(?:[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12})?$/i.test(Node.ID)) {
@@ -217,7 +217,7 @@ function importRoots(view: ReadView, peering: Peering, bytes: Uint8Array): Comma
     own.Roots?.some(({ RootCert }) => RootCert.trim() === pem.trim()) === true;
   if (foldCase(TrustDomain) === own.TrustDomain && !RootPEMs.every(isOwn)) {
     throw refused(
-      "the peer has the trust domain of this cluster, but other certificate authorities",
+      "the peer has the same trust domain as this cluster, but different certificate authorities",
     );
   }
 
@@ -229,7 +229,7 @@ function importRoots(view: ReadView, peering: Peering, bytes: Uint8Array): Comma
     .filter((other) => foldCase(other.TrustDomain) === foldCase(TrustDomain));
   if (sharing.some((other) => !other.RootPEMs.some((pem) => sent.has(pem.trim())))) {
     throw refused(
-      "the peer has the trust domain of another peer, but other certificate authorities",
+      "the peer has the same trust domain as another peer, but different certificate authorities",
     );
   }
 

@@ -195,7 +195,7 @@ export class PeerLink implements Disposable {
         return;
       } catch (error) {
         const fields = { peer_name: Name, error: messageOf(error) };
-        if (!signal.aborted) logger.warn("Cannot delete the records of a peer; retrying", fields);
+        if (!signal.aborted) logger.warn("Cannot delete a peer's records; retrying", fields);
         await pause(platform.clock, backoffMs(failureCount), signal);
       }
     }

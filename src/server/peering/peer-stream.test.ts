@@ -159,7 +159,9 @@ describe("a stream", { tags: "ci" }, () => {
     await using under = await streamUnderTest();
     await using north = await under.start("north");
     const { TrustDomain, RootPEMs } = await addPeer(under, north);
-    expect(await sendRoots(under, { TrustDomain })).toContain("the trust domain of another peer");
+    expect(await sendRoots(under, { TrustDomain })).toContain(
+      "the same trust domain as another peer",
+    );
     const shared = { TrustDomain, RootPEMs: [...RootPEMs, ...recorded.RootPEMs] };
     expect(await sendRoots(under, shared)).toBeUndefined();
     expect(await sendRoots(under, { ...shared, ExportedPartition: "a" })).toContain(
@@ -219,7 +221,7 @@ describe("a stream", { tags: "ci" }, () => {
       [RESOURCE_TYPE.roots, ROOTS.encode({ ...ROOTS.decode(recordedRoots), ...fields })] as const;
     const cases = [
       [instance({ Service }), "has no node"],
-      [instance({ Node, Service: { ...Service, Service: "db" } }), 'is not one of "web"'],
+      [instance({ Node, Service: { ...Service, Service: "db" } }), 'does not belong to "web"'],
       [instance({ Node: { ...Node, ID: "x" }, Service }), "is not a UUID"],
       [instance({ Node, Service: { ...Service, Kind: "mesh-gateway" } }), "has the kind"],
       [[RESOURCE_TYPE.instances, Uint8Array.of(10, 99)], "invalid InstanceList"],
@@ -227,7 +229,7 @@ describe("a stream", { tags: "ci" }, () => {
       [[RESOURCE_TYPE.instances, Buffer.alloc(1_200_000, "0a040a001200", "hex")], "too many parts"],
       [[RESOURCE_TYPE.names, Buffer.alloc(2_200_000, "0a00", "hex")], "too many parts"],
       [roots({ RootPEMs: [] }), "no certificate authority"],
-      [roots({}), "has the trust domain of this cluster"],
+      [roots({}), "has the same trust domain as this cluster"],
       [[RESOURCE_TYPE.addresses, TEXT_LIST.encode({ Items: ["10.0.0.9:1"] })], "unexpected server"],
       [["other", Uint8Array.of(0)], "unknown type"],
     ] as const;

@@ -237,7 +237,7 @@ export class PeerStream {
     const sizeBytes = Value.length + ID.length + MESSAGE_BYTES;
     // The peer would end the stream, and so receive no other service either.
     if (sizeBytes > LIMITS.peering_message_size.value) {
-      return this.#fail("A service has too many instances to export it", ID);
+      return this.#fail("A service has too many instances to export", ID);
     }
     this.#nonce += 1;
     const Nonce = this.#nonce.toString(16).padStart(8, "0");
@@ -277,7 +277,7 @@ export class PeerStream {
       if (this.#state !== "open") return;
       this.#acknowledge(response, failure);
       if (failure === undefined) continue;
-      this.#fail("Cannot import a resource of the peer", `${response.ID}: ${failure}`);
+      this.#fail("Cannot import a resource from the peer", `${response.ID}: ${failure}`);
       this.#heartbeatsUntilResync = Math.min(this.#heartbeatsUntilResync, RESYNC_HEARTBEATS);
     }
     this.#isImportScheduled = false;

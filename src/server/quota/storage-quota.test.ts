@@ -348,7 +348,7 @@ test.each<[string, Command]>([
   ["an imported node", { type: "Register", body: { ...registration("n2"), PeerName: "peer" } }],
 ])("the reserve is closed to %s", async (_, command) => {
   const { apply } = await fullOfKeys();
-  await expect(apply(command, FILLER)).rejects.toThrow("The last 10 % are reserved");
+  await expect(apply(command, FILLER)).rejects.toThrow("The last 10% is reserved");
 });
 
 test("a storage that is full of keys coordinates, also while large updates are pending", async () => {

@@ -213,7 +213,7 @@ export class StorageQuota {
       this.#denialBytes += bytes;
       return undefined;
     }
-    if (demands.some(({ use }) => use === "data")) return "The last 10 % are reserved. ";
+    if (demands.some(({ use }) => use === "data")) return "The last 10% is reserved. ";
     // A writer stops at half of what is free, so it leaves two thirds to the others (Choudhury and
     // Hahne: dynamic thresholds).
     const shared = demands.filter(({ use }) => use === "cluster");
@@ -249,7 +249,7 @@ export class StorageQuota {
       this.#shares.clear();
       this.#denialBytes = 0;
     } else if (this.#warnings.admit("") !== undefined) {
-      const text = `The storage is nearly full, and the leader refuses new keys at 90 % of its quota. Delete data, ${ADVICE}`;
+      const text = `The storage is nearly full, and the leader refuses new keys at 90% of its quota. Delete data, ${ADVICE}`;
       logger.warn(text, { size_bytes: usage.SizeBytes, quota_bytes: usage.QuotaBytes });
     }
   }

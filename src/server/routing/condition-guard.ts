@@ -22,7 +22,7 @@ import type { Consensus } from "../consensus/consensus.ts";
  */
 const ELECTION_MS = 3000;
 
-export const CONDITION_CHANGED = unknownOutcome("the condition of the server has changed");
+export const CONDITION_CHANGED = unknownOutcome("the server's condition changed");
 
 /**
  * Returns whether this server uses its own store for reads that accept old data. If it does not,

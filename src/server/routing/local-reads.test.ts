@@ -104,7 +104,7 @@ test.each([
 
 test.each([
   ["consistent", true, "answers"],
-  ["consistent", false, "does not receive the leader's log"],
+  ["consistent", false, "is not receiving the leader's log"],
   ["default", false, "answers"],
 ] as const)(
   "after a %s query has blocked, and the leader confirms the follower: %s, the follower %s",

@@ -204,7 +204,7 @@ export class LocalReads {
 const indexOf = (reply: unknown): number =>
   (reply as Partial<Answer<object>> | undefined)?.meta?.Index ?? 0;
 
-const notCurrent = (): Error => unknownOutcome("this server does not receive the leader's log");
+const notCurrent = (): Error => unknownOutcome("this server is not receiving the leader's log");
 
 /**
  * Sets the age of a result to 0, because it is as recent as the leader's. Clients compare the age,

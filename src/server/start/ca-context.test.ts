@@ -12,7 +12,7 @@ const platform = simPlatform({ seed: 1 });
 const { config } = await loadConfig({ argv: ["-dev"], platform });
 
 test.each([
-  ["no setting", {}, "certificates of agents need auto_encrypt.allow_tls"],
+  ["no setting", {}, "agent certificates require auto_encrypt.allow_tls"],
   ["auto_encrypt", { connect: { ...config.connect, signsClientAgents: true } }, "signed"],
   ["auto_config", { autoConfig: { ...config.autoConfig, authorization: {} } }, "signed"],
 ])(

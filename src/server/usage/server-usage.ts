@@ -174,7 +174,7 @@ export class ServerUsage implements AsyncDisposable {
    * table.
    */
   async takeOver({ Name, Table }: UsageExchange): Promise<void> {
-    if (!this.#runs.isOpen(Name)) throw refused("Only a server can hand over its record of usage");
+    if (!this.#runs.isOpen(Name)) throw refused("Only a server can hand over its usage record");
     if (!this.#isEnabled) throw refused("This server has usage.enabled = false");
     await this.#tableLoops.run(() => this.#read(Table, this.#table, this.#runs));
   }
@@ -228,7 +228,7 @@ export class ServerUsage implements AsyncDisposable {
           if (runId === "") problem = "has usage.enabled = false";
         } catch (error) {
           const fields = { server: name, error: messageOf(error) };
-          this.#options.logger.debug("A server has not sent its record of usage", fields);
+          this.#options.logger.debug("A server did not send its usage record", fields);
           problem = isUnknownMethod(error) ? "runs Consul" : "is not responding";
         }
         servers.set(id, { name, problem });
@@ -425,7 +425,7 @@ export class ServerUsage implements AsyncDisposable {
         return;
       } catch (error) {
         const fields = { server: server.name, error: messageOf(error) };
-        this.#options.logger.debug("A server has not taken the record of usage", fields);
+        this.#options.logger.debug("A server did not accept the usage record", fields);
       }
     }
   }
@@ -472,7 +472,7 @@ export class ServerUsage implements AsyncDisposable {
   }
 
   #warn(verb: string, error: unknown): void {
-    const text = `Failed to ${verb} the file with the record of usage; rollcall usage may report a gap`;
+    const text = `Failed to ${verb} the usage file; rollcall usage may report a gap`;
     this.#options.logger.warn(text, { path: this.#path ?? "", error: messageOf(error) });
   }
 }

@@ -50,7 +50,7 @@ export function decodeTable(text: string): { summary: Summary; lines: Iterable<r
     typeof summary.floorMs !== "number" ||
     !summary.runs.every(isRun)
   ) {
-    throw new Error("the table of usage is incomplete, or has another format");
+    throw new Error("the usage table is incomplete or has a different format");
   }
   return { summary, lines: decodeRows(lines) };
 }
@@ -58,7 +58,7 @@ export function decodeTable(text: string): { summary: Summary; lines: Iterable<r
 function* decodeRows(lines: readonly string[]): Generator<readonly Row[], void> {
   for (const line of lines) {
     yield (JSON.parse(line) as readonly Tuple[]).map((tuple) => {
-      if (typesOf(tuple) !== TUPLE_TYPES) throw new Error("the table of usage has an invalid row");
+      if (typesOf(tuple) !== TUPLE_TYPES) throw new Error("the usage table has an invalid row");
       const [accessor, agent, subject, lastMs, days, isDns, watchRound] = tuple;
       return { accessor, agent, subject, lastMs, days: BigInt(`0x${days}`), isDns, watchRound };
     });

@@ -149,7 +149,7 @@ export class Verifier implements Disposable {
       timer = clock.after(INTERVAL_MS, run);
       if (otherServers().length === 0) return;
       this.verify(token()).catch((error: unknown) =>
-        logger.warn("Cannot verify the state of the servers", { error: messageOf(error) }),
+        logger.warn("Cannot verify the servers' state", { error: messageOf(error) }),
       );
     };
     let timer = clock.after(FIRST_DELAY_MS, run);
@@ -212,7 +212,7 @@ export class Verifier implements Disposable {
           : await call(server, "Replica.Repair", request, CALL_TIMEOUT);
       return isStarted ? "repairing" : "recurred";
     } catch (error) {
-      logger.warn("Cannot start the repair of a server", {
+      logger.warn("Cannot start repairing a server", {
         server: server.name,
         error: messageOf(error),
       });
@@ -242,12 +242,12 @@ export class Verifier implements Disposable {
     for (const { ID, Name: server, Status, Index: index, Verdict, ...result } of results) {
       if (Status === "equal") this.#verdicts.delete(ID);
       else if (Status === "unknown") {
-        logger.warn("Cannot verify the state of a server", { server, error: result.Error });
+        logger.warn("Cannot verify a server's state", { server, error: result.Error });
       } else {
         this.#verdicts.set(ID, Verdict);
         const { Table: table, Record: record, Difference: difference, ComparedWith } = result;
         const fields = { server, compared_with: ComparedWith, index, table, record, difference };
-        logger.error(`The state of a server differs. ${adviceFor(Verdict)}`, fields);
+        logger.error(`A server's state differs. ${adviceFor(Verdict)}`, fields);
       }
     }
     this.#unverifiedCount = results.filter(({ Status }) => Status === "unknown").length;

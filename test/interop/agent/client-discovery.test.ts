@@ -351,7 +351,7 @@ for (const implementation of ["rollcall", "consul-1.8"] as const) {
       const schema = z.object({ limit: z.number().default(100) });
       await expect(
         admin.liveConfig("shop", schema, { token: value.SecretID ?? "" }),
-      ).rejects.toThrow("shop/: the token may not read all keys");
+      ).rejects.toThrow("shop/: the token cannot read all keys");
     });
 
     test("reads and writes intentions", async () => {

@@ -125,7 +125,7 @@ test.for([
       await server.kill("SIGKILL");
       return peakMb;
     };
-    const isImported = async () => server.output.includes("imported the data of Consul");
+    const isImported = async () => server.output.includes("imported Consul's data");
     await eventually("the import ends", isImported, Boolean, HOUR_MS);
     const duringImport = readPeakMb(server);
     const withImport = await measurePeak();

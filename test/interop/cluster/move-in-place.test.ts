@@ -116,7 +116,7 @@ class InPlaceCluster extends Cluster {
     clearTimeout(timer);
     for (const server of servers) server.start({ implementation: "rollcall" });
     for (const server of servers) {
-      await expect.poll(() => server.output).toContain("imported the data of Consul");
+      await expect.poll(() => server.output).toContain("imported Consul's data");
     }
   }
 

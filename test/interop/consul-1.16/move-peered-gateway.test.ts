@@ -226,7 +226,7 @@ test(
         await cluster.transferLeadership(name);
         await expectWorking(`${name} leads`);
         const refusal = await request(cluster.addressOf(next), "PUT", "/v1/config", NEWEST_ROUTE);
-        expect(refusal.body).toMatch(/runs a version of Consul that (does|may) not know/);
+        expect(refusal.body).toMatch(/runs a version of Consul that (does|may) not support/);
       }
       report = await cluster.waitUntilReady();
     }

@@ -307,7 +307,7 @@ test(
     await machines.install(MOVED, packages);
     await changeProgram("rollcall");
     await shell(restart);
-    await waitFor("journalctl -u consul", "imported the data of Consul");
+    await waitFor("journalctl -u consul", "imported Consul's data");
     await waitFor("consul kv get a", "before");
 
     // The command of the other guides must not leave a second agent behind, which would get the

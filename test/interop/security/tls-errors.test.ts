@@ -30,7 +30,7 @@ interface Cause {
   readonly logs: readonly [server: RegExp, client: RegExp];
 }
 const REFUSED =
-  /(bad certificate"|client closed .*) advice="the other side may not accept the certificate/;
+  /(bad certificate"|client closed .*) advice="the other side may not accept this agent's certificate/;
 const CLOSED = /with a certificate before its first reply.* advice="the other side may not accept/;
 const CAUSES: readonly Cause[] = [
   {

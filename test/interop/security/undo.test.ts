@@ -130,10 +130,10 @@ describe("rollcall", () => {
     expect((await command(MANAGEMENT, listing)).stdout).toMatch(rows("shop-team from c1"));
     expect((await command(TEAM, listing)).stdout).toMatch(rows("-"));
     for (const [token, line, reason] of [
-      [READER, `undo -yes ${keys?.Index}`, "needs the permission to write it"],
+      [READER, `undo -yes ${keys?.Index}`, "needs permission to write it"],
       [READER, `undo -yes ${intention?.Index}`, "the previous value of intention db"],
       [READER, `kv restore ${KEYS[0]}`, "key:write"],
-      ["", `undo -yes ${keys?.Index}`, "no change that the token may read"],
+      ["", `undo -yes ${keys?.Index}`, "no change that the token can read"],
       [TEAM, "history purge", "acl:write"],
     ] as const) {
       const { code, stdout, stderr } = await command(token, line);

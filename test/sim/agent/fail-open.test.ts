@@ -47,7 +47,7 @@ async function startDatacenter(hcl = "") {
       const { rcode, answer } = showMessage(await clock.until(sent));
       return answer[0]?.split(" ").at(-1) ?? rcode;
     },
-    warnings: () => client.lines.filter((line) => line.includes("Service fails open")),
+    warnings: () => client.lines.filter((line) => line.includes("Service is failing open")),
     cut: () => network.links.partition([client.host], [server.host]),
     restart: async () => void (client = await cluster.restart(client)),
     [Symbol.asyncDispose]: () => cluster[Symbol.asyncDispose](),

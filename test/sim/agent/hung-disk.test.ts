@@ -32,9 +32,9 @@ test(
       using _hang = client.platform.disk.hang();
       expect(await register("db", { TCP: `${server.host}:8500`, Interval: "1s" })).toMatchObject({
         status: 500,
-        body: expect.stringContaining("the disk does not respond") as unknown,
+        body: expect.stringContaining("the disk is not responding") as unknown,
       });
-      await expect(clock.until(client.agent.reload(), 60_000)).rejects.toThrow("does not respond");
+      await expect(clock.until(client.agent.reload(), 60_000)).rejects.toThrow("is not responding");
       const installed = await send(server, "POST /v1/operator/keyring", { Key: KEYS[1] }, 60_000);
       expect(installed.status).toBe(500);
       for (let count = 0; count < 30; count += 1) {

@@ -120,7 +120,9 @@ test("rejects a client with a copied disk, and accepts it after the logged fix",
   const refused = await client(copy, "d", "10.0.0.3");
   await run(10_000);
   expect(await catalog()).toEqual(["c 10.0.0.2", "c 10.0.0.2"]);
-  expect(refused.lines.join("\n")).toContain('delete "node-id" in the data directory of the copy');
+  expect(refused.lines.join("\n")).toContain(
+    'delete "node-id" (and "raft" on a server) from the copy\'s data directory',
+  );
   await refused[Symbol.asyncDispose]();
   await copy.disk.remove("/data/node-id");
   const fixed = await client(copy, "d", "10.0.0.3");

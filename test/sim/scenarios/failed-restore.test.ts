@@ -11,7 +11,7 @@ type Machines = ReturnType<typeof simulatedMachines>;
 
 const FIRST = ["10.0.0.1", "10.0.0.2", "10.0.0.3"] as const;
 const NEW = "10.0.0.4";
-const DISCARD = "setting the state of this server aside";
+const DISCARD = "setting this server's state aside";
 
 function startServer(dc: Machines, host: string, settings = ""): Promise<void> {
   const common = `server = true ports { serf_wan = -1 dns = -1 } performance { raft_multiplier = 1 }

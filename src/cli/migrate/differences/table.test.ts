@@ -179,7 +179,7 @@ const CASES: readonly (readonly [Given, ...findings: string[]])[] = [
   [entry({ Kind: "inference-gateway", Name: "a" }), "blocker unknown-entries: inference-gateway a"],
   [
     entry({ Kind: "service-defaults", Name: "a", Later: 1n }),
-    "blocker mesh-settings: service-defaults a Later (a field of a later version of Consul)",
+    "blocker mesh-settings: service-defaults a Later (a field from a later version of Consul)",
   ],
   [
     entry({ Kind: "service-defaults", Name: "a", EnvoyExtensions: [{ Name: "builtin/lua" }] }),

@@ -258,6 +258,6 @@ test.each([
     Interval: 10 * SECOND,
     InitialDelay: SECOND,
   });
-  expect(JSON.stringify(report)).toMatch(/critical.*redirect has more than 16384 characters/);
+  expect(JSON.stringify(report)).toMatch(/critical.*redirect URL has more than 16384 characters/);
   expect(count).toBe(requestCount);
 });

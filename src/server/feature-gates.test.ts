@@ -93,7 +93,7 @@ test("refuses a snapshot at which an old Consul server would stop", () => {
   const { gates } = gatesOf([server("a", "1.8.7")]);
   gates.requireRestorable(snapshot.view());
   snapshot.apply(1, systemMetadataCommand(SYSTEM_METADATA.virtualIps, "true"));
-  expect(() => gates.requireRestorable(snapshot.view())).toThrow("a-name with Consul 1.8.7");
+  expect(() => gates.requireRestorable(snapshot.view())).toThrow("a-name (Consul 1.8.7)");
 });
 
 test("intentions migrate when all servers have the tag ft_si", () => {

@@ -133,7 +133,7 @@ test.each([
   ['{{ GetInterfaceIP "eth0 }}', "unterminated quoted string"],
   [String.raw`{{ GetInterfaceIP "eth\d" }}`, "write a regular expression between backticks"],
   ["{{ with . }}", "{{with}} has no {{end}}"],
-  ["{{ 1.5 }}", "1.5 is not an integer"],
+  ["{{ 1.5 }}", "1.5 is not a 64-bit integer"],
   [`{{ ${"(".repeat(101)} }}`, "more than 100 nested levels"],
   ['{{ define "a" }}{{ template "a" }}{{ end }}{{ template "a" }}', "more than 100 nested levels"],
   ["{{ GetDefaultInterfaces }}", "this machine has no default route"],

@@ -112,7 +112,7 @@ test.each([
   [setting("a\r\nb: c"), 'Route[0] RequestHeaders value of "a" contains a control character'],
   [
     routed({ ResponseHeaders: { Remove: [":status"] } }),
-    'Route[0] ResponseHeaders cannot change the  header":status"',
+    'Route[0] ResponseHeaders cannot change the ":status" header',
   ],
   [
     {
@@ -120,7 +120,7 @@ test.each([
       Name: "web",
       Splits: [{ Weight: 100, RequestHeaders: { Add: { Host: "a" } } }],
     },
-    'Splits[0] RequestHeaders cannot change the  header"Host"',
+    'Splits[0] RequestHeaders cannot change the "Host" header',
   ],
   [ingress({ RequestHeaders: { Remove: ["a"] }, MaxConnections: 5 }), "true"],
   [

@@ -31,7 +31,7 @@ test("refuses long names before any handler uses them", async () => {
   );
   await expect(
     call("ConfigEntry.Apply", configEntry({ Kind: "service-router", Name: long })),
-  ).rejects.toThrow("Entry.Name has a text");
+  ).rejects.toThrow("Entry.Name has a string");
 });
 
 test("counts the elements of a config entry, which is encoded as bytes", async () => {

@@ -293,7 +293,7 @@ test("refuses templated policies while a server would drop them", async () => {
   const TemplatedPolicies = [
     { TemplateName: "builtin/dns", TemplateVariables: { Name: "" }, Datacenters: null },
   ];
-  await expect(createToken(acl, { TemplatedPolicies })).rejects.toThrow("upgrade the server old");
+  await expect(createToken(acl, { TemplatedPolicies })).rejects.toThrow("upgrade server old");
 });
 
 test("templates and rules of later versions grant nothing, and the rest of the token works", async () => {

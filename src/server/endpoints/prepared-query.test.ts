@@ -229,7 +229,7 @@ test("stores a template with a condition only while all servers know conditions"
   const Template = { ...ZERO_QUERY.Template, Type: "name_prefix_match" };
   const Service = '${name.suffix != "" ? name.suffix : "web"}';
   server.others.consulServer = "old";
-  await expect(define(server, { Service }, { Template })).rejects.toThrow("the server old");
+  await expect(define(server, { Service }, { Template })).rejects.toThrow("while server old");
   await define(server, { Service: "${name.suffix}" }, { Template, Name: "plain-" });
   server.others.consulServer = undefined;
   await define(server, { Service }, { Template });

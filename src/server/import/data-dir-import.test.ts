@@ -170,7 +170,7 @@ describe("refuses, and changes nothing", () => {
     ["a gap in the log", boltFiles(LOG.toSpliced(5, 2)), "entries 6 to 7 are neither"],
     ["a log without its snapshot", boltFiles(LOG.slice(20)), "entries 1 to 20 are neither"],
     ["a gap after the snapshot", { ...SNAPSHOT, ...boltFiles(LOG.slice(25)) }, "21 to 25 are"],
-    ["a term that decreases", boltFiles(endingWith({ term: 1 })), "entry 41 has the term 1"],
+    ["a term that decreases", boltFiles(endingWith({ term: 1 })), "entry 41 has term 1"],
     ["an entry of a later term", boltFiles(endingWith({ term: 3 })), "log ends in term 3"],
     ["a snapshot of a later term", { ...SNAPSHOT, ...boltFiles([], { term: 0 }) }, "its term is 0"],
     ["a vote in a later term", boltFiles(LOG, { voteTerm: 3 }), "a vote in term 3"],

@@ -205,7 +205,7 @@ test("replicate: rejects writes to keys that are replicated from another datacen
   await using running = await startSingleServer(`replicate { prefix = "config/", from = "DC2" }
     replicate { prefix = "shared/", from = "dc3", writable = true }`);
   const { platform, send } = running;
-  const refusal = `copied from datacenter 'dc2', and are written there`;
+  const refusal = `copied from datacenter 'dc2' and must be written there`;
   const request = (method: string, path: string, body = "") =>
     platform.clock.until(send({ method, path, body }));
   for (const [method, path] of [

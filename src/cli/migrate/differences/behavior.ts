@@ -110,7 +110,7 @@ export const HTTP_API: Rows = {
     subject: "Reads without `?stale`, including those with `?consistent`",
     consul: "The leader serves all of them",
     rollcall:
-      "[Each server](../internals/servers.md#consistency-of-reads) serves them, with the same guarantees",
+      "[Each server](../internals/servers.md#read-consistency) serves them, with the same guarantees",
     reason: "Read capacity grows with the number of servers",
     noDetector: "Clients get the same results",
   },

@@ -109,7 +109,7 @@ type Outcome = string | RegExp;
 const LOGGED = "unchanged; logged";
 const DIGIT = /\d/;
 const TTL = /(?<="TTL":")\d|(?<="TTL":)\d/;
-const DAMAGED_KEYRING = /^refused: .*keyring.*Delete the file, and set encrypt/;
+const DAMAGED_KEYRING = /^refused: .*keyring.*Delete the file and set encrypt/;
 const LOST_KEYRING = /^refused: .*keyring is missing\. Set encrypt .* delete \/data\/expected\//;
 const replaced = (id: string, status: string): string =>
   `-${id} ${status}, +${id} replaced critical; logged`;

@@ -5,44 +5,44 @@
  */
 
 export interface ReadQuery {
-  /** The datacenter that handles the request. Default: the datacenter of the agent. */
+  /** The datacenter that handles the request. Default: the agent's datacenter. */
   readonly dc?: string;
-  /** Makes this a blocking query: the response waits until the `X-Consul-Index` of the result is higher than this value. */
+  /** Makes this a blocking query: the response waits until the result's `X-Consul-Index` exceeds this value. */
   readonly index?: number | string;
-  /** The longest time that a request with `index` waits for a change, such as `30s`. Default: `default_query_time` (5 minutes); at most `max_query_time` (10 minutes). Up to a sixteenth is added at random. */
+  /** The maximum time a request with `index` waits for a change, such as `30s`. Default: `default_query_time` (5 minutes); at most `max_query_time` (10 minutes). Up to a sixteenth of the wait time is added as random jitter. */
   readonly wait?: string;
 }
 
 export interface DcQuery {
-  /** The datacenter that handles the request. Default: the datacenter of the agent. */
+  /** The datacenter that handles the request. Default: the agent's datacenter. */
   readonly dc?: string;
 }
 
 export interface Endpoints {
-  /** Get the configuration, member record and statistics of this agent. */
+  /** Get this agent's configuration, member record and statistics. */
   "GET /v1/agent/self": {
     readonly query: {};
     readonly body: undefined;
     readonly answer: Readonly<Record<string, unknown>> | null;
   };
-  /** Get the version of this agent. */
+  /** Get this agent's version. */
   "GET /v1/agent/version": {
     readonly query: {};
     readonly body: undefined;
     readonly answer: VersionInfo;
   };
-  /** Check whether this agent should get requests. */
+  /** Check whether this agent is ready for requests. */
   "GET /v1/agent/ready": {
     readonly query: {};
     readonly body: undefined;
     readonly answer: unknown;
   };
-  /** List the members of the cluster, as seen by this agent. */
+  /** List cluster members as seen by this agent. */
   "GET /v1/agent/members": {
     readonly query: {
-      /** Returns only the records that match this expression on their fields, such as `Meta.version == v2`. */
+      /** Returns only records that match this filter expression, such as `Meta.version == v2`. */
       readonly filter?: string;
-      /** With any value, such as `1`, lists the servers of all datacenters (the WAN pool) in place of the agents of this one. */
+      /** Set to any value, such as `1`, to list servers in all datacenters (the WAN pool) instead of agents in this one. */
       readonly wan?: string;
       /** Rollcall has no network segments, so the only accepted value is `_all`, which lists all members. */
       readonly segment?: string;
@@ -62,21 +62,21 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: unknown;
   };
-  /** Enable or disable maintenance mode of this agent's node. */
+  /** Enable or disable maintenance mode for this agent's node. */
   "PUT /v1/agent/maintenance": {
     readonly query: {
-      /** `true` starts the maintenance mode, which adds a critical check, and `false` ends it. Required. */
+      /** Set to `true` to enable maintenance mode, which adds a critical check, or `false` to disable it. Required. */
       readonly enable?: string;
-      /** Why the maintenance starts. The text becomes the notes of the maintenance check. */
+      /** The reason for the maintenance, stored in the maintenance check's notes. */
       readonly reason?: string;
     };
     readonly body: undefined;
     readonly answer: unknown;
   };
-  /** Join the cluster of the agent at an address. */
+  /** Join a cluster through the agent at the given address. */
   "PUT /v1/agent/join/:address": {
     readonly query: {
-      /** With any value, such as `1`, joins the servers of another datacenter (the WAN pool). Only a server can do that. */
+      /** Set to any value, such as `1`, to join servers in another datacenter (the WAN pool). The agent must be a server. */
       readonly wan?: string;
     };
     readonly body: undefined;
@@ -85,129 +85,129 @@ export interface Endpoints {
   /** Force a failed member into the left state. */
   "PUT /v1/agent/force-leave/:node": {
     readonly query: {
-      /** Removes the node from the list of members at once. By default, it stays listed as `left` for a while. */
+      /** Removes the node from the member list immediately. By default, it stays listed as `left` for a while. */
       readonly prune?: boolean;
-      /** Removes the node only from the WAN pool, which connects the servers of all datacenters. The agent must be a server. */
+      /** Removes the node only from the WAN pool, which connects servers across datacenters. The agent must be a server. */
       readonly wan?: boolean;
     };
     readonly body: undefined;
     readonly answer: unknown;
   };
-  /** Stream the log of this agent. */
+  /** Stream this agent's logs. */
   "GET /v1/agent/monitor": {
     readonly query: {
-      /** The lowest level of the lines to send: `trace`, `debug`, `info` (the default), `warn` or `error`. */
+      /** The minimum log level: `trace`, `debug`, `info` (the default), `warn` or `error`. */
       readonly loglevel?: string;
-      /** Sends each line of the log as a JSON object. */
+      /** Sends each log line as a JSON object. */
       readonly logjson?: boolean;
     };
     readonly body: undefined;
     readonly answer: unknown;
   };
-  /** List the services of this agent. */
+  /** List this agent's services. */
   "GET /v1/agent/services": {
     readonly query: {
-      /** Returns only the records that match this expression on their fields, such as `Meta.version == v2`. */
+      /** Returns only records that match this filter expression, such as `Meta.version == v2`. */
       readonly filter?: string;
     };
     readonly body: undefined;
     readonly answer: Readonly<Record<string, AgentService>> | null;
   };
-  /** Register a service with this agent, or update it. */
+  /** Register or update a service on this agent. */
   "PUT /v1/agent/service/register": {
     readonly query: {
-      /** Removes the checks that the instance has, and that this definition does not contain. By default, they stay. */
+      /** Removes any of the instance's existing checks that aren't in this definition. By default, they're kept. */
       readonly "replace-existing-checks"?: boolean;
     };
     readonly body: ServiceDefinition;
     readonly answer: unknown;
   };
-  /** Deregister a service of this agent and its checks. */
+  /** Deregister a service and its checks from this agent. */
   "PUT /v1/agent/service/deregister/:service": {
     readonly query: {};
     readonly body: undefined;
     readonly answer: unknown;
   };
-  /** Enable or disable maintenance mode of a service. */
+  /** Enable or disable maintenance mode for a service. */
   "PUT /v1/agent/service/maintenance/:service": {
     readonly query: {
-      /** `true` starts the maintenance mode, which adds a critical check, and `false` ends it. Required. */
+      /** Set to `true` to enable maintenance mode, which adds a critical check, or `false` to disable it. Required. */
       readonly enable?: string;
-      /** Why the maintenance starts. The text becomes the notes of the maintenance check. */
+      /** The reason for the maintenance, stored in the maintenance check's notes. */
       readonly reason?: string;
     };
     readonly body: undefined;
     readonly answer: unknown;
   };
-  /** Get a service of this agent. */
+  /** Get a service registered with this agent. */
   "GET /v1/agent/service/:service": {
     readonly query: {
-      /** Makes this a blocking query: the response waits until the `ContentHash` of the instance differs from this value. */
+      /** Makes this a blocking query: the response waits until the instance's `ContentHash` differs from this value. */
       readonly hash?: string;
-      /** The longest time that a request with `hash` waits for a change. Default: 5 minutes; at most 10 minutes. */
+      /** The maximum time a request with `hash` waits for a change. Default: 5 minutes; at most 10 minutes. */
       readonly wait?: string;
     };
     readonly body: undefined;
     readonly answer: AgentService;
   };
-  /** List the checks of this agent. */
+  /** List this agent's checks. */
   "GET /v1/agent/checks": {
     readonly query: {
-      /** Returns only the records that match this expression on their fields, such as `Meta.version == v2`. */
+      /** Returns only records that match this filter expression, such as `Meta.version == v2`. */
       readonly filter?: string;
     };
     readonly body: undefined;
     readonly answer: Readonly<Record<string, HealthCheck>> | null;
   };
-  /** Register a check with this agent, or update it. */
+  /** Register or update a check on this agent. */
   "PUT /v1/agent/check/register": {
     readonly query: {};
     readonly body: CheckDefinition;
     readonly answer: unknown;
   };
-  /** Deregister a check of this agent. */
+  /** Deregister a check from this agent. */
   "PUT /v1/agent/check/deregister/:check": {
     readonly query: {};
     readonly body: undefined;
     readonly answer: unknown;
   };
-  /** Set a TTL check to passing and restart its TTL. */
+  /** Set a TTL check to passing and reset its TTL. */
   "PUT /v1/agent/check/pass/:check": {
     readonly query: {
-      /** A text for people that explains the status. It becomes the output of the check. */
+      /** A human-readable explanation of the status, stored as the check's output. */
       readonly note?: string;
     };
     readonly body: undefined;
     readonly answer: unknown;
   };
-  /** Set a TTL check to warning and restart its TTL. */
+  /** Set a TTL check to warning and reset its TTL. */
   "PUT /v1/agent/check/warn/:check": {
     readonly query: {
-      /** A text for people that explains the status. It becomes the output of the check. */
+      /** A human-readable explanation of the status, stored as the check's output. */
       readonly note?: string;
     };
     readonly body: undefined;
     readonly answer: unknown;
   };
-  /** Set a TTL check to critical and restart its TTL. */
+  /** Set a TTL check to critical and reset its TTL. */
   "PUT /v1/agent/check/fail/:check": {
     readonly query: {
-      /** A text for people that explains the status. It becomes the output of the check. */
+      /** A human-readable explanation of the status, stored as the check's output. */
       readonly note?: string;
     };
     readonly body: undefined;
     readonly answer: unknown;
   };
-  /** Set the status and output of a TTL check and restart its TTL. */
+  /** Set a TTL check's status and output, and reset its TTL. */
   "PUT /v1/agent/check/update/:check": {
     readonly query: {};
     readonly body: CheckUpdate;
     readonly answer: unknown;
   };
-  /** Get the health of a service instance of this agent. */
+  /** Get the health of a service instance on this agent. */
   "GET /v1/agent/health/service/id/:service": {
     readonly query: {
-      /** With `text`, the response is only the status as plain text, as with the header `Accept: text/plain`. Default: JSON. */
+      /** Set to `text` to return only the status as plain text, like the `Accept: text/plain` header. Default: JSON. */
       readonly format?: string;
     };
     readonly body: undefined;
@@ -216,34 +216,34 @@ export interface Endpoints {
   /** Get the health of all instances of a service on this agent. */
   "GET /v1/agent/health/service/name/:service": {
     readonly query: {
-      /** With `text`, the response is only the status as plain text, as with the header `Accept: text/plain`. Default: JSON. */
+      /** Set to `text` to return only the status as plain text, like the `Accept: text/plain` header. Default: JSON. */
       readonly format?: string;
     };
     readonly body: undefined;
     readonly answer: readonly AgentServiceChecksInfo[] | null;
   };
-  /** Get the metrics of the last interval of ten seconds. */
+  /** Get metrics for the last 10-second interval. */
   "GET /v1/agent/metrics": {
     readonly query: {
-      /** With `prometheus`, the response has the text format of Prometheus, which needs `telemetry.prometheus_retention_time`. Default: JSON. */
+      /** Set to `prometheus` for the Prometheus text format, which requires `telemetry.prometheus_retention_time`. Default: JSON. */
       readonly format?: string;
     };
     readonly body: undefined;
     readonly answer: MetricsSummary;
   };
-  /** Stream the metrics of each interval of ten seconds. */
+  /** Stream metrics every 10 seconds. */
   "GET /v1/agent/metrics/stream": {
     readonly query: {};
     readonly body: undefined;
     readonly answer: unknown;
   };
-  /** Get information about the machine of this agent. */
+  /** Get information about this agent's host. */
   "GET /v1/agent/host": {
     readonly query: {};
     readonly body: undefined;
     readonly answer: Readonly<Record<string, unknown>> | null;
   };
-  /** Replace a token that the agent itself uses. */
+  /** Replace one of the agent's own tokens. */
   "PUT /v1/agent/token/:slot": {
     readonly query: {};
     readonly body: AgentToken;
@@ -264,7 +264,7 @@ export interface Endpoints {
   /** List the known datacenters. */
   "GET /v1/catalog/datacenters": {
     readonly query: {
-      /** Lets the agent answer from its cache, without asking a server. The header `Cache-Control` can limit the age of the result. */
+      /** Lets the agent respond from its cache without querying a server. Use the `Cache-Control` header to limit the result's age. */
       readonly cached?: boolean;
     };
     readonly body: undefined;
@@ -273,216 +273,216 @@ export interface Endpoints {
   /** List all nodes. */
   "GET /v1/catalog/nodes": {
     readonly query: ReadQuery & {
-      /** Returns only the records that match this expression on their fields, such as `Meta.version == v2`. */
+      /** Returns only records that match this filter expression, such as `Meta.version == v2`. */
       readonly filter?: string;
-      /** Reads the records that were imported from the peer (another cluster) with this name. Default: the records of this cluster. */
+      /** Reads records imported from this peer cluster instead of local records. */
       readonly peer?: string;
-      /** Returns only results whose node has this metadata, given as `key:value`. If it is repeated, the node must have all pairs. */
+      /** Filters by node metadata, specified as `key:value`. Repeat the parameter to require multiple pairs. */
       readonly "node-meta"?: string | readonly string[];
-      /** Sorts the results by their estimated round-trip time from the node with this name. `_agent` stands for the node of the agent. */
+      /** Sorts results by estimated round-trip time from this node. Use `_agent` for the agent's own node. */
       readonly near?: string;
     };
     readonly body: undefined;
     readonly answer: readonly Node[] | null;
   };
-  /** List all services, with the tags of their instances. */
+  /** List all services and their tags. */
   "GET /v1/catalog/services": {
     readonly query: ReadQuery & {
-      /** Returns only the records that match this expression on their fields, such as `Meta.version == v2`. */
+      /** Returns only records that match this filter expression, such as `Meta.version == v2`. */
       readonly filter?: string;
-      /** Returns only results whose node has this metadata, given as `key:value`. If it is repeated, the node must have all pairs. */
+      /** Filters by node metadata, specified as `key:value`. Repeat the parameter to require multiple pairs. */
       readonly "node-meta"?: string | readonly string[];
-      /** Lets the agent answer from its cache, without asking a server. The header `Cache-Control` can limit the age of the result. */
+      /** Lets the agent respond from its cache without querying a server. Use the `Cache-Control` header to limit the result's age. */
       readonly cached?: boolean;
     };
     readonly body: undefined;
     readonly answer: Readonly<Record<string, readonly string[] | null>> | null;
   };
-  /** List the instances of a service, including unhealthy ones. */
+  /** List a service's instances, including unhealthy ones. */
   "GET /v1/catalog/service/:service": {
     readonly query: ReadQuery & {
-      /** Returns only the records that match this expression on their fields, such as `Meta.version == v2`. */
+      /** Returns only records that match this filter expression, such as `Meta.version == v2`. */
       readonly filter?: string;
-      /** Reads the records that were imported from the peer (another cluster) with this name. Default: the records of this cluster. */
+      /** Reads records imported from this peer cluster instead of local records. */
       readonly peer?: string;
-      /** Returns each proxy with the settings that it gets from `proxy-defaults` and `service-defaults`, and not only those of its registration. */
+      /** Merges settings from `proxy-defaults` and `service-defaults` into each proxy's registration in the response. */
       readonly "merge-central-config"?: boolean;
-      /** Returns only the instances that have this tag. If it is repeated, an instance must have all the tags. */
+      /** Returns only instances with this tag. Repeat the parameter to require multiple tags. */
       readonly tag?: string | readonly string[];
-      /** Returns only results whose node has this metadata, given as `key:value`. If it is repeated, the node must have all pairs. */
+      /** Filters by node metadata, specified as `key:value`. Repeat the parameter to require multiple pairs. */
       readonly "node-meta"?: string | readonly string[];
-      /** Sorts the results by their estimated round-trip time from the node with this name. `_agent` stands for the node of the agent. */
+      /** Sorts results by estimated round-trip time from this node. Use `_agent` for the agent's own node. */
       readonly near?: string;
-      /** Lets the agent answer from its cache, without asking a server. The header `Cache-Control` can limit the age of the result. */
+      /** Lets the agent respond from its cache without querying a server. Use the `Cache-Control` header to limit the result's age. */
       readonly cached?: boolean;
     };
     readonly body: undefined;
     readonly answer: readonly ServiceNode[] | null;
   };
-  /** List the mesh-capable instances of a service. */
+  /** List a service's mesh-capable instances. */
   "GET /v1/catalog/connect/:service": {
     readonly query: ReadQuery & {
-      /** Returns only the records that match this expression on their fields, such as `Meta.version == v2`. */
+      /** Returns only records that match this filter expression, such as `Meta.version == v2`. */
       readonly filter?: string;
-      /** Reads the records that were imported from the peer (another cluster) with this name. Default: the records of this cluster. */
+      /** Reads records imported from this peer cluster instead of local records. */
       readonly peer?: string;
-      /** Returns each proxy with the settings that it gets from `proxy-defaults` and `service-defaults`, and not only those of its registration. */
+      /** Merges settings from `proxy-defaults` and `service-defaults` into each proxy's registration in the response. */
       readonly "merge-central-config"?: boolean;
-      /** Returns only the instances that have this tag. If it is repeated, an instance must have all the tags. */
+      /** Returns only instances with this tag. Repeat the parameter to require multiple tags. */
       readonly tag?: string | readonly string[];
-      /** Returns only results whose node has this metadata, given as `key:value`. If it is repeated, the node must have all pairs. */
+      /** Filters by node metadata, specified as `key:value`. Repeat the parameter to require multiple pairs. */
       readonly "node-meta"?: string | readonly string[];
-      /** Sorts the results by their estimated round-trip time from the node with this name. `_agent` stands for the node of the agent. */
+      /** Sorts results by estimated round-trip time from this node. Use `_agent` for the agent's own node. */
       readonly near?: string;
-      /** Lets the agent answer from its cache, without asking a server. The header `Cache-Control` can limit the age of the result. */
+      /** Lets the agent respond from its cache without querying a server. Use the `Cache-Control` header to limit the result's age. */
       readonly cached?: boolean;
     };
     readonly body: undefined;
     readonly answer: readonly ServiceNode[] | null;
   };
-  /** Get a node, by name or ID, and its services. */
+  /** Get a node and its services, by node name or ID. */
   "GET /v1/catalog/node/:node": {
     readonly query: ReadQuery & {
-      /** Returns only the records that match this expression on their fields, such as `Meta.version == v2`. */
+      /** Returns only records that match this filter expression, such as `Meta.version == v2`. */
       readonly filter?: string;
-      /** Reads the records that were imported from the peer (another cluster) with this name. Default: the records of this cluster. */
+      /** Reads records imported from this peer cluster instead of local records. */
       readonly peer?: string;
     };
     readonly body: undefined;
     readonly answer: NodeServices | null;
   };
-  /** Get a node, by name or ID, and the list of its services. */
+  /** Get a node and a list of its services, by node name or ID. */
   "GET /v1/catalog/node-services/:node": {
     readonly query: ReadQuery & {
-      /** Returns only the records that match this expression on their fields, such as `Meta.version == v2`. */
+      /** Returns only records that match this filter expression, such as `Meta.version == v2`. */
       readonly filter?: string;
-      /** Reads the records that were imported from the peer (another cluster) with this name. Default: the records of this cluster. */
+      /** Reads records imported from this peer cluster instead of local records. */
       readonly peer?: string;
-      /** Returns each proxy with the settings that it gets from `proxy-defaults` and `service-defaults`, and not only those of its registration. */
+      /** Merges settings from `proxy-defaults` and `service-defaults` into each proxy's registration in the response. */
       readonly "merge-central-config"?: boolean;
     };
     readonly body: undefined;
     readonly answer: NodeServiceList;
   };
-  /** List the services of an ingress or terminating gateway. */
+  /** List the services behind an ingress or terminating gateway. */
   "GET /v1/catalog/gateway-services/:gateway": {
     readonly query: ReadQuery;
     readonly body: undefined;
     readonly answer: readonly GatewayService[] | null;
   };
-  /** List the checks of a node and its services. */
+  /** List checks for a node and its services. */
   "GET /v1/health/node/:node": {
     readonly query: ReadQuery & {
-      /** Returns only the records that match this expression on their fields, such as `Meta.version == v2`. */
+      /** Returns only records that match this filter expression, such as `Meta.version == v2`. */
       readonly filter?: string;
-      /** Reads the records that were imported from the peer (another cluster) with this name. Default: the records of this cluster. */
+      /** Reads records imported from this peer cluster instead of local records. */
       readonly peer?: string;
     };
     readonly body: undefined;
     readonly answer: readonly HealthCheck[] | null;
   };
-  /** List the checks of a service's instances. */
+  /** List checks for a service's instances. */
   "GET /v1/health/checks/:service": {
     readonly query: ReadQuery & {
-      /** Returns only the records that match this expression on their fields, such as `Meta.version == v2`. */
+      /** Returns only records that match this filter expression, such as `Meta.version == v2`. */
       readonly filter?: string;
-      /** Reads the records that were imported from the peer (another cluster) with this name. Default: the records of this cluster. */
+      /** Reads records imported from this peer cluster instead of local records. */
       readonly peer?: string;
-      /** Returns only results whose node has this metadata, given as `key:value`. If it is repeated, the node must have all pairs. */
+      /** Filters by node metadata, specified as `key:value`. Repeat the parameter to require multiple pairs. */
       readonly "node-meta"?: string | readonly string[];
-      /** Sorts the results by their estimated round-trip time from the node with this name. `_agent` stands for the node of the agent. */
+      /** Sorts results by estimated round-trip time from this node. Use `_agent` for the agent's own node. */
       readonly near?: string;
     };
     readonly body: undefined;
     readonly answer: readonly HealthCheck[] | null;
   };
-  /** List the instances of a service, with their nodes and checks. */
+  /** List a service's instances with their nodes and checks. */
   "GET /v1/health/service/:service": {
     readonly query: ReadQuery & {
-      /** Returns only the records that match this expression on their fields, such as `Meta.version == v2`. */
+      /** Returns only records that match this filter expression, such as `Meta.version == v2`. */
       readonly filter?: string;
-      /** Reads the records that were imported from the peer (another cluster) with this name. Default: the records of this cluster. */
+      /** Reads records imported from this peer cluster instead of local records. */
       readonly peer?: string;
-      /** Returns each proxy with the settings that it gets from `proxy-defaults` and `service-defaults`, and not only those of its registration. */
+      /** Merges settings from `proxy-defaults` and `service-defaults` into each proxy's registration in the response. */
       readonly "merge-central-config"?: boolean;
-      /** Returns only the instances that have this tag. If it is repeated, an instance must have all the tags. */
+      /** Returns only instances with this tag. Repeat the parameter to require multiple tags. */
       readonly tag?: string | readonly string[];
-      /** Returns only results whose node has this metadata, given as `key:value`. If it is repeated, the node must have all pairs. */
+      /** Filters by node metadata, specified as `key:value`. Repeat the parameter to require multiple pairs. */
       readonly "node-meta"?: string | readonly string[];
-      /** Sorts the results by their estimated round-trip time from the node with this name. `_agent` stands for the node of the agent. */
+      /** Sorts results by estimated round-trip time from this node. Use `_agent` for the agent's own node. */
       readonly near?: string;
-      /** Lets the agent answer from its cache, without asking a server. The header `Cache-Control` can limit the age of the result. */
+      /** Lets the agent respond from its cache without querying a server. Use the `Cache-Control` header to limit the result's age. */
       readonly cached?: boolean;
-      /** Returns only the instances whose checks all pass, including those of their nodes. `?passing` without a value means true. Default: all instances. */
+      /** Returns only instances whose service and node checks are all passing. `?passing` without a value means true. Default: all instances. */
       readonly passing?: boolean;
-      /** Also returns the instances that are left out, with the reasons. With the value `dns`, it explains the answer that DNS gives for the service on this agent, with the permissions of its DNS token. */
+      /** Also returns excluded instances and why they were excluded. Set to `dns` to explain this agent's DNS response for the service, using its DNS token's permissions. */
       readonly explain?: string;
-      /** With `passing`, returns failing instances if none passes, provided that the `Meta` of the service's `service-defaults` has `fail-open` set to `true`. */
+      /** With `passing`, returns failing instances if none are healthy. Applies only if the service's `service-defaults` entry sets `fail-open` to `true` in its `Meta`. */
       readonly "fail-open"?: boolean;
     };
     readonly body: undefined;
     readonly answer: readonly CheckServiceNode[] | ExplainedInstances | InstancesInDns | null;
   };
-  /** List the mesh-capable instances of a service, with their nodes and checks. */
+  /** List a service's mesh-capable instances with their nodes and checks. */
   "GET /v1/health/connect/:service": {
     readonly query: ReadQuery & {
-      /** Returns only the records that match this expression on their fields, such as `Meta.version == v2`. */
+      /** Returns only records that match this filter expression, such as `Meta.version == v2`. */
       readonly filter?: string;
-      /** Reads the records that were imported from the peer (another cluster) with this name. Default: the records of this cluster. */
+      /** Reads records imported from this peer cluster instead of local records. */
       readonly peer?: string;
-      /** Returns each proxy with the settings that it gets from `proxy-defaults` and `service-defaults`, and not only those of its registration. */
+      /** Merges settings from `proxy-defaults` and `service-defaults` into each proxy's registration in the response. */
       readonly "merge-central-config"?: boolean;
-      /** Returns only the instances that have this tag. If it is repeated, an instance must have all the tags. */
+      /** Returns only instances with this tag. Repeat the parameter to require multiple tags. */
       readonly tag?: string | readonly string[];
-      /** Returns only results whose node has this metadata, given as `key:value`. If it is repeated, the node must have all pairs. */
+      /** Filters by node metadata, specified as `key:value`. Repeat the parameter to require multiple pairs. */
       readonly "node-meta"?: string | readonly string[];
-      /** Sorts the results by their estimated round-trip time from the node with this name. `_agent` stands for the node of the agent. */
+      /** Sorts results by estimated round-trip time from this node. Use `_agent` for the agent's own node. */
       readonly near?: string;
-      /** Lets the agent answer from its cache, without asking a server. The header `Cache-Control` can limit the age of the result. */
+      /** Lets the agent respond from its cache without querying a server. Use the `Cache-Control` header to limit the result's age. */
       readonly cached?: boolean;
-      /** Returns only the instances whose checks all pass, including those of their nodes. `?passing` without a value means true. Default: all instances. */
+      /** Returns only instances whose service and node checks are all passing. `?passing` without a value means true. Default: all instances. */
       readonly passing?: boolean;
-      /** Also returns the instances that are left out, with the reasons. With the value `dns`, it explains the answer that DNS gives for the service on this agent, with the permissions of its DNS token. */
+      /** Also returns excluded instances and why they were excluded. Set to `dns` to explain this agent's DNS response for the service, using its DNS token's permissions. */
       readonly explain?: string;
     };
     readonly body: undefined;
     readonly answer: readonly CheckServiceNode[] | ExplainedInstances | InstancesInDns | null;
   };
-  /** List the ingress gateways of a service, with their nodes and checks. */
+  /** List a service's ingress gateways with their nodes and checks. */
   "GET /v1/health/ingress/:service": {
     readonly query: ReadQuery & {
-      /** Returns only the records that match this expression on their fields, such as `Meta.version == v2`. */
+      /** Returns only records that match this filter expression, such as `Meta.version == v2`. */
       readonly filter?: string;
-      /** Reads the records that were imported from the peer (another cluster) with this name. Default: the records of this cluster. */
+      /** Reads records imported from this peer cluster instead of local records. */
       readonly peer?: string;
-      /** Returns each proxy with the settings that it gets from `proxy-defaults` and `service-defaults`, and not only those of its registration. */
+      /** Merges settings from `proxy-defaults` and `service-defaults` into each proxy's registration in the response. */
       readonly "merge-central-config"?: boolean;
-      /** Returns only the instances that have this tag. If it is repeated, an instance must have all the tags. */
+      /** Returns only instances with this tag. Repeat the parameter to require multiple tags. */
       readonly tag?: string | readonly string[];
-      /** Returns only results whose node has this metadata, given as `key:value`. If it is repeated, the node must have all pairs. */
+      /** Filters by node metadata, specified as `key:value`. Repeat the parameter to require multiple pairs. */
       readonly "node-meta"?: string | readonly string[];
-      /** Sorts the results by their estimated round-trip time from the node with this name. `_agent` stands for the node of the agent. */
+      /** Sorts results by estimated round-trip time from this node. Use `_agent` for the agent's own node. */
       readonly near?: string;
-      /** Lets the agent answer from its cache, without asking a server. The header `Cache-Control` can limit the age of the result. */
+      /** Lets the agent respond from its cache without querying a server. Use the `Cache-Control` header to limit the result's age. */
       readonly cached?: boolean;
-      /** Returns only the instances whose checks all pass, including those of their nodes. `?passing` without a value means true. Default: all instances. */
+      /** Returns only instances whose service and node checks are all passing. `?passing` without a value means true. Default: all instances. */
       readonly passing?: boolean;
-      /** Also returns the instances that are left out, with the reasons. With the value `dns`, it explains the answer that DNS gives for the service on this agent, with the permissions of its DNS token. */
+      /** Also returns excluded instances and why they were excluded. Set to `dns` to explain this agent's DNS response for the service, using its DNS token's permissions. */
       readonly explain?: string;
     };
     readonly body: undefined;
     readonly answer: readonly CheckServiceNode[] | ExplainedInstances | InstancesInDns | null;
   };
-  /** List the checks in a state: any, passing, warning or critical. */
+  /** List checks by state: any, passing, warning or critical. */
   "GET /v1/health/state/:state": {
     readonly query: ReadQuery & {
-      /** Returns only the records that match this expression on their fields, such as `Meta.version == v2`. */
+      /** Returns only records that match this filter expression, such as `Meta.version == v2`. */
       readonly filter?: string;
-      /** Reads the records that were imported from the peer (another cluster) with this name. Default: the records of this cluster. */
+      /** Reads records imported from this peer cluster instead of local records. */
       readonly peer?: string;
-      /** Returns only results whose node has this metadata, given as `key:value`. If it is repeated, the node must have all pairs. */
+      /** Filters by node metadata, specified as `key:value`. Repeat the parameter to require multiple pairs. */
       readonly "node-meta"?: string | readonly string[];
-      /** Sorts the results by their estimated round-trip time from the node with this name. `_agent` stands for the node of the agent. */
+      /** Sorts results by estimated round-trip time from this node. Use `_agent` for the agent's own node. */
       readonly near?: string;
     };
     readonly body: undefined;
@@ -495,7 +495,7 @@ export interface Endpoints {
       readonly node?: string;
       /** A regular expression. Only agents with a service whose name or ID matches accept the event. */
       readonly service?: string;
-      /** A regular expression. The service that `service` selects must also have a tag that matches. */
+      /** A regular expression. The service matched by `service` must also have a matching tag. */
       readonly tag?: string;
     };
     readonly body: Uint8Array | string;
@@ -504,11 +504,11 @@ export interface Endpoints {
   /** List the latest user events that this agent received. */
   "GET /v1/event/list": {
     readonly query: {
-      /** Returns only the events with this name. Default: all recent events. */
+      /** Returns only events with this name. Default: all recent events. */
       readonly name?: string;
-      /** Makes this a blocking query: the response waits until its `X-Consul-Index` differs from this value. The index of events does not grow steadily. */
+      /** Makes this a blocking query: the response waits until its `X-Consul-Index` differs from this value. The event index isn't monotonic. */
       readonly index?: number | string;
-      /** The longest time that a request with `hash` waits for a change. Default: 5 minutes; at most 10 minutes. */
+      /** The maximum time a request with `hash` waits for a change. Default: 5 minutes; at most 10 minutes. */
       readonly wait?: string;
     };
     readonly body: undefined;
@@ -517,23 +517,23 @@ export interface Endpoints {
   /** Get a key, or all keys with a prefix. */
   "GET /v1/kv/:key": {
     readonly query: ReadQuery & {
-      /** Returns only the bytes of the value, without JSON and without Base64. */
+      /** Returns the value's raw bytes, with no JSON or Base64 encoding. */
       readonly raw?: boolean;
-      /** Treats the key in the path as a prefix, and applies to all keys that start with it. */
+      /** Treats the key in the path as a prefix and applies to all keys that start with it. */
       readonly recurse?: boolean;
-      /** Returns a list of the names of all keys that start with the prefix in the path, without their values. */
+      /** Lists the names of all keys under the prefix, without their values. */
       readonly keys?: boolean;
-      /** Returns the recent versions of the key from the history, the latest first. `limits.kv_versions` limits their number. */
+      /** Returns up to `limits.kv_versions` recent versions of the key from the history, newest first. */
       readonly versions?: boolean;
-      /** With `keys`, returns only the names that contain this text, in upper or lower case. */
+      /** With `keys`, returns only names that contain this string (case-insensitive). */
       readonly search?: string;
-      /** With `recurse` or `keys`, the largest number of items to return. Default: all. */
+      /** With `recurse` or `keys`, the maximum number of items to return. Default: all. */
       readonly limit?: number;
       /** With `recurse` or `keys`, returns only the keys that sort after this one. Pass the last key of a page to get the next page. */
       readonly after?: string;
-      /** Returns only the number of keys that start with the prefix in the path. */
+      /** Returns only the number of keys under the prefix. */
       readonly count?: boolean;
-      /** With `keys`, cuts each name after the first such text behind the prefix. With `/`, the result lists one level, like a directory. */
+      /** With `keys`, truncates each name after the first separator following the prefix. Use `/` to list a single level, like a directory. */
       readonly separator?: string;
     };
     readonly body: undefined;
@@ -542,19 +542,19 @@ export interface Endpoints {
   /** Write a key. */
   "PUT /v1/kv/:key": {
     readonly query: DcQuery & {
-      /** An unsigned 64-bit number that is stored with the key for the client's own use. Default: 0. */
+      /** An unsigned 64-bit integer stored with the key for the client's own use. Default: 0. */
       readonly flags?: number;
       /** Check-and-set: changes the key only if its `ModifyIndex` equals this number, and otherwise returns `false`. A write with 0 succeeds only if the key does not exist. */
       readonly cas?: number;
-      /** Changes the key only while a lock is still held. The value is the number from the header `X-Rollcall-Fence` of the response that acquired the lock. */
+      /** Changes the key only while a lock is still held. Pass the number returned in the `X-Rollcall-Fence` header when you acquired the lock. */
       readonly fence?: number;
       /** With `fence`, the name of the key whose lock must be held. Default: the key in the path. */
       readonly lock?: string;
-      /** Deletes the key after this duration, unless it is written again before. Default: the key stays. */
+      /** Deletes the key after this duration unless it's written again first. By default, keys don't expire. */
       readonly ttl?: string;
-      /** The ID of a session. The request locks the key for that session and writes the value, or returns `false` if another session holds the lock. */
+      /** Locks the key for this session ID and writes the value, or returns `false` if another session holds the lock. */
       readonly acquire?: string;
-      /** With `acquire`, waits up to this long for the lock to become free. Waiting requests get the lock in the order of their arrival. Default: the request does not wait. */
+      /** With `acquire`, waits up to this long for the lock to become free. Waiting requests acquire the lock in the order they arrived. By default, the request doesn't wait. */
       readonly wait?: string;
       /** The ID of the session that holds the lock. The request unlocks the key and writes the value. */
       readonly release?: string;
@@ -567,11 +567,11 @@ export interface Endpoints {
     readonly query: DcQuery & {
       /** Check-and-set: changes the key only if its `ModifyIndex` equals this number, and otherwise returns `false`. A write with 0 succeeds only if the key does not exist. */
       readonly cas?: number;
-      /** Changes the key only while a lock is still held. The value is the number from the header `X-Rollcall-Fence` of the response that acquired the lock. */
+      /** Changes the key only while a lock is still held. Pass the number returned in the `X-Rollcall-Fence` header when you acquired the lock. */
       readonly fence?: number;
       /** With `fence`, the name of the key whose lock must be held. Default: the key in the path. */
       readonly lock?: string;
-      /** Treats the key in the path as a prefix, and applies to all keys that start with it. */
+      /** Treats the key in the path as a prefix and applies to all keys that start with it. */
       readonly recurse?: boolean;
     };
     readonly body: undefined;
@@ -589,16 +589,16 @@ export interface Endpoints {
     readonly body: PreparedQueryInput;
     readonly answer: PreparedQueryCreateResponse;
   };
-  /** Get a prepared query; with the suffix /execute or /explain, run or render it. */
+  /** Get a prepared query, or append `/execute` to run it or `/explain` to render it. */
   "GET /v1/query/:query": {
     readonly query: ReadQuery & {
-      /** Sorts the results by their estimated round-trip time from the node with this name. `_agent` stands for the node of the agent. */
+      /** Sorts results by estimated round-trip time from this node. Use `_agent` for the agent's own node. */
       readonly near?: string;
-      /** Lets the agent answer from its cache, without asking a server. The header `Cache-Control` can limit the age of the result. */
+      /** Lets the agent respond from its cache without querying a server. Use the `Cache-Control` header to limit the result's age. */
       readonly cached?: boolean;
-      /** With `/execute`, the largest number of instances to return. Default: all. */
+      /** With `/execute`, the maximum number of instances to return. Default: all. */
       readonly limit?: number;
-      /** With `/execute`, returns what accepts mesh connections for the service: its proxies and its native instances. */
+      /** With `/execute`, returns the service's mesh-capable instances: its proxies and native instances. */
       readonly connect?: boolean;
     };
     readonly body: undefined;
@@ -622,13 +622,13 @@ export interface Endpoints {
     readonly body: SessionInput;
     readonly answer: SessionCreateResponse;
   };
-  /** Destroy a session, and release its locks or delete its keys. */
+  /** Destroy a session and release its locks or delete its keys. */
   "PUT /v1/session/destroy/:session": {
     readonly query: DcQuery;
     readonly body: undefined;
     readonly answer: boolean;
   };
-  /** Renew the TTL of a session. */
+  /** Renew a session's TTL. */
   "PUT /v1/session/renew/:session": {
     readonly query: ReadQuery;
     readonly body: undefined;
@@ -640,7 +640,7 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: readonly Session[] | null;
   };
-  /** List the sessions of a node. */
+  /** List a node's sessions. */
   "GET /v1/session/node/:node": {
     readonly query: ReadQuery;
     readonly body: undefined;
@@ -652,13 +652,13 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: readonly Session[] | null;
   };
-  /** Get the address of the Raft leader. */
+  /** Get the Raft leader's address. */
   "GET /v1/status/leader": {
     readonly query: ReadQuery;
     readonly body: undefined;
     readonly answer: string;
   };
-  /** List the addresses of the Raft peers. */
+  /** List Raft peer addresses. */
   "GET /v1/status/peers": {
     readonly query: ReadQuery;
     readonly body: undefined;
@@ -670,7 +670,7 @@ export interface Endpoints {
     readonly body: readonly ApiTxnOp[];
     readonly answer: TxnResponse | TxnReadResponse;
   };
-  /** List the WAN coordinates of the servers in all datacenters. */
+  /** List WAN coordinates for servers in all datacenters. */
   "GET /v1/coordinate/datacenters": {
     readonly query: DcQuery;
     readonly body: undefined;
@@ -679,22 +679,22 @@ export interface Endpoints {
   /** List the coordinates of all nodes. */
   "GET /v1/coordinate/nodes": {
     readonly query: ReadQuery & {
-      /** Returns only the coordinates in the network segment with this name. Rollcall has no segments, so leave it out. */
+      /** Filters by network segment. Rollcall has no segments, so omit this parameter. */
       readonly segment?: string;
     };
     readonly body: undefined;
     readonly answer: readonly NodeCoordinate[] | null;
   };
-  /** List the coordinates of a node, one for each network segment. */
+  /** List a node's coordinates, one per network segment. */
   "GET /v1/coordinate/node/:node": {
     readonly query: ReadQuery & {
-      /** Returns only the coordinates in the network segment with this name. Rollcall has no segments, so leave it out. */
+      /** Filters by network segment. Rollcall has no segments, so omit this parameter. */
       readonly segment?: string;
     };
     readonly body: undefined;
     readonly answer: readonly NodeCoordinate[] | null;
   };
-  /** Update the coordinate of a node. */
+  /** Update a node's coordinate. */
   "PUT /v1/coordinate/update": {
     readonly query: DcQuery;
     readonly body: CoordinateUpdateRequest;
@@ -706,7 +706,7 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: RaftConfiguration;
   };
-  /** Transfer the leadership to another server. */
+  /** Transfer leadership to another server. */
   "PUT /v1/operator/raft/transfer-leader": {
     readonly query: DcQuery & {
       /** The Raft ID of the server that should become the leader. Default: the server with the most recent log. */
@@ -715,7 +715,7 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: RaftTransferLeaderReply;
   };
-  /** Transfer the leadership to another server. */
+  /** Transfer leadership to another server. */
   "POST /v1/operator/raft/transfer-leader": {
     readonly query: DcQuery & {
       /** The Raft ID of the server that should become the leader. Default: the server with the most recent log. */
@@ -727,9 +727,9 @@ export interface Endpoints {
   /** Remove a server from the Raft configuration. */
   "DELETE /v1/operator/raft/peer": {
     readonly query: DcQuery & {
-      /** The Raft ID of the server to remove. Give either this parameter or `address`. */
+      /** The Raft ID of the server to remove. Specify either this parameter or `address`. */
       readonly id?: string;
-      /** The address of the server to remove, as `host:port`, in place of `id`. */
+      /** The address of the server to remove, as `host:port`. An alternative to `id`. */
       readonly address?: string;
     };
     readonly body: undefined;
@@ -741,7 +741,7 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: AutopilotConfiguration;
   };
-  /** Replace the Autopilot configuration; omitted fields become zero. */
+  /** Replace the Autopilot configuration; omitted fields are set to zero. */
   "PUT /v1/operator/autopilot/configuration": {
     readonly query: DcQuery & {
       /** Check-and-set: writes the configuration only if its `ModifyIndex` equals this number. */
@@ -750,55 +750,55 @@ export interface Endpoints {
     readonly body: AutopilotConfigurationInput;
     readonly answer: boolean;
   };
-  /** Get the status of the replication of keys, config entries and intentions. */
+  /** Get the replication status for keys, config entries and intentions. */
   "GET /v1/operator/replication": {
     readonly query: DcQuery;
     readonly body: undefined;
     readonly answer: readonly KvReplicationState[] | null;
   };
-  /** Compare the state of all servers, and repair those that differ from a majority. */
+  /** Compare all servers' data and repair any that differ from the majority. */
   "PUT /v1/operator/verify": {
     readonly query: DcQuery;
     readonly body: undefined;
     readonly answer: Verification;
   };
-  /** Get the age of the newest backup, and the last error. */
+  /** Get the latest backup's age and the last error. */
   "GET /v1/operator/backup": {
     readonly query: DcQuery;
     readonly body: undefined;
     readonly answer: BackupStatus;
   };
-  /** Get the size of the state, and the storage quota. */
+  /** Get the data size and storage quota. */
   "GET /v1/operator/storage": {
     readonly query: DcQuery;
     readonly body: undefined;
     readonly answer: StorageUsage;
   };
-  /** Get the condition, the free disk space and the certificates of each server. */
+  /** Get each server's condition, free disk space and certificates. */
   "GET /v1/operator/reports": {
     readonly query: DcQuery;
     readonly body: undefined;
     readonly answer: ServerReports;
   };
-  /** Send a test message to each receiver of notifications. */
+  /** Send a test message to each notification receiver. */
   "PUT /v1/operator/notify/test": {
     readonly query: DcQuery;
     readonly body: undefined;
     readonly answer: NotifyTest;
   };
-  /** List the feature gates. */
+  /** List feature gates. */
   "GET /v1/operator/features": {
     readonly query: ReadQuery;
     readonly body: undefined;
     readonly answer: readonly FeatureGate[] | null;
   };
-  /** Get the state of the servers as Autopilot knows it. */
+  /** Get Autopilot's view of the servers. */
   "GET /v1/operator/autopilot/state": {
     readonly query: ReadQuery;
     readonly body: undefined;
     readonly answer: AutopilotState;
   };
-  /** Get the health of the servers. */
+  /** Get server health. */
   "GET /v1/operator/autopilot/health": {
     readonly query: ReadQuery;
     readonly body: undefined;
@@ -807,44 +807,44 @@ export interface Endpoints {
   /** Count the nodes, services and instances. */
   "GET /v1/operator/usage": {
     readonly query: ReadQuery & {
-      /** Also returns the numbers of all other datacenters. Default: only those of one datacenter. */
+      /** Includes counts for all datacenters instead of just one. */
       readonly global?: boolean;
     };
     readonly body: undefined;
     readonly answer: Usage;
   };
-  /** Record which callers cause the most load on the servers, also without a leader. */
+  /** Record which callers put the most load on the servers, even without a leader. */
   "GET /v1/operator/top": {
     readonly query: DcQuery & {
-      /** How calls are grouped into rows: by `source` address (the default), by `token` (needs `acl:read`), by `method`, or by `subject`, such as the service or key. */
+      /** How calls are grouped into rows: by `source` address (the default), by `token` (requires `acl:read`), by `method`, or by `subject`, such as the service or key. */
       readonly by?: string;
       /** Records only the calls from this IP address. Default: all calls. */
       readonly source?: string;
-      /** How long calls are recorded before the response is sent. Default: `5s`; at most `60s`. */
+      /** How long to record calls before responding. Default: `5s`; at most `60s`. */
       readonly duration?: string;
     };
     readonly body: undefined;
     readonly answer: Top;
   };
-  /** Record which callers cause the most HTTP and DNS load on this agent. */
+  /** Record which callers put the most HTTP and DNS load on this agent. */
   "GET /v1/agent/top": {
     readonly query: {
-      /** How calls are grouped into rows: by `source` address (the default), by `token` (needs `acl:read`), by `method`, or by `subject`, such as the service or key. */
+      /** How calls are grouped into rows: by `source` address (the default), by `token` (requires `acl:read`), by `method`, or by `subject`, such as the service or key. */
       readonly by?: string;
       /** Records only the calls from this IP address. Default: all calls. */
       readonly source?: string;
-      /** How long calls are recorded before the response is sent. Default: `5s`; at most `60s`. */
+      /** How long to record calls before responding. Default: `5s`; at most `60s`. */
       readonly duration?: string;
     };
     readonly body: undefined;
     readonly answer: Top;
   };
-  /** List the gossip encryption keys. */
+  /** List gossip encryption keys. */
   "GET /v1/operator/keyring": {
     readonly query: {
-      /** The number of other members, from 0 (the default) to 5, through which each member also sends its response, in case packets are lost. */
+      /** The number of other members, from 0 (the default) to 5, that relay each member's response to guard against packet loss. */
       readonly "relay-factor"?: number;
-      /** Lists only the keys of this datacenter's LAN pool. It is allowed only when keys are listed. */
+      /** Lists only the keys in this datacenter's LAN pool. Valid only when listing keys. */
       readonly "local-only"?: boolean;
     };
     readonly body: undefined;
@@ -853,20 +853,20 @@ export interface Endpoints {
   /** Install a key on all members. */
   "POST /v1/operator/keyring": {
     readonly query: {
-      /** The number of other members, from 0 (the default) to 5, through which each member also sends its response, in case packets are lost. */
+      /** The number of other members, from 0 (the default) to 5, that relay each member's response to guard against packet loss. */
       readonly "relay-factor"?: number;
-      /** Lists only the keys of this datacenter's LAN pool. It is allowed only when keys are listed. */
+      /** Lists only the keys in this datacenter's LAN pool. Valid only when listing keys. */
       readonly "local-only"?: boolean;
     };
     readonly body: KeyringArgs;
     readonly answer: unknown;
   };
-  /** Change the key that members encrypt with. */
+  /** Change the primary encryption key. */
   "PUT /v1/operator/keyring": {
     readonly query: {
-      /** The number of other members, from 0 (the default) to 5, through which each member also sends its response, in case packets are lost. */
+      /** The number of other members, from 0 (the default) to 5, that relay each member's response to guard against packet loss. */
       readonly "relay-factor"?: number;
-      /** Lists only the keys of this datacenter's LAN pool. It is allowed only when keys are listed. */
+      /** Lists only the keys in this datacenter's LAN pool. Valid only when listing keys. */
       readonly "local-only"?: boolean;
     };
     readonly body: KeyringArgs;
@@ -875,44 +875,44 @@ export interface Endpoints {
   /** Remove a key from all members. */
   "DELETE /v1/operator/keyring": {
     readonly query: {
-      /** The number of other members, from 0 (the default) to 5, through which each member also sends its response, in case packets are lost. */
+      /** The number of other members, from 0 (the default) to 5, that relay each member's response to guard against packet loss. */
       readonly "relay-factor"?: number;
-      /** Lists only the keys of this datacenter's LAN pool. It is allowed only when keys are listed. */
+      /** Lists only the keys in this datacenter's LAN pool. Valid only when listing keys. */
       readonly "local-only"?: boolean;
     };
     readonly body: KeyringArgs;
     readonly answer: unknown;
   };
-  /** List the changes of keys, the catalog, config entries, intentions and ACL objects. */
+  /** List changes to keys, the catalog, config entries, intentions and ACL objects. */
   "GET /v1/history": {
     readonly query: ReadQuery & {
-      /** Returns only the changes of these kinds, separated by commas: node, service, check, key, session, leader, snapshot, config-entry, intention, acl. Default: all kinds. */
+      /** A comma-separated list of change kinds to return: node, service, check, key, session, leader, snapshot, config-entry, intention, acl. Default: all kinds. */
       readonly kind?: string;
-      /** Returns only the changes of records whose names start with this text. */
+      /** Returns only changes to records whose names start with this prefix. */
       readonly prefix?: string;
-      /** Returns only the changes of the service with this name, and those of nodes and of their own checks. */
+      /** Returns only changes to this service, plus changes to nodes and node checks. */
       readonly service?: string;
-      /** Returns only the changes that the token with this accessor ID made. The caller needs `acl:read`. */
+      /** Returns only changes made by the token with this accessor ID. Requires `acl:read`. */
       readonly author?: string;
-      /** Returns only the changes from this time on: a duration before now, such as `2h`, or a time in the format of RFC 3339. */
+      /** Returns only changes since this time. Accepts a relative duration, such as `2h`, or an RFC 3339 timestamp. */
       readonly since?: string;
-      /** Returns only the changes up to this time: a duration before now, such as `2h`, or a time in the format of RFC 3339. */
+      /** Returns only changes up to this time. Accepts a relative duration, such as `2h`, or an RFC 3339 timestamp. */
       readonly until?: string;
-      /** Returns only the changes whose Raft index is higher than this number. */
+      /** Returns only changes after this Raft index. */
       readonly after?: number;
-      /** Returns only the changes of the one request with this Raft index. */
+      /** Returns only changes made by the request at this Raft index. */
       readonly request?: number;
-      /** Continues a list with its next page. Pass the field `Next` of the previous response. */
+      /** The pagination cursor. Pass the `Next` value from the previous response. */
       readonly before?: string;
-      /** Adds the value that each record had before its change, if the caller may write that record. For ACL records, `acl:read` is enough. */
+      /** Includes each record's previous value if you have write access to the record. For ACL records, `acl:read` is enough. */
       readonly values?: boolean;
-      /** The largest number of changes in the response. Default: 100; at most 1,000. */
+      /** The maximum number of changes to return. Default: 100; at most 1,000. */
       readonly limit?: number;
     };
     readonly body: undefined;
     readonly answer: HistoryPage;
   };
-  /** Delete the history on all servers of the datacenter. */
+  /** Delete the history on all servers in the datacenter. */
   "DELETE /v1/history": {
     readonly query: DcQuery;
     readonly body: undefined;
@@ -927,7 +927,7 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: UsageReport;
   };
-  /** List who has read or written the keys with a prefix. */
+  /** List who has read or written keys under a prefix. */
   "GET /v1/usage/key/:name": {
     readonly query: DcQuery & {
       /** How far back the report looks, such as `12h` or `7d`. Default: `30d`; at most `90d`. */
@@ -936,7 +936,7 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: UsageReport;
   };
-  /** List the uses of the token with an accessor ID. */
+  /** List a token's usage by accessor ID. */
   "GET /v1/usage/token/:id": {
     readonly query: DcQuery & {
       /** How far back the report looks, such as `12h` or `7d`. Default: `30d`; at most `90d`. */
@@ -945,7 +945,7 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: UsageReport;
   };
-  /** List the uses of the tokens that have a policy, directly or through a role. */
+  /** List usage for tokens linked to a policy, directly or through a role. */
   "GET /v1/usage/policy/:id": {
     readonly query: DcQuery & {
       /** How far back the report looks, such as `12h` or `7d`. Default: `30d`; at most `90d`. */
@@ -954,14 +954,14 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: UsageReport;
   };
-  /** List tokens, services and keys with their last use, and say which are unused. */
+  /** List tokens, services and keys with their last use, and flag unused ones. */
   "GET /v1/usage/list": {
     readonly query: DcQuery & {
       /** How far back the report looks, such as `12h` or `7d`. Default: `30d`; at most `90d`. */
       readonly since?: string;
       /** The kinds of records to list, separated by commas: `token`, `service` and `key`. Default: all three. */
       readonly kind?: string;
-      /** Lists only the keys that start with this text, of which only the first two segments count. It does not affect tokens and services. Default: all keys. */
+      /** Lists only keys under this prefix. Only the first two path segments are used, and tokens and services aren't affected. Default: all keys. */
       readonly prefix?: string;
     };
     readonly body: undefined;
@@ -982,7 +982,7 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: CatalogSummary;
   };
-  /** Start or end maintenance, or deregister a service, at the agent of any node. */
+  /** Start or end maintenance, or deregister a service, on any node's agent. */
   "PUT /v1/internal/ui/agent/:node": {
     readonly query: DcQuery;
     readonly body: AgentChange;
@@ -991,7 +991,7 @@ export interface Endpoints {
   /** List all nodes with their services and checks. */
   "GET /v1/internal/ui/nodes": {
     readonly query: ReadQuery & {
-      /** Returns only the records that match this expression on their fields, such as `Meta.version == v2`. */
+      /** Returns only records that match this filter expression, such as `Meta.version == v2`. */
       readonly filter?: string;
     };
     readonly body: undefined;
@@ -1000,42 +1000,42 @@ export interface Endpoints {
   /** Get a node with its services and checks. */
   "GET /v1/internal/ui/node/:node": {
     readonly query: ReadQuery & {
-      /** Reads the records that were imported from the peer (another cluster) with this name. Default: the records of this cluster. */
+      /** Reads records imported from this peer cluster instead of local records. */
       readonly peer?: string;
     };
     readonly body: undefined;
     readonly answer: NodeInfo;
   };
-  /** List all services with the numbers of their instances and checks. */
+  /** List all services with instance and check counts. */
   "GET /v1/internal/ui/services": {
     readonly query: ReadQuery & {
-      /** Returns only the records that match this expression on their fields, such as `Meta.version == v2`. */
+      /** Returns only records that match this filter expression, such as `Meta.version == v2`. */
       readonly filter?: string;
-      /** Reads the records that were imported from the peer (another cluster) with this name. Default: the records of this cluster. */
+      /** Reads records imported from this peer cluster instead of local records. */
       readonly peer?: string;
     };
     readonly body: undefined;
     readonly answer: readonly ServiceSummary[] | null;
   };
-  /** List the names of the services that are exported to a peer. */
+  /** List the names of the services exported to a peer. */
   "GET /v1/internal/ui/exported-services": {
     readonly query: ReadQuery & {
-      /** The name of the peer (another cluster) whose exported services are listed. */
+      /** The peer cluster to list exported services for. */
       readonly peer?: string;
     };
     readonly body: undefined;
     readonly answer: readonly ServiceSummary[] | null;
   };
-  /** Forward a request to the metrics backend of `ui_config.metrics_proxy`. */
+  /** Forward a request to the metrics backend configured in `ui_config.metrics_proxy`. */
   "GET /v1/internal/ui/metrics-proxy/:path": {
     readonly query: {
-      /** Passed on to the metrics backend, like all other parameters. For Prometheus, it is an expression in PromQL. */
+      /** Forwarded to the metrics backend, like all other parameters. For Prometheus, this is a PromQL expression. */
       readonly query?: string;
     };
     readonly body: undefined;
     readonly answer: unknown;
   };
-  /** Set further addresses at which transparent proxies reach a service. */
+  /** Set additional addresses that transparent proxies can use to reach a service. */
   "PUT /v1/internal/service-virtual-ip": {
     readonly query: {};
     readonly body: AssignServiceManualVIPsRequest;
@@ -1047,49 +1047,49 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: CatalogOverview;
   };
-  /** List what each datacenter has reported for WAN federation through mesh gateways. */
+  /** List each datacenter's state for WAN federation through mesh gateways. */
   "GET /v1/internal/federation-states": {
     readonly query: ReadQuery;
     readonly body: undefined;
     readonly answer: readonly FederationState[] | null;
   };
-  /** List the mesh gateways that the datacenters have reported. */
+  /** List each datacenter's reported mesh gateways. */
   "GET /v1/internal/federation-states/mesh-gateways": {
     readonly query: ReadQuery;
     readonly body: undefined;
     readonly answer: Readonly<Record<string, readonly CheckServiceNode[] | null>> | null;
   };
-  /** Get what a datacenter has reported. */
+  /** Get a datacenter's federation state. */
   "GET /v1/internal/federation-state/:datacenter": {
     readonly query: ReadQuery;
     readonly body: undefined;
     readonly answer: FederationStateResponse;
   };
-  /** Save a snapshot of the state of the servers. */
+  /** Save a snapshot of the cluster state. */
   "GET /v1/snapshot": {
     readonly query: DcQuery;
     readonly body: undefined;
     readonly answer: unknown;
   };
-  /** Restore a snapshot, which replaces the state of the servers. */
+  /** Restore a snapshot, replacing the cluster state. */
   "PUT /v1/snapshot": {
     readonly query: DcQuery;
     readonly body: Uint8Array | string;
     readonly answer: unknown;
   };
-  /** Create the first token with all permissions. */
+  /** Create the initial management token. */
   "PUT /v1/acl/bootstrap": {
     readonly query: DcQuery;
     readonly body: ACLInitialTokenBootstrapRequest;
     readonly answer: AclBootstrapResponse;
   };
-  /** Get the state of ACL replication from the primary datacenter. */
+  /** Get the status of ACL replication from the primary datacenter. */
   "GET /v1/acl/replication": {
     readonly query: DcQuery;
     readonly body: undefined;
     readonly answer: ACLReplicationStatus;
   };
-  /** List the templated policies. */
+  /** List templated policies. */
   "GET /v1/acl/templated-policies": {
     readonly query: DcQuery;
     readonly body: undefined;
@@ -1101,47 +1101,47 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: ACLTemplatedPolicyResponse;
   };
-  /** Get the policy that a templated policy renders. */
+  /** Preview a rendered templated policy. */
   "POST /v1/acl/templated-policy/preview/:name": {
     readonly query: DcQuery;
     readonly body: ACLTemplatedPolicyVariablesInput;
     readonly answer: ACLPolicy;
   };
-  /** Get which of these requests the token allows. */
+  /** Check which requests the token is authorized to make. */
   "POST /v1/internal/acl/authorize": {
     readonly query: DcQuery;
     readonly body: readonly ACLAuthorizationRequest[];
     readonly answer: readonly ACLAuthorizationResponse[] | null;
   };
-  /** Get which rule allows or denies an access. */
+  /** Explain which rule allows or denies access. */
   "GET /v1/acl/explain": {
     readonly query: DcQuery & {
-      /** The kind of resource, as rules name it, such as `key`, `service` or `operator`. */
+      /** The resource type as written in ACL rules, such as `key`, `service` or `operator`. */
       readonly resource?: string;
-      /** The name of the key, service or other resource. The resources `acl`, `keyring`, `operator` and `mesh` have no names. */
+      /** The name of the key, service or other resource. The `acl`, `keyring`, `operator` and `mesh` resources don't have names. */
       readonly name?: string;
-      /** The kind of access to explain: `read`, `list` or `write`. */
+      /** The access level to explain: `read`, `list` or `write`. */
       readonly access?: string;
-      /** The accessor ID of the token whose access is explained, or `anonymous`. Default: the token of the request. */
+      /** The accessor ID of the token to explain, or `anonymous`. Default: the request's token. */
       readonly accessor?: string;
     };
     readonly body: undefined;
     readonly answer: ACLExplanation;
   };
-  /** List the tokens that allow an access, with the rules. */
+  /** List the tokens and rules that grant access to a resource. */
   "GET /v1/acl/explain/tokens": {
     readonly query: DcQuery & {
-      /** The kind of resource, as rules name it, such as `key`, `service` or `operator`. */
+      /** The resource type as written in ACL rules, such as `key`, `service` or `operator`. */
       readonly resource?: string;
-      /** The name of the key, service or other resource. The resources `acl`, `keyring`, `operator` and `mesh` have no names. */
+      /** The name of the key, service or other resource. The `acl`, `keyring`, `operator` and `mesh` resources don't have names. */
       readonly name?: string;
-      /** The kind of access to explain: `read`, `list` or `write`. */
+      /** The access level to explain: `read`, `list` or `write`. */
       readonly access?: string;
     };
     readonly body: undefined;
     readonly answer: readonly ACLExplanation[] | null;
   };
-  /** Record what a token uses, and get the smallest policy for it. */
+  /** Record a token's activity and generate a least-privilege policy. */
   "PUT /v1/acl/record/:accessor": {
     readonly query: DcQuery & {
       /** How long the recording continues unless another request extends it. Default: `1m`; at most `10m`. */
@@ -1150,22 +1150,22 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: ACLRecording;
   };
-  /** Restore a policy, role or binding rule with its ID. */
+  /** Restore a policy, role or binding rule with its original ID. */
   "PUT /v1/acl/restore": {
     readonly query: DcQuery;
     readonly body: ACLRestore;
     readonly answer: boolean;
   };
-  /** List the tokens. */
+  /** List tokens. */
   "GET /v1/acl/tokens": {
     readonly query: ReadQuery & {
-      /** Returns only the tokens that have the policy with this ID. */
+      /** Returns only tokens linked to this policy ID. */
       readonly policy?: string;
-      /** Returns only the tokens that have the role with this ID. */
+      /** Returns only tokens linked to this role ID. */
       readonly role?: string;
-      /** Returns only the tokens that logins with the auth method of this name have created. */
+      /** Returns only tokens created by logging in with this auth method. */
       readonly authmethod?: string;
-      /** Returns only the tokens that have a service identity for the service with this name. */
+      /** Returns only tokens with a service identity for this service. */
       readonly servicename?: string;
     };
     readonly body: undefined;
@@ -1177,22 +1177,22 @@ export interface Endpoints {
     readonly body: ACLTokenInput;
     readonly answer: ACLToken;
   };
-  /** Get the token of the request. */
+  /** Get the current token. */
   "GET /v1/acl/token/self": {
     readonly query: ReadQuery;
     readonly body: undefined;
     readonly answer: ACLToken;
   };
-  /** Get a token by its accessor. */
+  /** Get a token by accessor ID. */
   "GET /v1/acl/token/:accessor": {
     readonly query: ReadQuery & {
-      /** Adds the complete policies and roles of the token to the response. */
+      /** Includes the token's full policies and roles in the response. */
       readonly expanded?: boolean;
     };
     readonly body: undefined;
     readonly answer: ACLToken | ACLTokenExpanded;
   };
-  /** Update a token; with the suffix /clone, create one with the same permissions. */
+  /** Update a token, or append `/clone` to create one with the same permissions. */
   "PUT /v1/acl/token/:accessor": {
     readonly query: DcQuery;
     readonly body: ACLTokenInput;
@@ -1204,7 +1204,7 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: boolean;
   };
-  /** List the policies, without their rules. */
+  /** List policies, without their rules. */
   "GET /v1/acl/policies": {
     readonly query: ReadQuery;
     readonly body: undefined;
@@ -1216,7 +1216,7 @@ export interface Endpoints {
     readonly body: ACLPolicyInput;
     readonly answer: ACLPolicy;
   };
-  /** Get a policy by its ID. */
+  /** Get a policy by ID. */
   "GET /v1/acl/policy/:policy": {
     readonly query: ReadQuery;
     readonly body: undefined;
@@ -1234,16 +1234,16 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: boolean;
   };
-  /** Get a policy by its name. */
+  /** Get a policy by name. */
   "GET /v1/acl/policy/name/:name": {
     readonly query: ReadQuery;
     readonly body: undefined;
     readonly answer: ACLPolicy;
   };
-  /** List the roles. */
+  /** List roles. */
   "GET /v1/acl/roles": {
     readonly query: ReadQuery & {
-      /** Returns only the roles that have the policy with this ID. */
+      /** Returns only roles linked to this policy ID. */
       readonly policy?: string;
     };
     readonly body: undefined;
@@ -1255,7 +1255,7 @@ export interface Endpoints {
     readonly body: ACLRoleInput;
     readonly answer: ACLRole;
   };
-  /** Get a role by its ID. */
+  /** Get a role by ID. */
   "GET /v1/acl/role/:role": {
     readonly query: ReadQuery;
     readonly body: undefined;
@@ -1273,13 +1273,13 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: boolean;
   };
-  /** Get a role by its name. */
+  /** Get a role by name. */
   "GET /v1/acl/role/name/:name": {
     readonly query: ReadQuery;
     readonly body: undefined;
     readonly answer: ACLRole;
   };
-  /** List the auth methods, without their settings. */
+  /** List auth methods, without their settings. */
   "GET /v1/acl/auth-methods": {
     readonly query: ReadQuery;
     readonly body: undefined;
@@ -1309,10 +1309,10 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: boolean;
   };
-  /** List the binding rules. */
+  /** List binding rules. */
   "GET /v1/acl/binding-rules": {
     readonly query: ReadQuery & {
-      /** Returns only the binding rules of the auth method with this name. */
+      /** Returns only binding rules for this auth method. */
       readonly authmethod?: string;
     };
     readonly body: undefined;
@@ -1348,28 +1348,28 @@ export interface Endpoints {
     readonly body: ACLLoginParams;
     readonly answer: ACLToken;
   };
-  /** List the auth methods that the web UI offers for a login. */
+  /** List the auth methods available for web UI login. */
   "GET /v1/acl/oidc/methods": {
     readonly query: DcQuery & {
-      /** The address of the web UI, followed by `oidc/callback`. Only the auth methods that have it in their `AllowedRedirectURIs` are listed. */
+      /** The web UI's URL, followed by `oidc/callback`. Only auth methods that include it in `AllowedRedirectURIs` are listed. */
       readonly "redirect-uri"?: string;
     };
     readonly body: undefined;
     readonly answer: readonly ACLOIDCMethod[] | null;
   };
-  /** Start a login with the browser, at an OpenID Connect provider. */
+  /** Start a browser login with an OpenID Connect provider. */
   "POST /v1/acl/oidc/auth-url": {
     readonly query: DcQuery;
     readonly body: ACLOIDCAuthURLParams;
     readonly answer: ACLOIDCAuthURL;
   };
-  /** Complete a login with the browser. */
+  /** Complete a browser login. */
   "POST /v1/acl/oidc/callback": {
     readonly query: DcQuery;
     readonly body: ACLOIDCCallbackParams;
     readonly answer: ACLToken;
   };
-  /** Delete the token of the request, which a login created. */
+  /** Log out by deleting the request's login token. */
   "POST /v1/acl/logout": {
     readonly query: DcQuery;
     readonly body: undefined;
@@ -1384,10 +1384,10 @@ export interface Endpoints {
     readonly body: Readonly<Record<string, unknown>>;
     readonly answer: boolean;
   };
-  /** Get a config entry, or list those of a kind. */
+  /** Get a config entry, or list all entries of a kind. */
   "GET /v1/config/:kindAndName": {
     readonly query: ReadQuery & {
-      /** Returns only the records that match this expression on their fields, such as `Meta.version == v2`. */
+      /** Returns only records that match this filter expression, such as `Meta.version == v2`. */
       readonly filter?: string;
     };
     readonly body: undefined;
@@ -1402,10 +1402,10 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: Readonly<Record<string, unknown>> | boolean | null;
   };
-  /** Get the discovery chain of a service: how proxies reach it. */
+  /** Get a service's discovery chain, which describes how proxies reach it. */
   "GET /v1/discovery-chain/:service": {
     readonly query: ReadQuery & {
-      /** Lets the agent answer from its cache, without asking a server. The header `Cache-Control` can limit the age of the result. */
+      /** Lets the agent respond from its cache without querying a server. Use the `Cache-Control` header to limit the result's age. */
       readonly cached?: boolean;
       /** Computes the chain for callers in this datacenter. Default: the datacenter that handles the request. */
       readonly "compile-dc"?: string;
@@ -1413,10 +1413,10 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: DiscoveryChainReadResponse;
   };
-  /** Get the discovery chain of a service: how proxies reach it. */
+  /** Get a service's discovery chain, which describes how proxies reach it. */
   "POST /v1/discovery-chain/:service": {
     readonly query: ReadQuery & {
-      /** Lets the agent answer from its cache, without asking a server. The header `Cache-Control` can limit the age of the result. */
+      /** Lets the agent respond from its cache without querying a server. Use the `Cache-Control` header to limit the result's age. */
       readonly cached?: boolean;
       /** Computes the chain for callers in this datacenter. Default: the datacenter that handles the request. */
       readonly "compile-dc"?: string;
@@ -1427,7 +1427,7 @@ export interface Endpoints {
   /** List intentions. */
   "GET /v1/connect/intentions": {
     readonly query: ReadQuery & {
-      /** Returns only the records that match this expression on their fields, such as `Meta.version == v2`. */
+      /** Returns only records that match this filter expression, such as `Meta.version == v2`. */
       readonly filter?: string;
     };
     readonly body: undefined;
@@ -1442,20 +1442,20 @@ export interface Endpoints {
   /** List the intentions that can apply to a service. */
   "GET /v1/connect/intentions/match": {
     readonly query: ReadQuery & {
-      /** Lets the agent answer from its cache, without asking a server. The header `Cache-Control` can limit the age of the result. */
+      /** Lets the agent respond from its cache without querying a server. Use the `Cache-Control` header to limit the result's age. */
       readonly cached?: boolean;
-      /** Says whether `name` is the `source` or the `destination` of the intentions to find. Required. */
+      /** Whether to match `name` against each intention's `source` or `destination`. Required. */
       readonly by?: string;
-      /** The name of the service whose intentions are returned, including those with `*`. Required, and it can be repeated. */
+      /** The service to find intentions for, including wildcard (`*`) intentions. Can be repeated. Required. */
       readonly name?: string | readonly string[];
     };
     readonly body: undefined;
     readonly answer: Readonly<Record<string, readonly Intention[] | null>> | null;
   };
-  /** Check whether a service may connect to another one. */
+  /** Check whether one service is allowed to connect to another. */
   "GET /v1/connect/intentions/check": {
     readonly query: ReadQuery & {
-      /** The kind of the source. The only value is `consul`, which is also the default. */
+      /** The source type. The only value is `consul`, which is also the default. */
       readonly "source-type"?: string;
       /** The name of the service that opens the connection. Required. */
       readonly source?: string;
@@ -1471,7 +1471,7 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: Intention;
   };
-  /** Change an intention. */
+  /** Update an intention. */
   "PUT /v1/connect/intentions/:intention": {
     readonly query: DcQuery;
     readonly body: IntentionInput;
@@ -1483,40 +1483,40 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: boolean;
   };
-  /** Decide about a connection to a service of this agent. */
+  /** Authorize a connection to a service on this agent. */
   "POST /v1/agent/connect/authorize": {
     readonly query: {};
     readonly body: ConnectAuthorizeRequest;
     readonly answer: ConnectAuthorizeResp;
   };
-  /** Get the intention for a source and a destination. */
+  /** Get an intention by source and destination. */
   "GET /v1/connect/intentions/exact": {
     readonly query: ReadQuery & {
-      /** The name of the service that opens the connections, or `*` for all. A read also accepts `peer:PEER/NAME` for the service of a peer. Required. */
+      /** The name of the calling service, or `*` for all services. Reads also accept `peer:PEER/NAME` for a service in a peer cluster. Required. */
       readonly source?: string;
-      /** The name of the service that receives the connections, or `*` for all. Required. */
+      /** The name of the service that receives the connections, or `*` for all services. Required. */
       readonly destination?: string;
     };
     readonly body: undefined;
     readonly answer: Intention;
   };
-  /** Write the intention for a source and a destination. */
+  /** Write an intention by source and destination. */
   "PUT /v1/connect/intentions/exact": {
     readonly query: DcQuery & {
-      /** The name of the service that opens the connections, or `*` for all. A read also accepts `peer:PEER/NAME` for the service of a peer. Required. */
+      /** The name of the calling service, or `*` for all services. Reads also accept `peer:PEER/NAME` for a service in a peer cluster. Required. */
       readonly source?: string;
-      /** The name of the service that receives the connections, or `*` for all. Required. */
+      /** The name of the service that receives the connections, or `*` for all services. Required. */
       readonly destination?: string;
     };
     readonly body: IntentionInput;
     readonly answer: boolean;
   };
-  /** Delete the intention for a source and a destination. */
+  /** Delete an intention by source and destination. */
   "DELETE /v1/connect/intentions/exact": {
     readonly query: DcQuery & {
-      /** The name of the service that opens the connections, or `*` for all. A read also accepts `peer:PEER/NAME` for the service of a peer. Required. */
+      /** The name of the calling service, or `*` for all services. Reads also accept `peer:PEER/NAME` for a service in a peer cluster. Required. */
       readonly source?: string;
-      /** The name of the service that receives the connections, or `*` for all. Required. */
+      /** The name of the service that receives the connections, or `*` for all services. Required. */
       readonly destination?: string;
     };
     readonly body: undefined;
@@ -1529,7 +1529,7 @@ export interface Endpoints {
       readonly source?: string;
       /** The name of the service that the source tries to reach, or `NAME.query.consul` for a prepared query. Required. */
       readonly destination?: string;
-      /** The name of the peer that exports the destination. Default: the peer that the upstream of the source names. */
+      /** The name of the peer that exports the destination. Default: the peer specified in the source's upstream. */
       readonly peer?: string;
     };
     readonly body: undefined;
@@ -1538,47 +1538,47 @@ export interface Endpoints {
   /** List the root certificates that services trust. */
   "GET /v1/connect/ca/roots": {
     readonly query: ReadQuery & {
-      /** Returns only the certificates, as PEM text in place of JSON. */
+      /** Returns only the certificates, in PEM format instead of JSON. */
       readonly pem?: boolean;
     };
     readonly body: undefined;
     readonly answer: IndexedCARoots;
   };
-  /** Get the configuration of the certificate authority. */
+  /** Get the certificate authority (CA) configuration. */
   "GET /v1/connect/ca/configuration": {
     readonly query: ReadQuery;
     readonly body: undefined;
     readonly answer: CAConfiguration;
   };
-  /** Change the configuration of the certificate authority. */
+  /** Update the CA configuration. */
   "PUT /v1/connect/ca/configuration": {
     readonly query: DcQuery;
     readonly body: CAConfigurationInput;
     readonly answer: unknown;
   };
-  /** List the root certificates, from the agent's cache. */
+  /** List the root certificates from the agent's cache. */
   "GET /v1/agent/connect/ca/roots": {
     readonly query: {
-      /** Makes this a blocking query: the response waits until the `X-Consul-Index` of the result is higher than this value. */
+      /** Makes this a blocking query: the response waits until the result's `X-Consul-Index` exceeds this value. */
       readonly index?: number | string;
-      /** The longest time that a request with `index` waits for a change, such as `30s`. Default: `default_query_time` (5 minutes); at most `max_query_time` (10 minutes). Up to a sixteenth is added at random. */
+      /** The maximum time a request with `index` waits for a change, such as `30s`. Default: `default_query_time` (5 minutes); at most `max_query_time` (10 minutes). Up to a sixteenth of the wait time is added as random jitter. */
       readonly wait?: string;
     };
     readonly body: undefined;
     readonly answer: IndexedCARoots;
   };
-  /** Get the certificate and the private key of a service. */
+  /** Get a service's certificate and private key. */
   "GET /v1/agent/connect/ca/leaf/:service": {
     readonly query: {
-      /** Makes this a blocking query: the response waits until the `X-Consul-Index` of the result is higher than this value. */
+      /** Makes this a blocking query: the response waits until the result's `X-Consul-Index` exceeds this value. */
       readonly index?: number | string;
-      /** The longest time that a request with `index` waits for a change, such as `30s`. Default: `default_query_time` (5 minutes); at most `max_query_time` (10 minutes). Up to a sixteenth is added at random. */
+      /** The maximum time a request with `index` waits for a change, such as `30s`. Default: `default_query_time` (5 minutes); at most `max_query_time` (10 minutes). Up to a sixteenth of the wait time is added as random jitter. */
       readonly wait?: string;
     };
     readonly body: undefined;
     readonly answer: IssuedCert;
   };
-  /** List the peerings. */
+  /** List peerings. */
   "GET /v1/peerings": {
     readonly query: ReadQuery;
     readonly body: undefined;
@@ -1596,13 +1596,13 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: unknown;
   };
-  /** Create the token with which another cluster establishes a peering. */
+  /** Generate a peering token for another cluster. */
   "POST /v1/peering/token": {
     readonly query: DcQuery;
     readonly body: PeeringGenerateTokenRequest;
     readonly answer: PeeringGenerateTokenResponse;
   };
-  /** Establish a peering with the token of another cluster. */
+  /** Establish a peering using another cluster's token. */
   "POST /v1/peering/establish": {
     readonly query: DcQuery;
     readonly body: PeeringEstablishRequest;
@@ -1614,7 +1614,7 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: readonly ResolvedExportedService[] | null;
   };
-  /** List the services of which peers have sent instances. */
+  /** List services with instances imported from peers. */
   "GET /v1/imported-services": {
     readonly query: ReadQuery;
     readonly body: undefined;
@@ -1638,296 +1638,293 @@ export interface Endpoints {
 }
 
 export interface ACLAuthMethod {
-  /** How long the tokens that logins create stay valid, such as `1h`. Default: they do not expire. */
+  /** The lifetime of tokens created by logging in, such as `1h`. By default, they don't expire. */
   readonly MaxTokenTTL?: string;
-  /** The unique name of the auth method, which each login names. It has up to 128 letters, digits, `-` and `_`. */
+  /** The auth method's unique name, specified at login. Can contain up to 128 letters, digits, hyphens and underscores. */
   readonly Name: string;
-  /** How the auth method verifies a login: `jwt` checks a JSON Web Token, `kubernetes` the token of a service account, and `oidc` sends a person to an OpenID Connect provider. */
+  /** How the auth method verifies a login: `jwt` checks a JSON Web Token, `kubernetes` checks a service account token, and `oidc` redirects the user to an OpenID Connect provider. */
   readonly Type: string;
-  /** A name of the auth method for user interfaces to show. */
+  /** The name to show for the auth method in user interfaces. */
   readonly DisplayName?: string;
-  /** A free text that tells people what the record is for. */
+  /** A human-readable description of the record's purpose. */
   readonly Description?: string;
-  /** With `local` (the default), the tokens that logins create are valid only in this datacenter. With `global`, they are valid in all datacenters. */
+  /** With `local` (the default), login tokens are valid only in this datacenter. With `global`, they are valid in all datacenters. */
   readonly TokenLocality?: string;
-  /** The settings of the auth method, which depend on its `Type`: for example `JWKSURL`, `BoundAudiences` and `ClaimMappings` for `jwt`, or `Host`, `CACert` and `ServiceAccountJWT` for `kubernetes`. The reference of auth methods explains each key. */
+  /** The auth method's settings, which depend on its `Type`: for example `JWKSURL`, `BoundAudiences` and `ClaimMappings` for `jwt`, or `Host`, `CACert` and `ServiceAccountJWT` for `kubernetes`. The auth method reference explains each key. */
   readonly Config: Readonly<Record<string, unknown>> | null;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface ACLAuthMethodInput {
-  /** How long the tokens that logins create stay valid, such as `1h`. Default: they do not expire. */
+  /** The lifetime of tokens created by logging in, such as `1h`. By default, they don't expire. */
   readonly MaxTokenTTL?: number | string;
-  /** The unique name of the auth method, which each login names. It has up to 128 letters, digits, `-` and `_`. */
+  /** The auth method's unique name, specified at login. Can contain up to 128 letters, digits, hyphens and underscores. */
   readonly Name?: string;
-  /** How the auth method verifies a login: `jwt` checks a JSON Web Token, `kubernetes` the token of a service account, and `oidc` sends a person to an OpenID Connect provider. */
+  /** How the auth method verifies a login: `jwt` checks a JSON Web Token, `kubernetes` checks a service account token, and `oidc` redirects the user to an OpenID Connect provider. */
   readonly Type?: string;
-  /** A name of the auth method for user interfaces to show. */
+  /** The name to show for the auth method in user interfaces. */
   readonly DisplayName?: string;
-  /** A free text that tells people what the record is for. */
+  /** A human-readable description of the record's purpose. */
   readonly Description?: string;
-  /** With `local` (the default), the tokens that logins create are valid only in this datacenter. With `global`, they are valid in all datacenters. */
+  /** With `local` (the default), login tokens are valid only in this datacenter. With `global`, they are valid in all datacenters. */
   readonly TokenLocality?: string;
-  /** The settings of the auth method, which depend on its `Type`: for example `JWKSURL`, `BoundAudiences` and `ClaimMappings` for `jwt`, or `Host`, `CACert` and `ServiceAccountJWT` for `kubernetes`. The reference of auth methods explains each key. */
+  /** The auth method's settings, which depend on its `Type`: for example `JWKSURL`, `BoundAudiences` and `ClaimMappings` for `jwt`, or `Host`, `CACert` and `ServiceAccountJWT` for `kubernetes`. The auth method reference explains each key. */
   readonly Config?: Readonly<Record<string, unknown>>;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex?: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex?: number;
 }
 
 export interface ACLAuthMethodListStub {
-  /** How long the tokens that logins create stay valid, such as `1h`. Default: they do not expire. */
+  /** The lifetime of tokens created by logging in, such as `1h`. By default, they don't expire. */
   readonly MaxTokenTTL?: string;
-  /** The unique name of the auth method, which each login names. It has up to 128 letters, digits, `-` and `_`. */
+  /** The auth method's unique name, specified at login. Can contain up to 128 letters, digits, hyphens and underscores. */
   readonly Name: string;
-  /** How the auth method verifies a login: `jwt` checks a JSON Web Token, `kubernetes` the token of a service account, and `oidc` sends a person to an OpenID Connect provider. */
+  /** How the auth method verifies a login: `jwt` checks a JSON Web Token, `kubernetes` checks a service account token, and `oidc` redirects the user to an OpenID Connect provider. */
   readonly Type: string;
-  /** A name of the auth method for user interfaces to show. */
+  /** The name to show for the auth method in user interfaces. */
   readonly DisplayName?: string;
-  /** A free text that tells people what the record is for. */
+  /** A human-readable description of the record's purpose. */
   readonly Description?: string;
-  /** With `local` (the default), the tokens that logins create are valid only in this datacenter. With `global`, they are valid in all datacenters. */
+  /** With `local` (the default), login tokens are valid only in this datacenter. With `global`, they are valid in all datacenters. */
   readonly TokenLocality?: string;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface ACLAuthorizationRequest {
-  /** The kind of resource to test the access to, as rules name it, such as `key`, `service` or `operator`. */
+  /** The resource type to test as written in ACL rules, such as `key`, `service` or `operator`. */
   readonly Resource?: string;
-  /** The name of the key, service or other resource. The resources `acl`, `keyring`, `operator` and `mesh` have no names. */
+  /** The name of the key, service or other resource. The `acl`, `keyring`, `operator` and `mesh` resources don't have names. */
   readonly Segment?: string;
-  /** The kind of access to test: `read`, `list` or `write`. */
+  /** The access level to test: `read`, `list` or `write`. */
   readonly Access?: string;
 }
 
 export interface ACLAuthorizationResponse {
-  /** The kind of resource to test the access to, as rules name it, such as `key`, `service` or `operator`. */
+  /** The resource type to test as written in ACL rules, such as `key`, `service` or `operator`. */
   readonly Resource: string;
-  /** The name of the key, service or other resource. The resources `acl`, `keyring`, `operator` and `mesh` have no names. */
+  /** The name of the key, service or other resource. The `acl`, `keyring`, `operator` and `mesh` resources don't have names. */
   readonly Segment?: string;
-  /** The kind of access to test: `read`, `list` or `write`. */
+  /** The access level to test: `read`, `list` or `write`. */
   readonly Access: string;
-  /** True if the token of the request has this access. */
+  /** True if the request's token has this access. */
   readonly Allow: boolean;
 }
 
 export interface ACLBindingRule {
-  /** The UUID of the binding rule, which the servers choose. */
+  /** The UUID of the binding rule, generated by the servers. */
   readonly ID: string;
-  /** A free text that tells people what the record is for. */
+  /** A human-readable description of the record's purpose. */
   readonly Description: string;
-  /** The name of the auth method to whose logins the rule applies. Required. */
+  /** The auth method that this rule applies to. Required. */
   readonly AuthMethod: string;
-  /** A filter expression that the verified identity of a login must match, such as `value.team == "web"`. If it is empty, the rule applies to every login. */
+  /** A filter expression that the login's verified identity must match, such as `value.team == "web"`. If empty, the rule applies to every login. */
   readonly Selector: string;
-  /** What the new token gets: a `service` identity, a `node` identity, a `role`, a `policy` or a `templated-policy`. */
+  /** What to attach to the new token: a `service` identity, a `node` identity, a `role`, a `policy` or a `templated-policy`. */
   readonly BindType: string;
-  /** The name of the service, node, role, policy or template that the token gets. It can contain values of the identity, such as `${value.name}`. */
+  /** The name of the service, node, role, policy or template to attach. Can interpolate identity attributes, such as `${value.name}`. */
   readonly BindName: string;
-  /** The values for the variables of the template, if `BindType` is `templated-policy`. They can contain values of the identity, as `BindName` can. */
+  /** Values for the template's variables when `BindType` is `templated-policy`. Like `BindName`, they can interpolate identity attributes. */
   readonly BindVars?: ACLTemplatedPolicyVariables | null;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface ACLBindingRuleInput {
-  /** The UUID of the binding rule, which the servers choose. */
+  /** The UUID of the binding rule, generated by the servers. */
   readonly ID?: string;
-  /** A free text that tells people what the record is for. */
+  /** A human-readable description of the record's purpose. */
   readonly Description?: string;
-  /** The name of the auth method to whose logins the rule applies. Required. */
+  /** The auth method that this rule applies to. Required. */
   readonly AuthMethod?: string;
-  /** A filter expression that the verified identity of a login must match, such as `value.team == "web"`. If it is empty, the rule applies to every login. */
+  /** A filter expression that the login's verified identity must match, such as `value.team == "web"`. If empty, the rule applies to every login. */
   readonly Selector?: string;
-  /** What the new token gets: a `service` identity, a `node` identity, a `role`, a `policy` or a `templated-policy`. */
+  /** What to attach to the new token: a `service` identity, a `node` identity, a `role`, a `policy` or a `templated-policy`. */
   readonly BindType?: string;
-  /** The name of the service, node, role, policy or template that the token gets. It can contain values of the identity, such as `${value.name}`. */
+  /** The name of the service, node, role, policy or template to attach. Can interpolate identity attributes, such as `${value.name}`. */
   readonly BindName?: string;
-  /** The values for the variables of the template, if `BindType` is `templated-policy`. They can contain values of the identity, as `BindName` can. */
-  readonly BindVars?: {
-    /** The value of the template's variable `name`, such as the name of a service or a node. */
-    readonly Name?: string;
-  };
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** Values for the template's variables when `BindType` is `templated-policy`. Like `BindName`, they can interpolate identity attributes. */
+  readonly BindVars?: ACLTemplatedPolicyVariablesInput;
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex?: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex?: number;
 }
 
 export interface ACLExplanation {
-  /** The public ID of the token whose access is explained. */
+  /** The public ID of the token being explained. */
   readonly AccessorID: string;
-  /** The description of the token whose access is explained. */
+  /** The description of the token being explained. */
   readonly Description: string;
-  /** True if the token has the access that the request asks about. */
+  /** True if the token has the requested access. */
   readonly Allowed: boolean;
-  /** The policy that contains the deciding rule. It is empty if no rule matches, so that `acl.default_policy` decides. */
+  /** The policy containing the rule that applied. Empty if no rule matched and `acl.default_policy` applied. */
   readonly Policy: string;
-  /** The text of the rule that decided. It is empty if no rule matches, so that `acl.default_policy` decides. */
+  /** The text of the rule that applied. Empty if no rule matched and `acl.default_policy` applied. */
   readonly Rule: string;
 }
 
 export interface ACLInitialTokenBootstrapRequest {
-  /** The UUID to use as the secret of the first management token. Default: a random one. */
+  /** The UUID to use as the initial management token's secret. Default: a random UUID. */
   readonly BootstrapSecret?: string;
 }
 
 export interface ACLLoginParams {
   /** The name of the auth method that verifies `BearerToken`. Required. */
   readonly AuthMethod?: string;
-  /** The proof of identity that is exchanged for an ACL token: a JSON Web Token, or the token of a Kubernetes service account. */
+  /** The credential to exchange for an ACL token: a JSON Web Token or a Kubernetes service account token. */
   readonly BearerToken?: string;
-  /** Pairs of keys and values that are added to the description of the new token. */
+  /** Key/value pairs to add to the new token's description. */
   readonly Meta?: Readonly<Record<string, string>>;
 }
 
 export interface ACLNodeIdentity {
-  /** The name of the node. The identity allows writing this node and reading all services, which is what its agent needs. */
+  /** The name of the node. The identity grants write access to this node and read access to all services, which is what its agent needs. */
   readonly NodeName: string;
-  /** The one datacenter in which the identity applies. Required. */
+  /** The datacenter where the identity applies. Required. */
   readonly Datacenter: string;
 }
 
 export interface ACLNodeIdentityInput {
-  /** The name of the node. The identity allows writing this node and reading all services, which is what its agent needs. */
+  /** The name of the node. The identity grants write access to this node and read access to all services, which is what its agent needs. */
   readonly NodeName?: string;
-  /** The one datacenter in which the identity applies. Required. */
+  /** The datacenter where the identity applies. Required. */
   readonly Datacenter?: string;
 }
 
 export interface ACLOIDCAuthURL {
-  /** The login page of the provider, which the client opens in a browser. */
+  /** The provider's login page, which the client opens in a browser. */
   readonly AuthURL: string;
 }
 
 export interface ACLOIDCAuthURLParams {
-  /** The name of an auth method of the type `oidc`. */
+  /** The name of an `oidc` auth method. */
   readonly AuthMethod?: string;
-  /** The URL to which the provider sends the browser after the login. It must be one of the `AllowedRedirectURIs` of the auth method. */
+  /** The URL that the provider redirects the browser to after login. Must be one of the auth method's `AllowedRedirectURIs`. */
   readonly RedirectURI?: string;
-  /** A secret that the client chooses, and must send again when it completes the login. */
+  /** A client-generated secret that must be sent again to complete the login. */
   readonly ClientNonce?: string;
-  /** Pairs of keys and values that are added to the description of the new token. */
+  /** Key/value pairs to add to the new token's description. */
   readonly Meta?: Readonly<Record<string, string>>;
 }
 
 export interface ACLOIDCCallbackParams {
-  /** The name of an auth method of the type `oidc`. */
+  /** The name of an `oidc` auth method. */
   readonly AuthMethod?: string;
-  /** The parameter `state` of the URL to which the provider has redirected the browser. */
+  /** The `state` parameter from the provider's redirect. */
   readonly State?: string;
-  /** The parameter `code` of the URL to which the provider has redirected the browser. */
+  /** The `code` parameter from the provider's redirect. */
   readonly Code?: string;
-  /** The secret that the client chose and sent when it started the login. */
+  /** The secret that the client sent when it started the login. */
   readonly ClientNonce?: string;
-  /** Pairs of keys and values that are added to the description of the new token. */
+  /** Key/value pairs to add to the new token's description. */
   readonly Meta?: Readonly<Record<string, string>>;
 }
 
 export interface ACLOIDCMethod {
-  /** The name of an auth method of the type `oidc`. */
+  /** The name of an `oidc` auth method. */
   readonly Name: string;
-  /** A name of the auth method for user interfaces to show. */
+  /** The name to show for the auth method in user interfaces. */
   readonly DisplayName: string;
 }
 
 export interface ACLPolicy {
-  /** The UUID of the policy, which the servers choose. */
+  /** The UUID of the policy, generated by the servers. */
   readonly ID: string;
-  /** The unique name of the policy, by which tokens and roles can refer to it. */
+  /** The policy's unique name, which tokens and roles can use to reference it. */
   readonly Name: string;
-  /** A free text that tells people what the record is for. */
+  /** A human-readable description of the record's purpose. */
   readonly Description: string;
-  /** The rules of the policy, as text in HCL or JSON, such as `key_prefix "app/" { policy = "read" }`. */
+  /** The policy's rules as an HCL or JSON string, such as `key_prefix "app/" { policy = "read" }`. */
   readonly Rules: string;
   /** The datacenters in which these permissions apply. Default: all datacenters. */
   readonly Datacenters?: readonly string[] | null;
-  /** A hash of the record's content, by which other datacenters detect changes. The servers compute it. */
+  /** A hash of the record's content, which other datacenters use to detect changes. Computed by the servers. */
   readonly Hash: string | null;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface ACLPolicyInput {
-  /** The UUID of the policy, which the servers choose. */
+  /** The UUID of the policy, generated by the servers. */
   readonly ID?: string;
-  /** The unique name of the policy, by which tokens and roles can refer to it. */
+  /** The policy's unique name, which tokens and roles can use to reference it. */
   readonly Name?: string;
-  /** A free text that tells people what the record is for. */
+  /** A human-readable description of the record's purpose. */
   readonly Description?: string;
-  /** The rules of the policy, as text in HCL or JSON, such as `key_prefix "app/" { policy = "read" }`. */
+  /** The policy's rules as an HCL or JSON string, such as `key_prefix "app/" { policy = "read" }`. */
   readonly Rules?: string;
   /** The datacenters in which these permissions apply. Default: all datacenters. */
   readonly Datacenters?: readonly string[];
-  /** A hash of the record's content, by which other datacenters detect changes. The servers compute it. */
+  /** A hash of the record's content, which other datacenters use to detect changes. Computed by the servers. */
   readonly Hash?: string;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex?: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex?: number;
 }
 
 export interface ACLPolicyListStub {
-  /** The UUID of the policy, which the servers choose. */
+  /** The UUID of the policy, generated by the servers. */
   readonly ID: string;
-  /** The unique name of the policy, by which tokens and roles can refer to it. */
+  /** The policy's unique name, which tokens and roles can use to reference it. */
   readonly Name: string;
-  /** A free text that tells people what the record is for. */
+  /** A human-readable description of the record's purpose. */
   readonly Description: string;
   /** The datacenters in which these permissions apply. Default: all datacenters. */
   readonly Datacenters: readonly string[] | null;
-  /** A hash of the record's content, by which other datacenters detect changes. The servers compute it. */
+  /** A hash of the record's content, which other datacenters use to detect changes. Computed by the servers. */
   readonly Hash: string | null;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface ACLRecording {
   /** The public ID of the token whose requests are recorded. */
   readonly AccessorID: string;
-  /** The rules of the smallest policy that allows everything that the token has used during the recording. */
+  /** The rules for a least-privilege policy that allows everything the token did during the recording. */
   readonly Rules: string;
-  /** The kinds of resources of which the token used too many names to list. Their rules allow common prefixes, and so more than was used. */
+  /** Resource types where the token used too many names to list. Their rules use common prefixes, so they grant more access than was used. */
   readonly Folded: readonly string[] | null;
-  /** The names of the agents that record the requests of the token. */
+  /** The names of the agents recording the token's requests. */
   readonly Agents: readonly string[] | null;
-  /** The servers that do not record, by name, each with the reason. */
+  /** The servers that aren't recording and why, keyed by name. */
   readonly Missing: Readonly<Record<string, string>> | null;
 }
 
 export interface ACLReplicationStatus {
-  /** True if this datacenter is set up to copy ACL records from the primary datacenter. */
+  /** True if this datacenter is configured to replicate ACL records from the primary datacenter. */
   readonly Enabled: boolean;
-  /** True while the leader of this datacenter runs the replication. */
+  /** True while this datacenter's leader is running replication. */
   readonly Running: boolean;
-  /** The name of the primary datacenter, from which the records are copied. */
+  /** The primary datacenter that records are replicated from. */
   readonly SourceDatacenter: string;
-  /** Is `policies` if policies and roles are copied, or `tokens` if global tokens are copied too. */
+  /** `policies` if only policies and roles are replicated, or `tokens` if global tokens are too. */
   readonly ReplicationType: string;
-  /** The Raft index of the primary datacenter up to which policies are copied. */
+  /** The primary datacenter's Raft index up to which policies have been replicated. */
   readonly ReplicatedIndex: number;
-  /** The Raft index of the primary datacenter up to which roles are copied. */
+  /** The primary datacenter's Raft index up to which roles have been replicated. */
   readonly ReplicatedRoleIndex: number;
-  /** The Raft index of the primary datacenter up to which global tokens are copied. */
+  /** The primary datacenter's Raft index up to which global tokens have been replicated. */
   readonly ReplicatedTokenIndex: number;
-  /** The time of the last successful round of the replication during which no type of record was failing. It is in the year 1 if there was none. */
+  /** When replication last completed a round with no record type failing. A timestamp in year 1 means never. */
   readonly LastSuccess: string;
-  /** The time of the last failed round of the replication, or a time in the year 1 if there was none. A single failure between two successful rounds does not count. */
+  /** When a replication round last failed. A timestamp in year 1 means never. A single failure between two successful rounds is ignored. */
   readonly LastError: string;
-  /** The reason why the last failed round of the replication failed. */
+  /** The error from the last failed replication round. */
   readonly LastErrorMessage: string;
 }
 
@@ -1940,67 +1937,67 @@ export interface ACLRestore {
   readonly BindingRule?: ACLBindingRuleInput;
   /** The `ModifyIndex` that the stored record must have. Default: 0, which means that the record must not exist. */
   readonly Index?: number;
-  /** If true, deletes the record, which then needs only its ID. Default: false. */
+  /** If true, deletes the record. Only its ID is required. Default: false. */
   readonly Delete?: boolean;
-  /** If true, the leader only checks the request, and writes nothing. Default: false. */
+  /** If true, the leader validates the request without writing anything. Default: false. */
   readonly DryRun?: boolean;
 }
 
 export interface ACLRole {
-  /** The UUID of the role, which the servers choose. */
+  /** The UUID of the role, generated by the servers. */
   readonly ID: string;
-  /** The unique name of the role, by which tokens and binding rules can refer to it. */
+  /** The role's unique name, which tokens and binding rules can use to reference it. */
   readonly Name: string;
-  /** A free text that tells people what the record is for. */
+  /** A human-readable description of the record's purpose. */
   readonly Description: string;
-  /** The policies whose rules apply. A request names each policy by its `ID` or its `Name`. */
+  /** The policies whose rules apply. Specify each policy by `ID` or `Name`. */
   readonly Policies?: readonly ACLRolePolicyLink[] | null;
-  /** Ready-made permissions for services, so that a service needs no policy of its own. */
+  /** Predefined permissions for services, so you don't have to write a policy for each one. */
   readonly ServiceIdentities?: readonly ACLServiceIdentity[] | null;
-  /** Ready-made permissions for the agents of nodes, so that an agent needs no policy of its own. */
+  /** Predefined permissions for agents, so you don't have to write a policy for each node. */
   readonly NodeIdentities?: readonly ACLNodeIdentity[] | null;
-  /** Permissions from built-in templates, each with the values of its variables. */
+  /** Permissions from built-in templates, each with its variable values. */
   readonly TemplatedPolicies?: readonly ACLTemplatedPolicy[] | null;
-  /** A hash of the record's content, by which other datacenters detect changes. The servers compute it. */
+  /** A hash of the record's content, which other datacenters use to detect changes. Computed by the servers. */
   readonly Hash: string | null;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface ACLRoleInput {
-  /** The UUID of the role, which the servers choose. */
+  /** The UUID of the role, generated by the servers. */
   readonly ID?: string;
-  /** The unique name of the role, by which tokens and binding rules can refer to it. */
+  /** The role's unique name, which tokens and binding rules can use to reference it. */
   readonly Name?: string;
-  /** A free text that tells people what the record is for. */
+  /** A human-readable description of the record's purpose. */
   readonly Description?: string;
-  /** The policies whose rules apply. A request names each policy by its `ID` or its `Name`. */
+  /** The policies whose rules apply. Specify each policy by `ID` or `Name`. */
   readonly Policies?: readonly ACLRolePolicyLinkInput[];
-  /** Ready-made permissions for services, so that a service needs no policy of its own. */
+  /** Predefined permissions for services, so you don't have to write a policy for each one. */
   readonly ServiceIdentities?: readonly ACLServiceIdentityInput[];
-  /** Ready-made permissions for the agents of nodes, so that an agent needs no policy of its own. */
+  /** Predefined permissions for agents, so you don't have to write a policy for each node. */
   readonly NodeIdentities?: readonly ACLNodeIdentityInput[];
-  /** Permissions from built-in templates, each with the values of its variables. */
+  /** Permissions from built-in templates, each with its variable values. */
   readonly TemplatedPolicies?: readonly ACLTemplatedPolicyInput[];
-  /** A hash of the record's content, by which other datacenters detect changes. The servers compute it. */
+  /** A hash of the record's content, which other datacenters use to detect changes. Computed by the servers. */
   readonly Hash?: string;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex?: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex?: number;
 }
 
 export interface ACLRolePolicyLink {
-  /** The UUID of the policy or role. A request may give `Name` in its place. */
+  /** The UUID of the policy or role. You can specify `Name` instead. */
   readonly ID: string;
   /** The name of the policy or role. The servers use it to find the record if `ID` is empty. */
   readonly Name: string;
 }
 
 export interface ACLRolePolicyLinkInput {
-  /** The UUID of the policy or role. A request may give `Name` in its place. */
+  /** The UUID of the policy or role. You can specify `Name` instead. */
   readonly ID?: string;
   /** The name of the policy or role. The servers use it to find the record if `ID` is empty. */
   readonly Name?: string;
@@ -2021,381 +2018,378 @@ export interface ACLServiceIdentityInput {
 }
 
 export interface ACLTemplatedPolicy {
-  /** The name of a built-in template of rules, such as `builtin/service`. `GET /v1/acl/templated-policies` lists them. */
+  /** The name of a built-in policy template, such as `builtin/service`. `GET /v1/acl/templated-policies` lists them. */
   readonly TemplateName: string;
-  /** The values that are filled into the template, if it has variables. */
+  /** Values for the template's variables, if it has any. */
   readonly TemplateVariables: ACLTemplatedPolicyVariables;
   /** The datacenters in which these permissions apply. Default: all datacenters. */
   readonly Datacenters?: readonly string[] | null;
 }
 
 export interface ACLTemplatedPolicyInput {
-  /** The name of a built-in template of rules, such as `builtin/service`. `GET /v1/acl/templated-policies` lists them. */
+  /** The name of a built-in policy template, such as `builtin/service`. `GET /v1/acl/templated-policies` lists them. */
   readonly TemplateName?: string;
-  /** The values that are filled into the template, if it has variables. */
-  readonly TemplateVariables?: {
-    /** The value of the template's variable `name`, such as the name of a service or a node. */
-    readonly Name?: string;
-  };
+  /** Values for the template's variables, if it has any. */
+  readonly TemplateVariables?: ACLTemplatedPolicyVariablesInput;
   /** The datacenters in which these permissions apply. Default: all datacenters. */
   readonly Datacenters?: readonly string[];
 }
 
 export interface ACLTemplatedPolicyResponse {
-  /** The name by which tokens and roles refer to the template, such as `builtin/service`. */
+  /** The name that tokens and roles use to reference the template, such as `builtin/service`. */
   readonly TemplateName: string;
-  /** A JSON schema, as text, that describes the variables of the template. It is empty if the template has none. */
+  /** A JSON Schema string describing the template's variables. Empty if it has none. */
   readonly Schema: string;
-  /** The rules of the template, with placeholders for its variables. */
+  /** The template's rules, with placeholders for its variables. */
   readonly Template: string;
 }
 
 export interface ACLTemplatedPolicyVariables {
-  /** The value of the template's variable `name`, such as the name of a service or a node. */
+  /** The value for the template's `name` variable, such as a service or node name. */
   readonly Name?: string;
 }
 
 export interface ACLTemplatedPolicyVariablesInput {
-  /** The value to fill in for the template's variable `name`, such as the name of a service or a node. */
+  /** The value for the template's `name` variable, such as a service or node name. */
   readonly Name?: string;
 }
 
 export interface ACLToken {
-  /** The public ID of the token: a UUID that names it in the API and in logs, and grants nothing. Default: a random one. */
+  /** The token's public ID, which identifies it in the API and logs but grants no access. Default: a random UUID. */
   readonly AccessorID: string;
   /** The secret that requests send to use the token. Callers without `acl:write` see `<hidden>`. Default: a random UUID. */
   readonly SecretID: string;
-  /** A free text that tells people what the record is for. */
+  /** A human-readable description of the record's purpose. */
   readonly Description: string;
-  /** The policies whose rules apply. A request names each policy by its `ID` or its `Name`. */
+  /** The policies whose rules apply. Specify each policy by `ID` or `Name`. */
   readonly Policies?: readonly ACLTokenPolicyLink[] | null;
-  /** The roles whose policies and identities apply to the token. A request names each role by its `ID` or its `Name`. */
+  /** The roles whose policies and identities apply to the token. Specify each role by `ID` or `Name`. */
   readonly Roles?: readonly ACLTokenRoleLink[] | null;
-  /** Ready-made permissions for services, so that a service needs no policy of its own. */
+  /** Predefined permissions for services, so you don't have to write a policy for each one. */
   readonly ServiceIdentities?: readonly ACLServiceIdentity[] | null;
-  /** Ready-made permissions for the agents of nodes, so that an agent needs no policy of its own. */
+  /** Predefined permissions for agents, so you don't have to write a policy for each node. */
   readonly NodeIdentities?: readonly ACLNodeIdentity[] | null;
-  /** Permissions from built-in templates, each with the values of its variables. */
+  /** Permissions from built-in templates, each with its variable values. */
   readonly TemplatedPolicies?: readonly ACLTemplatedPolicy[] | null;
-  /** The rules of a legacy token, from before Consul 1.4. Other tokens get their rules from policies, and do not have this field. */
+  /** The rules of a legacy (pre-Consul 1.4) token. Omitted for other tokens, which get their rules from policies. */
   readonly Rules?: string;
-  /** If true, the token is valid only in the datacenter that created it. By default, a token is global, and valid in all datacenters. */
+  /** If true, the token is valid only in the datacenter that created it. By default, tokens are global and valid in all datacenters. */
   readonly Local: boolean;
-  /** The name of the auth method whose login created the token. It is absent for other tokens. */
+  /** The auth method that issued the token. Omitted if the token wasn't created by a login. */
   readonly AuthMethod?: string;
-  /** The time at which the token stops working and is deleted. It must be at least a minute ahead, and cannot be changed later. Default: the token does not expire. */
+  /** When the token expires and is deleted. Must be at least a minute in the future and can't be changed later. By default, tokens don't expire. */
   readonly ExpirationTime?: string | null;
-  /** Only in a request that creates a token: its lifetime, such as `24h`, from which the servers compute `ExpirationTime`. The minimum is 1 minute. */
+  /** The token's lifetime, such as `24h`, used to compute `ExpirationTime`. Valid only when creating a token. The minimum is 1 minute. */
   readonly ExpirationTTL?: number;
-  /** The time at which the token was created. The servers set it. */
+  /** When the token was created. Set by the servers. */
   readonly CreateTime: string;
-  /** A hash of the record's content, by which other datacenters detect changes. The servers compute it. */
+  /** A hash of the record's content, which other datacenters use to detect changes. Computed by the servers. */
   readonly Hash: string | null;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface ACLTokenExpanded {
-  /** The complete policies that apply to the token, directly or through its roles. */
+  /** The full definitions of the policies that apply to the token, directly or through its roles. */
   readonly ExpandedPolicies: readonly ACLPolicy[] | null;
-  /** The complete roles that the token has. */
+  /** The full definitions of the token's roles. */
   readonly ExpandedRoles: readonly ACLRole[] | null;
   /** Always null, because Rollcall has no namespaces. */
   readonly NamespaceDefaultPolicyIDs: readonly string[] | null;
   /** Always null, because Rollcall has no namespaces. */
   readonly NamespaceDefaultRoleIDs: readonly string[] | null;
-  /** The `acl.default_policy` of the answering agent, which decides if no rule matches. */
+  /** The responding agent's `acl.default_policy`, which applies when no rule matches. */
   readonly AgentACLDefaultPolicy: string;
-  /** The `acl.down_policy` of the answering agent, which decides while tokens cannot be resolved. */
+  /** The responding agent's `acl.down_policy`, which applies when tokens can't be resolved. */
   readonly AgentACLDownPolicy: string;
-  /** The node name of the agent that answered the request. */
+  /** The responding agent's node name. */
   readonly ResolvedByAgent: string;
-  /** The public ID of the token: a UUID that names it in the API and in logs, and grants nothing. Default: a random one. */
+  /** The token's public ID, which identifies it in the API and logs but grants no access. Default: a random UUID. */
   readonly AccessorID: string;
   /** The secret that requests send to use the token. Callers without `acl:write` see `<hidden>`. Default: a random UUID. */
   readonly SecretID: string;
-  /** A free text that tells people what the record is for. */
+  /** A human-readable description of the record's purpose. */
   readonly Description: string;
-  /** The policies whose rules apply. A request names each policy by its `ID` or its `Name`. */
+  /** The policies whose rules apply. Specify each policy by `ID` or `Name`. */
   readonly Policies?: readonly ACLTokenPolicyLink[] | null;
-  /** The roles whose policies and identities apply to the token. A request names each role by its `ID` or its `Name`. */
+  /** The roles whose policies and identities apply to the token. Specify each role by `ID` or `Name`. */
   readonly Roles?: readonly ACLTokenRoleLink[] | null;
-  /** Ready-made permissions for services, so that a service needs no policy of its own. */
+  /** Predefined permissions for services, so you don't have to write a policy for each one. */
   readonly ServiceIdentities?: readonly ACLServiceIdentity[] | null;
-  /** Ready-made permissions for the agents of nodes, so that an agent needs no policy of its own. */
+  /** Predefined permissions for agents, so you don't have to write a policy for each node. */
   readonly NodeIdentities?: readonly ACLNodeIdentity[] | null;
-  /** Permissions from built-in templates, each with the values of its variables. */
+  /** Permissions from built-in templates, each with its variable values. */
   readonly TemplatedPolicies?: readonly ACLTemplatedPolicy[] | null;
-  /** The rules of a legacy token, from before Consul 1.4. Other tokens get their rules from policies, and do not have this field. */
+  /** The rules of a legacy (pre-Consul 1.4) token. Omitted for other tokens, which get their rules from policies. */
   readonly Rules?: string;
-  /** If true, the token is valid only in the datacenter that created it. By default, a token is global, and valid in all datacenters. */
+  /** If true, the token is valid only in the datacenter that created it. By default, tokens are global and valid in all datacenters. */
   readonly Local: boolean;
-  /** The name of the auth method whose login created the token. It is absent for other tokens. */
+  /** The auth method that issued the token. Omitted if the token wasn't created by a login. */
   readonly AuthMethod?: string;
-  /** The time at which the token stops working and is deleted. It must be at least a minute ahead, and cannot be changed later. Default: the token does not expire. */
+  /** When the token expires and is deleted. Must be at least a minute in the future and can't be changed later. By default, tokens don't expire. */
   readonly ExpirationTime?: string | null;
-  /** Only in a request that creates a token: its lifetime, such as `24h`, from which the servers compute `ExpirationTime`. The minimum is 1 minute. */
+  /** The token's lifetime, such as `24h`, used to compute `ExpirationTime`. Valid only when creating a token. The minimum is 1 minute. */
   readonly ExpirationTTL?: number;
-  /** The time at which the token was created. The servers set it. */
+  /** When the token was created. Set by the servers. */
   readonly CreateTime: string;
-  /** A hash of the record's content, by which other datacenters detect changes. The servers compute it. */
+  /** A hash of the record's content, which other datacenters use to detect changes. Computed by the servers. */
   readonly Hash: string | null;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface ACLTokenInput {
-  /** The public ID of the token: a UUID that names it in the API and in logs, and grants nothing. Default: a random one. */
+  /** The token's public ID, which identifies it in the API and logs but grants no access. Default: a random UUID. */
   readonly AccessorID?: string;
   /** The secret that requests send to use the token. Callers without `acl:write` see `<hidden>`. Default: a random UUID. */
   readonly SecretID?: string;
-  /** A free text that tells people what the record is for. */
+  /** A human-readable description of the record's purpose. */
   readonly Description?: string;
-  /** The policies whose rules apply. A request names each policy by its `ID` or its `Name`. */
+  /** The policies whose rules apply. Specify each policy by `ID` or `Name`. */
   readonly Policies?: readonly ACLTokenPolicyLinkInput[];
-  /** The roles whose policies and identities apply to the token. A request names each role by its `ID` or its `Name`. */
+  /** The roles whose policies and identities apply to the token. Specify each role by `ID` or `Name`. */
   readonly Roles?: readonly ACLTokenRoleLinkInput[];
-  /** Ready-made permissions for services, so that a service needs no policy of its own. */
+  /** Predefined permissions for services, so you don't have to write a policy for each one. */
   readonly ServiceIdentities?: readonly ACLServiceIdentityInput[];
-  /** Ready-made permissions for the agents of nodes, so that an agent needs no policy of its own. */
+  /** Predefined permissions for agents, so you don't have to write a policy for each node. */
   readonly NodeIdentities?: readonly ACLNodeIdentityInput[];
-  /** Permissions from built-in templates, each with the values of its variables. */
+  /** Permissions from built-in templates, each with its variable values. */
   readonly TemplatedPolicies?: readonly ACLTemplatedPolicyInput[];
-  /** The rules of a legacy token, from before Consul 1.4. Other tokens get their rules from policies, and do not have this field. */
+  /** The rules of a legacy (pre-Consul 1.4) token. Omitted for other tokens, which get their rules from policies. */
   readonly Rules?: string;
-  /** If true, the token is valid only in the datacenter that created it. By default, a token is global, and valid in all datacenters. */
+  /** If true, the token is valid only in the datacenter that created it. By default, tokens are global and valid in all datacenters. */
   readonly Local?: boolean;
-  /** The name of the auth method whose login created the token. It is absent for other tokens. */
+  /** The auth method that issued the token. Omitted if the token wasn't created by a login. */
   readonly AuthMethod?: string;
-  /** The time at which the token stops working and is deleted. It must be at least a minute ahead, and cannot be changed later. Default: the token does not expire. */
+  /** When the token expires and is deleted. Must be at least a minute in the future and can't be changed later. By default, tokens don't expire. */
   readonly ExpirationTime?: string;
-  /** Only in a request that creates a token: its lifetime, such as `24h`, from which the servers compute `ExpirationTime`. The minimum is 1 minute. */
+  /** The token's lifetime, such as `24h`, used to compute `ExpirationTime`. Valid only when creating a token. The minimum is 1 minute. */
   readonly ExpirationTTL?: number | string;
-  /** The time at which the token was created. The servers set it. */
+  /** When the token was created. Set by the servers. */
   readonly CreateTime?: string;
-  /** A hash of the record's content, by which other datacenters detect changes. The servers compute it. */
+  /** A hash of the record's content, which other datacenters use to detect changes. Computed by the servers. */
   readonly Hash?: string;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex?: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex?: number;
 }
 
 export interface ACLTokenListStub {
-  /** The public ID of the token: a UUID that names it in the API and in logs, and grants nothing. Default: a random one. */
+  /** The token's public ID, which identifies it in the API and logs but grants no access. Default: a random UUID. */
   readonly AccessorID: string;
   /** The secret that requests send to use the token. Callers without `acl:write` see `<hidden>`. Default: a random UUID. */
   readonly SecretID: string;
-  /** A free text that tells people what the record is for. */
+  /** A human-readable description of the record's purpose. */
   readonly Description: string;
-  /** The policies whose rules apply. A request names each policy by its `ID` or its `Name`. */
+  /** The policies whose rules apply. Specify each policy by `ID` or `Name`. */
   readonly Policies?: readonly ACLTokenPolicyLink[] | null;
-  /** The roles whose policies and identities apply to the token. A request names each role by its `ID` or its `Name`. */
+  /** The roles whose policies and identities apply to the token. Specify each role by `ID` or `Name`. */
   readonly Roles?: readonly ACLTokenRoleLink[] | null;
-  /** Ready-made permissions for services, so that a service needs no policy of its own. */
+  /** Predefined permissions for services, so you don't have to write a policy for each one. */
   readonly ServiceIdentities?: readonly ACLServiceIdentity[] | null;
-  /** Ready-made permissions for the agents of nodes, so that an agent needs no policy of its own. */
+  /** Predefined permissions for agents, so you don't have to write a policy for each node. */
   readonly NodeIdentities?: readonly ACLNodeIdentity[] | null;
-  /** Permissions from built-in templates, each with the values of its variables. */
+  /** Permissions from built-in templates, each with its variable values. */
   readonly TemplatedPolicies?: readonly ACLTemplatedPolicy[] | null;
-  /** If true, the token is valid only in the datacenter that created it. By default, a token is global, and valid in all datacenters. */
+  /** If true, the token is valid only in the datacenter that created it. By default, tokens are global and valid in all datacenters. */
   readonly Local: boolean;
-  /** The name of the auth method whose login created the token. It is absent for other tokens. */
+  /** The auth method that issued the token. Omitted if the token wasn't created by a login. */
   readonly AuthMethod?: string;
-  /** The time at which the token stops working and is deleted. It must be at least a minute ahead, and cannot be changed later. Default: the token does not expire. */
+  /** When the token expires and is deleted. Must be at least a minute in the future and can't be changed later. By default, tokens don't expire. */
   readonly ExpirationTime?: string | null;
-  /** The time at which the token was created. The servers set it. */
+  /** When the token was created. Set by the servers. */
   readonly CreateTime: string;
-  /** A hash of the record's content, by which other datacenters detect changes. The servers compute it. */
+  /** A hash of the record's content, which other datacenters use to detect changes. Computed by the servers. */
   readonly Hash: string | null;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
-  /** True for a token from before Consul 1.4, which has rules of its own in place of policies. */
+  /** True for a pre-Consul 1.4 token, which has its own rules instead of policies. */
   readonly Legacy?: boolean;
 }
 
 export interface ACLTokenPolicyLink {
-  /** The UUID of the policy or role. A request may give `Name` in its place. */
+  /** The UUID of the policy or role. You can specify `Name` instead. */
   readonly ID: string;
   /** The name of the policy or role. The servers use it to find the record if `ID` is empty. */
   readonly Name: string;
 }
 
 export interface ACLTokenPolicyLinkInput {
-  /** The UUID of the policy or role. A request may give `Name` in its place. */
+  /** The UUID of the policy or role. You can specify `Name` instead. */
   readonly ID?: string;
   /** The name of the policy or role. The servers use it to find the record if `ID` is empty. */
   readonly Name?: string;
 }
 
 export interface ACLTokenRoleLink {
-  /** The UUID of the policy or role. A request may give `Name` in its place. */
+  /** The UUID of the policy or role. You can specify `Name` instead. */
   readonly ID: string;
   /** The name of the policy or role. The servers use it to find the record if `ID` is empty. */
   readonly Name: string;
 }
 
 export interface ACLTokenRoleLinkInput {
-  /** The UUID of the policy or role. A request may give `Name` in its place. */
+  /** The UUID of the policy or role. You can specify `Name` instead. */
   readonly ID?: string;
   /** The name of the policy or role. The servers use it to find the record if `ID` is empty. */
   readonly Name?: string;
 }
 
 export interface APIGatewayConfigEntry {
-  /** The kind of the config entry, such as `service-defaults`. It decides which other fields the entry has. Required. */
+  /** The kind of config entry, such as `service-defaults`. It determines which other fields the entry has. Required. */
   readonly Kind: string;
-  /** The name of the entry, which is unique within its kind. An entry that configures a service or a gateway has the name of that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
+  /** The name of the entry, which is unique within its kind. An entry that configures a service or gateway is named after that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
   readonly Name: string;
   /** The ports on which the gateway accepts traffic from outside the mesh. At least one is required. Routes attach to them. */
   readonly Listeners: readonly APIGatewayListener[] | null;
-  /** The TLS settings that apply to each listener that does not set its own. */
+  /** Default TLS settings for listeners that don't specify their own. */
   readonly TLS?: GatewayTLSConfig | null;
-  /** The limits for all services behind the gateway. The `Limits` of a service in a route override them. */
+  /** Default limits for all services behind the gateway. A service's `Limits` in a route override them. */
   readonly Defaults?: APIGatewayLimits | null;
-  /** Not supported: API gateways cannot use external authorization. An entry that sets this block is refused. */
+  /** Not supported: API gateways can't use external authorization. An entry that sets this block is rejected. */
   readonly ExtAuthz?: Readonly<Record<string, unknown>> | null;
-  /** Says whether the entry was accepted and is in use, and why not. The leader sets it, and a write does not change it. */
+  /** Whether the entry is accepted and in use and, if not, why. Set by the leader and ignored in writes. */
   readonly Status: Status;
-  /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
+  /** Up to 64 arbitrary key/value pairs. In `service-defaults`, setting `fail-open` to `true` makes lookups return failing instances when none are healthy. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
+  /** A hash of the entry's content. The servers compute it on every write and ignore any value you provide. */
   readonly Hash?: number;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface APIGatewayLimits {
-  /** The largest number of connections that one proxy opens to the instances of the destination. Default: Envoy's limit, 1024. */
+  /** The maximum number of connections that each proxy opens to the destination's instances. Default: 1024 (set by Envoy). */
   readonly MaxConnections?: number | null;
-  /** The largest number of HTTP requests that wait in one proxy for a connection to the destination. Further requests fail. Default: Envoy's limit, 1024. */
+  /** The maximum number of HTTP requests that each proxy queues while waiting for a connection to the destination. Additional requests fail. Default: 1024 (set by Envoy). */
   readonly MaxPendingRequests?: number | null;
-  /** The largest number of HTTP requests that one proxy has in progress at the destination. Further requests fail. Default: Envoy's limit, 1024. */
+  /** The maximum number of in-flight HTTP requests from each proxy to the destination. Additional requests fail. Default: 1024 (set by Envoy). */
   readonly MaxConcurrentRequests?: number | null;
-  /** Says when a proxy stops using an instance for a while, because requests to that instance have failed. */
+  /** Controls when a proxy temporarily ejects an instance after failed requests (outlier detection). */
   readonly PassiveHealthCheck?: PassiveHealthCheck | null;
 }
 
 export interface APIGatewayListener {
-  /** The name of the listener, which is unique in the gateway, and which routes give as `SectionName`. It has lower-case letters, digits, `-` and dots. */
+  /** The listener's name, which routes reference in `SectionName`. Must be unique within the gateway and contain only lowercase letters, digits, hyphens and dots. */
   readonly Name: string;
-  /** The host name that the listener serves, which can start with `*.`. Default: all names. Not allowed for `tcp`. */
+  /** The hostname that the listener serves, which can start with `*.`. Default: all names. Not allowed for `tcp`. */
   readonly Hostname: string;
   /** The port on which the gateway listens, from 1 to 65535. Required. */
   readonly Port: number;
-  /** The protocol of the listener: `tcp` for a `tcp-route`, or `http`, `http2` or `grpc` for an `http-route`. Required. */
+  /** The listener's protocol: `tcp` for a `tcp-route`, or `http`, `http2` or `grpc` for an `http-route`. Required. */
   readonly Protocol: string;
-  /** The TLS settings of the listener. Setting any of them makes the listener serve TLS. */
+  /** The listener's TLS settings. Setting any of them makes the listener serve TLS. */
   readonly TLS: APIGatewayTLSConfiguration;
-  /** Not supported: API gateways cannot verify JSON Web Tokens. An entry that sets this block is refused. */
+  /** Not supported: API gateways can't verify JSON Web Tokens. An entry that sets this block is rejected. */
   readonly Override?: Readonly<Record<string, unknown>> | null;
-  /** Not supported: API gateways cannot verify JSON Web Tokens. An entry that sets this block is refused. */
+  /** Not supported: API gateways can't verify JSON Web Tokens. An entry that sets this block is rejected. */
   readonly Default?: Readonly<Record<string, unknown>> | null;
-  /** The largest size of the headers of a request, in KiB, from 1 to 8192. Not allowed for `tcp`. Default: Envoy's 60. */
+  /** The maximum request header size, in KiB, from 1 to 8192. Not allowed for `tcp`. Default: 60 (set by Envoy). */
   readonly MaxRequestHeadersKB?: number | null;
 }
 
 export interface APIGatewayTLSConfiguration {
-  /** The `inline-certificate` or `file-system-certificate` entries whose certificates the listener shows to clients. */
+  /** The `inline-certificate` or `file-system-certificate` entries whose certificates the listener presents to clients. */
   readonly Certificates: readonly ResourceReference[] | null;
-  /** The newest accepted version of TLS: `TLSv1_0`, `TLSv1_1`, `TLSv1_2`, `TLSv1_3`, or `TLS_AUTO` (the default), which leaves the choice to Envoy. */
+  /** The maximum TLS version: `TLSv1_0`, `TLSv1_1`, `TLSv1_2`, `TLSv1_3`, or `TLS_AUTO` (the default), which leaves the choice to Envoy. */
   readonly MaxVersion: string;
-  /** The oldest accepted version of TLS: `TLSv1_0`, `TLSv1_1`, `TLSv1_2`, `TLSv1_3`, or `TLS_AUTO` (the default), which leaves the choice to Envoy. */
+  /** The minimum TLS version: `TLSv1_0`, `TLSv1_1`, `TLSv1_2`, `TLSv1_3`, or `TLS_AUTO` (the default), which leaves the choice to Envoy. */
   readonly MinVersion: string;
-  /** The permitted cipher suites for TLS 1.2 and older, such as `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`. Default: those of Envoy. */
+  /** The allowed cipher suites for TLS 1.2 and older, such as `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`. If unset, Envoy's defaults apply. */
   readonly CipherSuites: readonly string[] | null;
-  /** Makes the gateway fetch its certificate from a server of Envoy's secret discovery service (SDS). */
+  /** Makes the gateway fetch its certificate from an Envoy secret discovery service (SDS) server. */
   readonly SDS?: GatewayTLSSDSConfig | null;
 }
 
 export interface AccessLogsConfig {
   /** If true, the proxy writes a line for each request or connection. Default: false. */
   readonly Enabled?: boolean;
-  /** If true, the proxy does not log the connections that it rejects because they match none of its destinations. Default: false. */
+  /** If true, the proxy doesn't log connections it rejects because they match none of its destinations. Default: false. */
   readonly DisableListenerLogs?: boolean;
   /** Where the proxy writes the log: `stdout` (the default), `stderr` or `file`. */
   readonly Type?: string;
-  /** The path of the log file on the proxy's machine. Required with the `Type` `file`, and not allowed otherwise. */
+  /** The path of the log file on the proxy's machine. Required when `Type` is `file`, and not allowed otherwise. */
   readonly Path?: string;
-  /** A JSON object, as text, that defines the fields of each line with Envoy's variables, such as `%START_TIME%`. Default: a JSON line with 24 common fields. */
+  /** A JSON object, as a string, that defines each line's fields using Envoy variables, such as `%START_TIME%`. Default: a JSON line with 24 common fields. */
   readonly JSONFormat?: string;
-  /** The format of each line as plain text with Envoy's variables. It cannot be combined with `JSONFormat`. */
+  /** A plain text format for each line, using Envoy variables. Can't be combined with `JSONFormat`. */
   readonly TextFormat?: string;
 }
 
 export interface AccessLogsConfigInput {
   /** If true, the proxy writes a line for each request or connection. Default: false. */
   readonly Enabled?: boolean;
-  /** If true, the proxy does not log the connections that it rejects because they match none of its destinations. Default: false. */
+  /** If true, the proxy doesn't log connections it rejects because they match none of its destinations. Default: false. */
   readonly DisableListenerLogs?: boolean;
   /** Where the proxy writes the log: `stdout` (the default), `stderr` or `file`. */
   readonly Type?: string;
-  /** The path of the log file on the proxy's machine. Required with the `Type` `file`, and not allowed otherwise. */
+  /** The path of the log file on the proxy's machine. Required when `Type` is `file`, and not allowed otherwise. */
   readonly Path?: string;
-  /** A JSON object, as text, that defines the fields of each line with Envoy's variables, such as `%START_TIME%`. Default: a JSON line with 24 common fields. */
+  /** A JSON object, as a string, that defines each line's fields using Envoy variables, such as `%START_TIME%`. Default: a JSON line with 24 common fields. */
   readonly JSONFormat?: string;
-  /** The format of each line as plain text with Envoy's variables. It cannot be combined with `JSONFormat`. */
+  /** A plain text format for each line, using Envoy variables. Can't be combined with `JSONFormat`. */
   readonly TextFormat?: string;
 }
 
 export interface AclBootstrapResponse {
-  /** A copy of `SecretID`, for clients from before Consul 1.4. */
+  /** A copy of `SecretID`, for clients that predate Consul 1.4. */
   readonly ID: string;
-  /** The public ID of the token: a UUID that names it in the API and in logs, and grants nothing. Default: a random one. */
+  /** The token's public ID, which identifies it in the API and logs but grants no access. Default: a random UUID. */
   readonly AccessorID: string;
   /** The secret that requests send to use the token. Callers without `acl:write` see `<hidden>`. Default: a random UUID. */
   readonly SecretID: string;
-  /** A free text that tells people what the record is for. */
+  /** A human-readable description of the record's purpose. */
   readonly Description: string;
-  /** The policies whose rules apply. A request names each policy by its `ID` or its `Name`. */
+  /** The policies whose rules apply. Specify each policy by `ID` or `Name`. */
   readonly Policies?: readonly ACLTokenPolicyLink[] | null;
-  /** The roles whose policies and identities apply to the token. A request names each role by its `ID` or its `Name`. */
+  /** The roles whose policies and identities apply to the token. Specify each role by `ID` or `Name`. */
   readonly Roles?: readonly ACLTokenRoleLink[] | null;
-  /** Ready-made permissions for services, so that a service needs no policy of its own. */
+  /** Predefined permissions for services, so you don't have to write a policy for each one. */
   readonly ServiceIdentities?: readonly ACLServiceIdentity[] | null;
-  /** Ready-made permissions for the agents of nodes, so that an agent needs no policy of its own. */
+  /** Predefined permissions for agents, so you don't have to write a policy for each node. */
   readonly NodeIdentities?: readonly ACLNodeIdentity[] | null;
-  /** Permissions from built-in templates, each with the values of its variables. */
+  /** Permissions from built-in templates, each with its variable values. */
   readonly TemplatedPolicies?: readonly ACLTemplatedPolicy[] | null;
-  /** The rules of a legacy token, from before Consul 1.4. Other tokens get their rules from policies, and do not have this field. */
+  /** The rules of a legacy (pre-Consul 1.4) token. Omitted for other tokens, which get their rules from policies. */
   readonly Rules?: string;
-  /** If true, the token is valid only in the datacenter that created it. By default, a token is global, and valid in all datacenters. */
+  /** If true, the token is valid only in the datacenter that created it. By default, tokens are global and valid in all datacenters. */
   readonly Local: boolean;
-  /** The name of the auth method whose login created the token. It is absent for other tokens. */
+  /** The auth method that issued the token. Omitted if the token wasn't created by a login. */
   readonly AuthMethod?: string;
-  /** The time at which the token stops working and is deleted. It must be at least a minute ahead, and cannot be changed later. Default: the token does not expire. */
+  /** When the token expires and is deleted. Must be at least a minute in the future and can't be changed later. By default, tokens don't expire. */
   readonly ExpirationTime?: string | null;
-  /** Only in a request that creates a token: its lifetime, such as `24h`, from which the servers compute `ExpirationTime`. The minimum is 1 minute. */
+  /** The token's lifetime, such as `24h`, used to compute `ExpirationTime`. Valid only when creating a token. The minimum is 1 minute. */
   readonly ExpirationTTL?: number;
-  /** The time at which the token was created. The servers set it. */
+  /** When the token was created. Set by the servers. */
   readonly CreateTime: string;
-  /** A hash of the record's content, by which other datacenters detect changes. The servers compute it. */
+  /** A hash of the record's content, which other datacenters use to detect changes. Computed by the servers. */
   readonly Hash: string | null;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface AgentChange {
-  /** What the agent of the node does: `start-maintenance`, `end-maintenance` or `deregister`. */
+  /** The action for the node's agent to take: `start-maintenance`, `end-maintenance` or `deregister`. */
   readonly Action?: string;
-  /** The ID of the instance to change. If it is empty, the maintenance mode of the whole node changes. */
+  /** The ID of the instance to change. If empty, the maintenance action applies to the whole node. */
   readonly ServiceID?: string;
-  /** Why the maintenance starts. The text becomes the notes of the maintenance check. */
+  /** The reason for the maintenance, stored in the maintenance check's notes. */
   readonly Reason?: string;
 }
 
 export interface AgentExposePath {
-  /** The port on which the proxy serves this path. Required, and each exposed path needs another port. */
+  /** The port on which the proxy serves this path. Each exposed path needs its own port. Required. */
   readonly ListenerPort?: number;
   /** The exact HTTP path to expose, such as `/metrics`. Required. */
   readonly Path?: string;
@@ -2403,141 +2397,141 @@ export interface AgentExposePath {
   readonly LocalPathPort?: number;
   /** The protocol of the exposed path: `http` (the default) or `http2`. */
   readonly Protocol?: string;
-  /** True if the agent added this path for an HTTP or gRPC check, because `Checks` is set. Do not set it yourself. */
+  /** True if the agent added this path for an HTTP or gRPC check because `Checks` is set. Don't set it yourself. */
   readonly ParsedFromCheck: boolean;
 }
 
 export interface AgentLocality {
-  /** The name of the region, such as `eu-west-1`. It is only stored, and does not influence routing. */
+  /** The name of the region, such as `eu-west-1`. Informational only; it doesn't affect routing. */
   readonly Region: string;
-  /** The name of the zone within the region, such as `eu-west-1a`. It is only stored, and does not influence routing. */
+  /** The name of the zone within the region, such as `eu-west-1a`. Informational only; it doesn't affect routing. */
   readonly Zone: string;
 }
 
 export interface AgentService {
-  /** The role of the instance: empty for an ordinary service, `connect-proxy` for a proxy of the service mesh, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
+  /** The instance's role: empty for an ordinary service, `connect-proxy` for a mesh proxy, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
   readonly Kind?: string;
-  /** The ID of the service instance, which is unique on its node. Default: the name of the service. */
+  /** The ID of the service instance, which is unique on its node. Default: the service name. */
   readonly ID: string;
-  /** The name of the service, which all its instances share and by which clients look it up. */
+  /** The service name, shared by all of its instances and used for lookups. */
   readonly Service: string;
-  /** Labels of the instance, such as `primary` or `v2`. Clients select instances by them, with the parameter `tag` or the DNS name `TAG.NAME.service.consul`. */
+  /** Labels for the instance, such as `primary` or `v2`. Clients can filter by tag with the `tag` parameter or by looking up `TAG.NAME.service.consul`. */
   readonly Tags: readonly string[] | null;
-  /** Pairs of keys and values that describe the instance, such as its version. There can be 64 pairs. A key has up to 128 letters, digits, `-` and `_`, and a value up to 512 bytes. */
+  /** Up to 64 key/value pairs describing the instance, such as its version. Keys can contain up to 128 letters, digits, hyphens and underscores, and values can be up to 512 bytes. */
   readonly Meta: Readonly<Record<string, string>> | null;
-  /** The port on which the instance listens. If the instance has `Ports`, this is the number of its default port. */
+  /** The port that the instance listens on. If `Ports` is set, this is the default port. */
   readonly Port: number;
-  /** The named ports of an instance that listens on several. Exactly one of them is the default port. */
+  /** Named ports for an instance that listens on more than one. Exactly one must be the default. */
   readonly Ports?: readonly ServicePort[] | null;
-  /** The IP address or host name at which clients reach the instance. If it is empty, clients use the address of the node. */
+  /** The instance's IP address or hostname. If empty, clients use the node's address. */
   readonly Address: string;
-  /** The path of the Unix socket on which the instance listens, in place of an address and a port. */
+  /** The path of the Unix socket that the instance listens on, instead of an address and port. */
   readonly SocketPath?: string;
-  /** Further addresses of the instance, by a tag such as `wan` or `lan_ipv6`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
+  /** Additional addresses for the instance, keyed by a tag such as `wan` or `lan_ipv6`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
   readonly TaggedAddresses?: Readonly<Record<string, ServiceAddress>> | null;
-  /** The weights that DNS SRV records give the instance, so that clients can send it a larger or smaller share of the requests. Default: 1 for both. */
+  /** The instance's weights in DNS SRV records, which clients can use for weighted load balancing. Default: 1 for both. */
   readonly Weights: Weights;
-  /** If true, other programs may change the tags of the instance in the catalog, and its agent adopts them. If false (the default), the agent restores its own tags. */
+  /** If true, external tools can change the instance's tags in the catalog, and its agent adopts them. If false (the default), the agent restores its own tags. */
   readonly EnableTagOverride: boolean;
-  /** A hash of the instance's definition. Pass it as the parameter `hash` to wait until the definition changes. */
+  /** A hash of the instance's definition. Pass it as the `hash` parameter to wait until the definition changes. */
   readonly ContentHash?: string;
-  /** The settings of a proxy or gateway of the service mesh. Ordinary services do not need them. */
+  /** Settings for a mesh proxy or gateway. Ordinary services don't need them. */
   readonly Proxy?: AgentServiceConnectProxyConfig | null;
-  /** Says how the service takes part in the service mesh, which encrypts and authorizes the connections between services. */
+  /** How the service participates in the service mesh, which encrypts and authorizes connections between services. */
   readonly Connect?: ServiceConnect | null;
-  /** The name of the datacenter of this agent. */
+  /** The name of this agent's datacenter. */
   readonly Datacenter: string;
-  /** The region and zone in which the instance runs. They are only stored and returned. */
+  /** The region and zone where the instance runs. Informational only. */
   readonly Locality?: AgentLocality | null;
-  /** The role of the service among AI workloads, with its settings. It is only stored and returned. */
+  /** The service's AI workload role and settings. Informational only. */
   readonly AI?: Readonly<Record<string, unknown>> | null;
 }
 
 export interface AgentServiceChecksInfo {
   /** The worst status among the checks: `passing`, `warning`, `critical`, or `maintenance` in maintenance mode. */
   readonly AggregatedStatus: string;
-  /** The service instance as this agent has it. */
+  /** The service instance as registered with this agent. */
   readonly Service: AgentService | null;
-  /** The checks from which `AggregatedStatus` is computed. */
+  /** The checks used to compute `AggregatedStatus`. */
   readonly Checks: readonly FullCheck[] | null;
 }
 
 export interface AgentServiceConnectProxyConfig {
-  /** The name of the service that this proxy represents in the mesh. Required for a `connect-proxy`; a sidecar gets the name of its service by default. */
+  /** The name of the service that this proxy represents in the mesh. Required for a `connect-proxy`. For a sidecar, defaults to its service's name. */
   readonly DestinationServiceName?: string;
-  /** The ID of the instance, on the same node, that this proxy represents. A sidecar gets the ID of its service by default. */
+  /** The ID of the local instance that this proxy represents. For a sidecar, defaults to its service's ID. */
   readonly DestinationServiceID?: string;
-  /** The address to which the proxy forwards incoming connections. Default: `127.0.0.1`. */
+  /** The address to forward incoming connections to. Default: `127.0.0.1`. */
   readonly LocalServiceAddress?: string;
-  /** The port to which the proxy forwards incoming connections. A sidecar gets the port of its service by default. */
+  /** The port to forward incoming connections to. For a sidecar, defaults to its service's port. */
   readonly LocalServicePort?: number;
-  /** Further settings that the proxy reads, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override those of config entries. The reference of proxy settings explains each key. */
+  /** Additional proxy settings, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override config entries. The proxy settings reference explains each key. */
   readonly Config?: Readonly<Record<string, unknown>> | null;
-  /** The services that this service calls. For each one, the proxy listens on a local port, and forwards the connections to a healthy instance. */
+  /** The services that this service calls. For each one, the proxy listens on a local port and forwards connections to a healthy instance. */
   readonly Upstreams?: readonly AgentUpstream[] | null;
-  /** Says whether connections to other datacenters and peers pass through mesh gateways. */
+  /** Whether connections to other datacenters and peers pass through mesh gateways. */
   readonly MeshGateway: MeshGatewayConfig;
-  /** Makes single HTTP paths of the service, such as those of health checks and metrics, reachable for clients outside the service mesh. */
+  /** Exposes individual HTTP paths, such as health check and metrics endpoints, to clients outside the mesh. */
   readonly Expose: ExposeConfig;
-  /** The path of the Unix socket to which the proxy forwards incoming connections, in place of an address and a port. */
+  /** The path of a Unix socket to forward incoming connections to, instead of an address and port. */
   readonly LocalServiceSocketPath?: string;
   /** How the service reaches other services. With `direct` (the default), it connects to the local ports of its upstreams. With `transparent`, firewall rules redirect all its connections to the proxy. */
   readonly Mode?: string;
-  /** The settings that apply if the proxy has the mode `transparent`. */
+  /** Settings that apply when the proxy is in `transparent` mode. */
   readonly TransparentProxy: TransparentProxyConfig;
-  /** With `strict` (the default), the proxy accepts only clients with a certificate of the mesh. With `permissive`, a transparent proxy also passes on connections without TLS and without intentions, if the `mesh` entry allows that. */
+  /** With `strict` (the default), the proxy accepts only clients with a mesh certificate. With `permissive`, a transparent proxy also forwards plaintext connections without enforcing intentions, if the `mesh` entry allows it. */
   readonly MutualTLSMode?: string;
   /** Makes Envoy log each connection or request. */
   readonly AccessLogs: AccessLogsConfig;
-  /** Extensions that change the configuration of Envoy sidecars, in the order of this list. Setting them needs the permission `mesh:write`. */
+  /** Extensions that modify the Envoy sidecar configuration, applied in order. Setting them requires `mesh:write`. */
   readonly EnvoyExtensions?: readonly EnvoyExtension[] | null;
 }
 
 export interface AgentServiceInput {
-  /** The ID of the service instance, which is unique on its node. Default: the name of the service. */
+  /** The ID of the service instance, which is unique on its node. Default: the service name. */
   readonly ID?: string;
-  /** The name of the service, which all its instances share and by which clients look it up. */
+  /** The service name, shared by all of its instances and used for lookups. */
   readonly Service?: string;
-  /** Labels of the instance, such as `primary` or `v2`. Clients select instances by them, with the parameter `tag` or the DNS name `TAG.NAME.service.consul`. */
+  /** Labels for the instance, such as `primary` or `v2`. Clients can filter by tag with the `tag` parameter or by looking up `TAG.NAME.service.consul`. */
   readonly Tags?: readonly string[];
-  /** Pairs of keys and values that describe the instance, such as its version. There can be 64 pairs. A key has up to 128 letters, digits, `-` and `_`, and a value up to 512 bytes. */
+  /** Up to 64 key/value pairs describing the instance, such as its version. Keys can contain up to 128 letters, digits, hyphens and underscores, and values can be up to 512 bytes. */
   readonly Meta?: Readonly<Record<string, string>>;
-  /** The port on which the instance listens. If the instance has `Ports`, this is the number of its default port. */
+  /** The port that the instance listens on. If `Ports` is set, this is the default port. */
   readonly Port?: number;
-  /** The named ports of an instance that listens on several. Exactly one of them is the default port. */
+  /** Named ports for an instance that listens on more than one. Exactly one must be the default. */
   readonly Ports?: readonly ServicePortInput[];
-  /** The IP address or host name at which clients reach the instance. If it is empty, clients use the address of the node. */
+  /** The instance's IP address or hostname. If empty, clients use the node's address. */
   readonly Address?: string;
-  /** If true, other programs may change the tags of the instance in the catalog, and its agent adopts them. If false (the default), the agent restores its own tags. */
+  /** If true, external tools can change the instance's tags in the catalog, and its agent adopts them. If false (the default), the agent restores its own tags. */
   readonly EnableTagOverride?: boolean;
-  /** The weights that DNS SRV records give the instance, so that clients can send it a larger or smaller share of the requests. Default: 1 for both. */
+  /** The instance's weights in DNS SRV records, which clients can use for weighted load balancing. Default: 1 for both. */
   readonly Weights?: AgentWeights;
-  /** Ignored. It is accepted so that a client can send back a record that it has read. */
+  /** Ignored. Accepted so that clients can write back a record they've read. */
   readonly CreateIndex?: number;
   /** The index that the stored instance must have for `cas` and `delete-cas`. With `cas`, 0 means that the instance must not exist. */
   readonly ModifyIndex?: number;
-  /** The role of the instance: empty for an ordinary service, `connect-proxy` for a proxy of the service mesh, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
+  /** The instance's role: empty for an ordinary service, `connect-proxy` for a mesh proxy, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
   readonly Kind?: string;
-  /** Further addresses of the instance, by a tag such as `wan` or `lan_ipv6`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
+  /** Additional addresses for the instance, keyed by a tag such as `wan` or `lan_ipv6`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
   readonly TaggedAddresses?: Readonly<Record<string, ServiceAddressInput>>;
-  /** Ignored. It is accepted so that a client can send back a record that it has read. */
+  /** Ignored. Accepted so that clients can write back a record they've read. */
   readonly ContentHash?: string;
-  /** The settings of a proxy or gateway of the service mesh. Ordinary services do not need them. */
+  /** Settings for a mesh proxy or gateway. Ordinary services don't need them. */
   readonly Proxy?: ConnectProxyConfigInput;
-  /** Says how the service takes part in the service mesh, which encrypts and authorizes the connections between services. */
+  /** How the service participates in the service mesh, which encrypts and authorizes connections between services. */
   readonly Connect?: {
-    /** If true, the service itself uses the certificates of the service mesh, and needs no proxy. Default: false. */
+    /** If true, the service handles mesh certificates itself and doesn't need a proxy. Default: false. */
     readonly Native?: boolean;
   };
-  /** The path of the Unix socket on which the instance listens, in place of an address and a port. */
+  /** The path of the Unix socket that the instance listens on, instead of an address and port. */
   readonly SocketPath?: string;
-  /** Must be empty, because a request cannot change the records that were imported from another cluster. */
+  /** Must be empty, because records imported from another cluster are read-only. */
   readonly PeerName?: string;
-  /** Ignored. It is accepted so that a client can send back a record that it has read. */
+  /** Ignored. Accepted so that clients can write back a record they've read. */
   readonly Datacenter?: string;
-  /** The region and zone in which the instance runs. They are only stored and returned. */
+  /** The region and zone where the instance runs. Informational only. */
   readonly Locality?: LocalityInput;
-  /** The role of the service among AI workloads, with its settings. It is only stored and returned. */
+  /** The service's AI workload role and settings. Informational only. */
   readonly AI?: Readonly<Record<string, unknown>>;
   /** Rollcall has no namespaces, so this field must be empty or `default`. */
   readonly Namespace?: string;
@@ -2546,7 +2540,7 @@ export interface AgentServiceInput {
 }
 
 export interface AgentToken {
-  /** The secret ID of the token that the agent uses from now on. An empty text removes the token. */
+  /** The secret ID of the agent's new token. An empty string clears the token. */
   readonly Token?: string;
 }
 
@@ -2555,34 +2549,34 @@ export interface AgentUpstream {
   readonly DestinationType?: string;
   /** Rollcall has no namespaces, so this field must be empty or `default`. */
   readonly DestinationNamespace?: string;
-  /** The name of the service, or of the prepared query, to which the proxy forwards the connections. Required. */
+  /** The name of the service or prepared query to forward connections to. Required. */
   readonly DestinationName: string;
-  /** The datacenter in which the proxy looks for instances of the destination. Default: the proxy's own datacenter. */
+  /** The datacenter to look up the destination in. Default: the proxy's own datacenter. */
   readonly Datacenter?: string;
   /** The IP address on which the proxy listens for connections to this upstream. Default: `127.0.0.1`. */
   readonly LocalBindAddress?: string;
-  /** The local port to which the service connects to reach this upstream. Either this field or `LocalBindSocketPath` is required. */
+  /** The local port that the service uses to reach this upstream. Either this field or `LocalBindSocketPath` is required. */
   readonly LocalBindPort?: number;
-  /** Further settings of the proxy for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. The reference of proxy settings explains each key. */
+  /** Additional proxy settings for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. The proxy settings reference explains each key. */
   readonly Config?: Readonly<Record<string, unknown>> | null;
-  /** Says whether connections to other datacenters and peers pass through mesh gateways. */
+  /** Whether connections to other datacenters and peers pass through mesh gateways. */
   readonly MeshGateway: MeshGatewayConfig;
-  /** The name of the peer (another cluster) that exports the destination. It cannot be combined with `Datacenter`. */
+  /** The name of the peer cluster that exports the destination. Can't be combined with `Datacenter`. */
   readonly DestinationPeer?: string;
-  /** Named ports are not supported in the mesh. The field is stored, but a proxy that has it gets no configuration. */
+  /** Named ports aren't supported in the mesh. The field is stored, but a proxy that sets it receives no configuration. */
   readonly DestinationPort?: string;
   /** Rollcall has no admin partitions, so this field must be empty or `default`. */
   readonly DestinationPartition?: string;
-  /** The path of a Unix socket on which the proxy listens for this upstream, in place of `LocalBindPort`. */
+  /** The path of a Unix socket on which the proxy listens for this upstream, instead of `LocalBindPort`. */
   readonly LocalBindSocketPath?: string;
-  /** The file mode of `LocalBindSocketPath` as an octal number, such as `0600`. */
+  /** The file mode for `LocalBindSocketPath`, in octal, such as `0600`. */
   readonly LocalBindSocketMode?: string;
 }
 
 export interface AgentWeights {
-  /** The weight of the instance while all its checks pass, from 1 to 65535. */
+  /** The instance's weight while all its checks pass, from 1 to 65535. */
   readonly Passing?: number;
-  /** The weight of the instance while one of its checks, or one of its node, has a warning, from 0 to 65535. */
+  /** The instance's weight while any of its service or node checks is in the warning state, from 0 to 65535. */
   readonly Warning?: number;
 }
 
@@ -2598,231 +2592,231 @@ export interface ApiTxnOp {
 }
 
 export interface AssignServiceManualVIPsRequest {
-  /** The datacenter that handles the request. Default: the datacenter of the agent. */
+  /** The datacenter that handles the request. Default: the agent's datacenter. */
   readonly Datacenter?: string;
-  /** The name of the service that gets the addresses. */
+  /** The name of the service to assign the addresses to. */
   readonly Service?: string;
-  /** Up to 8 IPv4 addresses at which transparent proxies reach the service, besides its automatic virtual IP. They replace the earlier list. */
+  /** Up to 8 IPv4 addresses that transparent proxies can use to reach the service, in addition to its automatic virtual IP. They replace the previous list. */
   readonly ManualVIPs?: readonly string[];
 }
 
 export interface AssignServiceManualVIPsResponse {
-  /** True if the service has a virtual IP, so that the addresses were assigned. */
+  /** True if the service has a virtual IP, meaning the addresses were assigned. */
   readonly Found: boolean;
-  /** The services that had one of these addresses before, and have lost it. */
+  /** The services that previously held any of these addresses. */
   readonly UnassignedFrom: readonly PeeredServiceName[] | null;
 }
 
 export interface AutopilotConfiguration {
   /** If true (the default), the leader removes failed servers from the Raft configuration, as long as enough voters remain. */
   readonly CleanupDeadServers: boolean;
-  /** How late the leader's next heartbeat may be at a server before that server counts as unhealthy. Default: `200ms`. */
+  /** How late the leader's heartbeat can be before a server is considered unhealthy. Default: `200ms`. */
   readonly LastContactThreshold: string;
-  /** The number of log entries that a server may be behind the leader before it counts as unhealthy. Default: 250. */
+  /** The number of log entries a server can lag behind the leader before it's considered unhealthy. Default: 250. */
   readonly MaxTrailingLogs: number;
-  /** Failed voters are removed only while this many voters remain. With 0 (the default), the number is 3, unless a server that leaves needs the removal. */
+  /** The minimum number of voters to keep when removing failed ones. If 0 (the default), the minimum is 3, unless the removal is needed for another server to leave. */
   readonly MinQuorum: number;
   /** How long a new server must be healthy before it becomes a voter. Default: `10s`. */
   readonly ServerStabilizationTime: string;
-  /** Only stored, because Rollcall has no redundancy zones. */
+  /** Stored but unused, because Rollcall has no redundancy zones. */
   readonly RedundancyZoneTag: string;
-  /** Only stored, because Rollcall does not replace servers automatically in an upgrade. */
+  /** Stored but unused, because Rollcall doesn't replace servers automatically during upgrades. */
   readonly DisableUpgradeMigration: boolean;
-  /** Only stored, because Rollcall does not replace servers automatically in an upgrade. */
+  /** Stored but unused, because Rollcall doesn't replace servers automatically during upgrades. */
   readonly UpgradeVersionTag: string;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface AutopilotConfigurationInput {
   /** If true (the default), the leader removes failed servers from the Raft configuration, as long as enough voters remain. */
   readonly CleanupDeadServers?: boolean;
-  /** How late the leader's next heartbeat may be at a server before that server counts as unhealthy. Default: `200ms`. */
+  /** How late the leader's heartbeat can be before a server is considered unhealthy. Default: `200ms`. */
   readonly LastContactThreshold?: number | string;
-  /** The number of log entries that a server may be behind the leader before it counts as unhealthy. Default: 250. */
+  /** The number of log entries a server can lag behind the leader before it's considered unhealthy. Default: 250. */
   readonly MaxTrailingLogs?: number;
-  /** Failed voters are removed only while this many voters remain. With 0 (the default), the number is 3, unless a server that leaves needs the removal. */
+  /** The minimum number of voters to keep when removing failed ones. If 0 (the default), the minimum is 3, unless the removal is needed for another server to leave. */
   readonly MinQuorum?: number;
   /** How long a new server must be healthy before it becomes a voter. Default: `10s`. */
   readonly ServerStabilizationTime?: number | string;
-  /** Only stored, because Rollcall has no redundancy zones. */
+  /** Stored but unused, because Rollcall has no redundancy zones. */
   readonly RedundancyZoneTag?: string;
-  /** Only stored, because Rollcall does not replace servers automatically in an upgrade. */
+  /** Stored but unused, because Rollcall doesn't replace servers automatically during upgrades. */
   readonly DisableUpgradeMigration?: boolean;
-  /** Only stored, because Rollcall does not replace servers automatically in an upgrade. */
+  /** Stored but unused, because Rollcall doesn't replace servers automatically during upgrades. */
   readonly UpgradeVersionTag?: string;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex?: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex?: number;
 }
 
 export interface AutopilotServer {
-  /** The ID of the server in the Raft configuration, which is its node ID. */
+  /** The server's Raft ID, which is the same as its node ID. */
   readonly ID: string;
-  /** The node name of the server. */
+  /** The server's node name. */
   readonly Name: string;
-  /** The address at which other servers reach this one, as `host:port`. */
+  /** The address that other servers use to reach this one, as `host:port`. */
   readonly Address: string;
-  /** The state of the server in the gossip pool: `alive`, `failed` or `left`. */
+  /** The server's state in the gossip pool: `alive`, `failed` or `left`. */
   readonly NodeStatus: string;
-  /** The version of Consul that the server announces. */
+  /** The Consul version that the server advertises. */
   readonly Version: string;
-  /** The time since the server last had contact with the leader. It is `0s` for the leader. */
+  /** The time since the server's last contact with the leader. Always `0s` for the leader. */
   readonly LastContact: string;
-  /** The Raft term (the number of the election) of the last entry in the server's log. */
+  /** The Raft term (election number) of the last entry in the server's log. */
   readonly LastTerm: number;
   /** The index of the last entry in the server's Raft log. */
   readonly LastIndex: number;
-  /** True if the server is alive, has recent contact with the leader, and is not too far behind the leader's log. */
+  /** True if the server is alive, has had recent contact with the leader, and is not too far behind the leader's log. */
   readonly Healthy: boolean;
-  /** The time at which `Healthy` last changed, in the format of RFC 3339. */
+  /** When `Healthy` last changed, in RFC 3339 format. */
   readonly StableSince: string;
-  /** True if the server is configured to answer reads and never vote. */
+  /** True if the server is configured to serve reads without voting. */
   readonly ReadReplica: boolean;
-  /** The current role of the server in Raft: `leader`, `voter` or `non-voter`. */
+  /** The server's current Raft role: `leader`, `voter` or `non-voter`. */
   readonly Status: string;
-  /** Pairs of keys and values that describe the node. The parameter `node-meta` and filters select nodes by them. */
+  /** Key/value metadata for the node. You can match on it with filters or the `node-meta` parameter. */
   readonly Meta: Readonly<Record<string, string>> | null;
   /** The role that the server is configured for: `voter` or `read-replica`. */
   readonly NodeType: string;
-  /** What is wrong with the server: it is `behind` the leader, `stalled` by its disk, `full`, `damaged`, or has `different` data that it cannot repair. It is absent if nothing is wrong. */
+  /** The server's problem: `behind` (lagging the leader), `stalled` (blocked on its disk), `full`, `damaged` or `different` (its data has diverged and it can't repair itself). Omitted if nothing is wrong. */
   readonly Condition?: string;
-  /** A text that explains the cause of the `Condition`. */
+  /** An explanation of what caused the `Condition`. */
   readonly Reason?: string;
 }
 
 export interface AutopilotState {
-  /** True if all servers of the datacenter are healthy. */
+  /** True if all servers in the datacenter are healthy. */
   readonly Healthy: boolean;
-  /** The number of further voters that can fail before the cluster loses its quorum, and with it the ability to write. */
+  /** How many more voters can fail before the cluster loses quorum and stops accepting writes. */
   readonly FailureTolerance: number;
   /** Always equal to `FailureTolerance`, because Rollcall has no redundancy zones. */
   readonly OptimisticFailureTolerance: number;
-  /** The state of each server in the Raft configuration, by its ID. */
+  /** The state of each server in the Raft configuration, keyed by ID. */
   readonly Servers: Readonly<Record<string, AutopilotServer>> | null;
-  /** The ID of the server that is the current leader. */
+  /** The current leader's ID. */
   readonly Leader: string;
   /** The IDs of the servers that vote in elections. */
   readonly Voters: readonly string[] | null;
-  /** The IDs of the servers that are configured to answer reads and never vote. */
+  /** The IDs of the servers that are configured to serve reads without voting. */
   readonly ReadReplicas?: readonly string[] | null;
 }
 
 export interface BackupStatus {
-  /** The directory or URL to which the leader writes backups. It is empty if the servers make none. */
+  /** The directory or URL that the leader writes backups to. Empty if backups aren't configured. */
   readonly Location: string;
-  /** True if the last attempt succeeded, and the newest backup is neither overdue nor from before a restore. */
+  /** True if the last attempt succeeded and the newest backup is neither overdue nor older than the last restore. */
   readonly Healthy: boolean;
-  /** The name of the newest verified backup. It is empty if there is none. */
+  /** The name of the newest verified backup. Empty if there is none. */
   readonly Newest: string;
   /** The Raft index up to which the newest backup contains all writes. */
   readonly Index: number;
-  /** The Raft index of the last snapshot that has replaced the leader's data, in a restore or at its start. It is 0 if there is none. The leader saves a backup at once if `Index` is lower. */
+  /** The Raft index of the last snapshot that replaced the leader's data, during a restore or at startup, or 0 if there wasn't one. If `Index` is lower, the leader takes a backup immediately. */
   readonly RestoredIndex: number;
   /** The time since the newest backup was made. */
   readonly Age: string;
-  /** The reason why the last attempt failed. It is empty if that attempt succeeded. */
+  /** The error from the last attempt. Empty if it succeeded. */
   readonly LastError: string;
 }
 
 export interface BoundAPIGatewayConfigEntry {
-  /** The kind of the config entry, such as `service-defaults`. It decides which other fields the entry has. Required. */
+  /** The kind of config entry, such as `service-defaults`. It determines which other fields the entry has. Required. */
   readonly Kind: string;
-  /** The name of the entry, which is unique within its kind. An entry that configures a service or a gateway has the name of that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
+  /** The name of the entry, which is unique within its kind. An entry that configures a service or gateway is named after that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
   readonly Name: string;
-  /** The listeners of the API gateway with the same name, each with what is attached to it. Only the leader writes this entry. */
+  /** The listeners of the API gateway of the same name, with their attached routes and certificates. Only the leader writes this entry. */
   readonly Listeners: readonly BoundAPIGatewayListener[] | null;
   /** For each service behind the gateway, the routes that lead to it. */
   readonly Services: Readonly<Record<string, readonly ResourceReference[] | null>> | null;
-  /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
+  /** Up to 64 arbitrary key/value pairs. In `service-defaults`, setting `fail-open` to `true` makes lookups return failing instances when none are healthy. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
+  /** A hash of the entry's content. The servers compute it on every write and ignore any value you provide. */
   readonly Hash?: number;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface BoundAPIGatewayListener {
   /** The name of the listener in the `api-gateway` entry. */
   readonly Name: string;
-  /** The routes that are attached to the listener. */
+  /** The routes attached to the listener. */
   readonly Routes: readonly ResourceReference[] | null;
   /** The certificate entries that the listener uses. */
   readonly Certificates: readonly ResourceReference[] | null;
 }
 
 export interface CAConfiguration {
-  /** The authority that keeps the keys and signs certificates: `consul` for the built-in authority, or `vault` for Vault and OpenBao. */
+  /** The CA that holds the keys and signs certificates: `consul` for the built-in CA, or `vault` for Vault and OpenBao. */
   readonly Provider: string;
-  /** The settings of the provider, such as `LeafCertTTL`. They are those of the configuration key `connect.ca_config`, with names in CamelCase. */
+  /** The provider's settings, such as `LeafCertTTL`. These match the `connect.ca_config` settings, with CamelCase names. */
   readonly Config: Readonly<Record<string, unknown>> | null;
-  /** Data that the provider keeps for itself. A request cannot change it. */
+  /** The provider's internal state. Read-only. */
   readonly State: Readonly<Record<string, string>> | null;
-  /** If true, the root is replaced even if the old root cannot sign the new one. Connections can then fail until all services have new certificates. Default: false. */
+  /** If true, the root is replaced even if the old root can't cross-sign the new one. Connections can then fail until all services have new certificates. Default: false. */
   readonly ForceWithoutCrossSigning: boolean;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface CAConfigurationInput {
-  /** The authority that keeps the keys and signs certificates: `consul` for the built-in authority, or `vault` for Vault and OpenBao. */
+  /** The CA that holds the keys and signs certificates: `consul` for the built-in CA, or `vault` for Vault and OpenBao. */
   readonly Provider?: string;
-  /** The settings of the provider, such as `LeafCertTTL`. They are those of the configuration key `connect.ca_config`, with names in CamelCase. */
+  /** The provider's settings, such as `LeafCertTTL`. These match the `connect.ca_config` settings, with CamelCase names. */
   readonly Config?: Readonly<Record<string, unknown>>;
-  /** Data that the provider keeps for itself. A request cannot change it. */
+  /** The provider's internal state. Read-only. */
   readonly State?: Readonly<Record<string, string>>;
-  /** If true, the root is replaced even if the old root cannot sign the new one. Connections can then fail until all services have new certificates. Default: false. */
+  /** If true, the root is replaced even if the old root can't cross-sign the new one. Connections can then fail until all services have new certificates. Default: false. */
   readonly ForceWithoutCrossSigning?: boolean;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex?: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex?: number;
 }
 
 export interface CARoot {
-  /** The SHA-1 fingerprint of the root certificate, which identifies it. */
+  /** The SHA-1 fingerprint that identifies the root certificate. */
   readonly ID: string;
-  /** A name of the root certificate for people to read. */
+  /** A human-readable name for the root certificate. */
   readonly Name: string;
-  /** The serial number in the root certificate. */
+  /** The root certificate's serial number. */
   readonly SerialNumber: number;
-  /** The ID of the key with which this datacenter signs the certificates of services, in hexadecimal. */
+  /** The hexadecimal ID of the key that this datacenter uses to sign service certificates. */
   readonly SigningKeyID: string;
-  /** The ID of the cluster, from which its trust domain is formed. */
+  /** The cluster ID used to build the trust domain. */
   readonly ExternalTrustDomain: string;
-  /** The time from which the root certificate is valid. */
+  /** When the root certificate becomes valid. */
   readonly NotBefore: string;
-  /** The time at which the root certificate expires. */
+  /** When the root certificate expires. */
   readonly NotAfter: string;
-  /** The root certificate itself, as PEM text. */
+  /** The PEM-encoded root certificate. */
   readonly RootCert: string;
-  /** The certificates that link those of services to this root, or this root to the previous one, as PEM texts. */
+  /** The PEM-encoded certificates that chain service certificates to this root, or this root to the previous one. */
   readonly IntermediateCerts: readonly string[] | null;
-  /** True for the one root under which new certificates are signed. The others are still trusted during a rotation. */
+  /** True for the root that new certificates are issued under. The others are still trusted during a rotation. */
   readonly Active: boolean;
   /** The type of the root's key: `ec` or `rsa`. */
   readonly PrivateKeyType: string;
   /** The length of the root's key, in bits. */
   readonly PrivateKeyBits: number;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface CatalogOverview {
-  /** One item that counts all nodes by their health. */
+  /** A single item with node counts by health. */
   readonly Nodes: readonly HealthSummary[] | null;
-  /** One item for each service name, which counts its instances by their health. */
+  /** Instance counts by health, with one item per service name. */
   readonly Services: readonly HealthSummary[] | null;
-  /** One item for each check name, which counts the checks with that name by their status. */
+  /** Check counts by status, with one item per check name. */
   readonly Checks: readonly HealthSummary[] | null;
 }
 
@@ -2831,50 +2825,50 @@ export interface CatalogSummary {
   readonly Services: readonly ServiceState[] | null;
   /** Each node with its state, sorted by name. */
   readonly Nodes: readonly NodeState[] | null;
-  /** The first 1,000 checks that are critical or have a warning. The checks of nodes come first. */
+  /** The first 1,000 critical or warning checks, with node checks listed first. */
   readonly FailingChecks: readonly FailingCheck[] | null;
 }
 
 export interface CertificateExpiry {
-  /** agent: the server's own certificate; agent-ca: an authority that it trusts; mesh-root and mesh-signing: the CA of the service mesh */
+  /** The certificate type: `agent` (the server's own certificate), `agent-ca` (a CA it trusts), or `mesh-root` or `mesh-signing` (the mesh CA). */
   readonly Kind: string;
-  /** Common name in the certificate; empty for the service mesh */
+  /** The certificate's common name. Empty for mesh certificates. */
   readonly Subject: string;
-  /** Time until the expiry by the server's clock, in seconds; negative afterward */
+  /** Seconds until expiry, according to the server's clock. Negative once expired. */
   readonly SecondsLeft: number;
 }
 
 export interface ChangeAuthor {
-  /** The accessor ID of the token that made the change. It is empty if ACLs are disabled. */
+  /** The accessor ID of the token that made the change. Empty if ACLs are disabled. */
   readonly AccessorID: string;
-  /** The description that the token had at the time of the change. */
+  /** The token's description at the time of the change. */
   readonly Description: string;
-  /** The node name or address of the agent that sent the request, if it is known. */
+  /** The node name or address of the agent that sent the request, if known. */
   readonly Source: string;
-  /** True if an agent wrote the change with this token, but another caller or the agent itself can have caused the change. The token is then not the author. */
+  /** True if an agent wrote the change with this token, but another caller or the agent itself may have caused it. In that case, the token doesn't identify the author. */
   readonly IsCallerUnknown?: boolean;
 }
 
 export interface CheckDefinition {
-  /** The ID of the check, which is unique on its node. Default: the name of the check; within a service, `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
+  /** The ID of the check, which is unique on its node. Defaults to the check's name. Within a service, it defaults to `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
   readonly CheckID?: string;
-  /** The name of the check, for people to read. A check outside a service definition needs one. Within a service, the default is `Service 'NAME' check`. */
+  /** A human-readable name for the check. Required for standalone checks. Within a service, the default is `Service 'NAME' check`. */
   readonly Name?: string;
-  /** A free text for people, such as what the check tests. It is only stored and shown. */
+  /** Free-form notes, such as what the check tests. Informational only. */
   readonly Notes?: string;
-  /** The ID of the instance on this agent that the check tests. If it is empty, the check tests the node, and counts for all its instances. A check within a service definition always tests that service. */
+  /** The ID of the local instance being checked. If empty, this is a node check, which affects every instance on the node. A check inside a service definition always belongs to that service. */
   readonly ServiceID?: string;
-  /** The ACL token with which the agent writes the check to the catalog. A check within a service uses the token of the service by default. In a registration over HTTP, a token that the request sends takes precedence. */
+  /** The ACL token used to sync the check to the catalog. A check inside a service defaults to the service's token. When you register over HTTP, the request's token takes precedence. */
   readonly Token?: string;
-  /** The status of the check until its first result: `passing`, `warning` or `critical` (the default). */
+  /** The check's initial status: `passing`, `warning` or `critical` (the default). */
   readonly Status?: string;
-  /** Makes this a script check, which runs this program with these arguments, without a shell. Exit code 0 is passing, 1 is a warning, and any other is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
+  /** Makes this a script check, which runs this command and its arguments without a shell. Exit code 0 is passing, 1 is a warning, and anything else is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
   readonly ScriptArgs?: readonly string[];
   /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
   readonly HTTP?: string;
-  /** The headers that an HTTP check sends. Each name has a list of values. */
+  /** The headers that an HTTP check sends. Each name maps to a list of values. */
   readonly Header?: Readonly<Record<string, readonly string[]>>;
-  /** The method of the requests of an HTTP check. Default: `GET`. */
+  /** The request method for an HTTP check. Default: `GET`. */
   readonly Method?: string;
   /** The body that an HTTP check sends with each request. Default: none. */
   readonly Body?: string;
@@ -2882,105 +2876,105 @@ export interface CheckDefinition {
   readonly DisableRedirects?: boolean;
   /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
   readonly TCP?: string;
-  /** If true, a TCP check also needs a successful TLS handshake. Default: false. */
+  /** If true, a TCP check also requires a successful TLS handshake. Default: false. */
   readonly TCPUseTLS?: boolean;
-  /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. It passes with any response, and also without one. */
+  /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. Otherwise it passes, whether or not there's a response. */
   readonly UDP?: string;
   /** The time from the end of one run to the start of the next, such as `10s`. Required for all checks except TTL and alias checks. The minimum is 1 second. */
   readonly Interval?: number | string;
-  /** Makes this an alias check, which copies the worst status of the checks of this node in the catalog. With `AliasService`, the checks of that instance count too. */
+  /** Makes this an alias check, which mirrors the worst status among this node's checks in the catalog. With `AliasService`, that instance's checks are included too. */
   readonly AliasNode?: string;
-  /** Makes this an alias check, which copies the worst status of the checks of the instance with this ID, and of its node. The instance is on this agent, unless `AliasNode` is set. */
+  /** Makes this an alias check, which mirrors the worst check status of the instance with this ID and its node. The instance is on this agent unless `AliasNode` is set. */
   readonly AliasService?: string;
-  /** Makes this a Docker check, which runs the program of `ScriptArgs` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST`, or at its default socket. */
+  /** Makes this a Docker check, which runs `ScriptArgs` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST` or its default socket. */
   readonly DockerContainerID?: string;
-  /** Has no effect, because a Docker check runs `ScriptArgs` without a shell. It is accepted so that existing definitions work. */
+  /** Has no effect, because a Docker check runs `ScriptArgs` without a shell. Accepted for compatibility with existing definitions. */
   readonly Shell?: string;
-  /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only the answer `SERVING` is passing. */
+  /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only a `SERVING` response passes. */
   readonly GRPC?: string;
   /** If true, a gRPC check connects with TLS. Default: false. */
   readonly GRPCUseTLS?: boolean;
-  /** Makes this an HTTP/2 ping check, which connects to this `host:port`, and passes if the server acknowledges a PING frame. */
+  /** Makes this an HTTP/2 ping check, which connects to this `host:port` and passes if the server acknowledges a PING frame. */
   readonly H2PING?: string;
   /** If false, an HTTP/2 ping check connects without TLS. Default: true. */
   readonly H2PingUseTLS?: boolean;
-  /** Makes this a check of the systemd unit or Windows service with this name. A running service is passing, one that starts or stops is a warning, and any other is critical. */
+  /** Checks the systemd unit or Windows service with this name. A running service is passing, one that's starting or stopping is a warning, and anything else is critical. */
   readonly OSService?: string;
-  /** The name that a check with TLS requests, and expects in the certificate of its target. Default: the host of the target. */
+  /** The server name that a TLS check sends and expects in the target's certificate. Default: the target's host. */
   readonly TLSServerName?: string;
-  /** If true, a check that uses TLS accepts any certificate of its target. Default: false. */
+  /** If true, a TLS check skips verification of the target's certificate. Default: false. */
   readonly TLSSkipVerify?: boolean;
-  /** The time after which a run is stopped and counts as failed. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
+  /** How long a run can take before it's stopped and treated as a failure. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
   readonly Timeout?: number | string;
-  /** Makes this a TTL check, such as `30s`. The application itself reports its status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives for this long. It cannot be combined with `Interval`. */
+  /** Makes this a TTL check with the given duration, such as `30s`. The app reports its own status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives in time. Can't be combined with `Interval`. */
   readonly TTL?: number | string;
-  /** The number of successful runs in a row after which the check takes their status. A warning counts as a success. Default: 0, so the first success counts. It has no effect on TTL and alias checks. */
+  /** The number of consecutive successful runs required before the status changes. Warnings are treated as successes. Default: 0, so the first success takes effect. Doesn't apply to TTL or alias checks. */
   readonly SuccessBeforePassing?: number;
-  /** The number of failed runs in a row after which the check becomes a warning, until it becomes critical. It cannot exceed `FailuresBeforeCritical`. Default: the same number, so there is no warning. */
+  /** The number of consecutive failures before the check enters the warning state. Can't exceed `FailuresBeforeCritical`, and defaults to that value, which skips the warning state. */
   readonly FailuresBeforeWarning?: number;
-  /** The number of failed runs in a row after which the check becomes critical. Default: 0, so the first failure counts. It has no effect on TTL and alias checks. */
+  /** The number of consecutive failures before the check becomes critical. Default: 0, so the first failure takes effect. Doesn't apply to TTL or alias checks. */
   readonly FailuresBeforeCritical?: number;
-  /** The time after the start of the check in which failures are ignored, so that a slow service can start. The first success ends the period. A TTL check does not expire for the first time before its end. Default: none. */
+  /** A startup grace period during which failures are ignored, giving a slow service time to start. The first success ends the period. A TTL check's first expiry is deferred until the period is over. Default: none. */
   readonly StartPeriod?: number | string;
-  /** The time before the first run of a check with an `Interval`. Default: a time within the first interval, chosen so that checks do not all run at once. */
+  /** The delay before the first run of a check with an `Interval`. Default: a time within the first interval, chosen so that checks don't all run at once. */
   readonly InitialDelay?: number | string;
-  /** If the check stays critical for this long, the agent deregisters its service instance with all its checks. The minimum is 1 minute, and the agent looks for such checks every 30 seconds. Default: never. */
+  /** If the check stays critical for this long, the agent deregisters its service instance and all its checks. The minimum is 1 minute, and the agent looks for these checks every 30 seconds. Default: never. */
   readonly DeregisterCriticalServiceAfter?: number | string;
-  /** The number of bytes of the check's output that are kept. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
+  /** The maximum check output to keep, in bytes. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
   readonly OutputMaxSize?: number;
 }
 
 export interface CheckServiceNode {
-  /** The node on which the instance runs. */
+  /** The node that the instance runs on. */
   readonly Node: Node;
   /** The service instance, with its address, port and tags. */
   readonly Service: NodeService;
-  /** The checks of the instance and those of its node. The worst status among them is the health of the instance. */
+  /** The instance's service and node checks. The worst status determines the instance's health. */
   readonly Checks: readonly HealthCheck[] | null;
 }
 
 export interface CheckTxnOp {
-  /** What to do: `get` reads the record, `set` writes it, and `delete` removes it. `cas` and `delete-cas` write or remove it only if its `ModifyIndex` still equals the given one. */
+  /** The operation: `get` reads the record, `set` writes it, and `delete` removes it. `cas` and `delete-cas` write or remove it only if its `ModifyIndex` still matches. */
   readonly Verb?: string;
-  /** The check to write. To read or delete a check, its `Node` and `CheckID` are enough. */
+  /** The check to write. To read or delete a check, you need only its `Node` and `CheckID`. */
   readonly Check?: {
     /** The name of the node that the check belongs to. */
     readonly Node?: string;
     /** The ID of the check, which is unique on its node. */
     readonly CheckID?: string;
-    /** The name of the check, for people to read. */
+    /** A human-readable name for the check. */
     readonly Name?: string;
-    /** The result of the check: `passing`, `warning` or `critical`. DNS leaves out instances with a critical check. */
+    /** The check's result: `passing`, `warning` or `critical`. DNS excludes instances with a critical check. */
     readonly Status?: string;
-    /** A free text for people, such as what the check tests. It is only stored and shown. */
+    /** Free-form notes, such as what the check tests. Informational only. */
     readonly Notes?: string;
-    /** The text that the last run of the check produced, such as the response of the service or an error. While the status stays the same, the catalog gets a new output only every `check_update_interval`. */
+    /** The output from the check's last run, such as the service's response or an error. While the status is unchanged, output is synced to the catalog only once per `check_update_interval`. */
     readonly Output?: string;
-    /** The ID of the service instance that the check tests. If it is empty, the check tests the node, and counts for all instances on that node. */
+    /** The ID of the service instance being checked. If empty, this is a node check, which affects every instance on the node. */
     readonly ServiceID?: string;
-    /** The name of the service that the check tests. It is copied from the instance, and is empty for a check of the node. */
+    /** The name of the service being checked, copied from the instance. Empty for node checks. */
     readonly ServiceName?: string;
-    /** The tags of the instance that the check tests. They are copied from the instance. */
+    /** The tags copied from the instance being checked. */
     readonly ServiceTags?: readonly string[];
-    /** How the check works: `http`, `tcp`, `udp`, `grpc`, `h2ping`, `ttl`, `script`, `docker`, `os_service`, `alias`, `maintenance` or `session`. It is empty for `serfHealth`, the check that says whether the node's agent is alive. */
+    /** The check type: `http`, `tcp`, `udp`, `grpc`, `h2ping`, `ttl`, `script`, `docker`, `os_service`, `alias`, `maintenance` or `session`. Empty for `serfHealth`, which reports whether the node's agent is alive. */
     readonly Type?: string;
-    /** The time between two runs of the check, such as `10s`, for information. It is empty or `0s` if no agent runs the check at intervals. */
+    /** How often the check runs, such as `10s`. Informational only. Empty or `0s` if no agent runs the check periodically. */
     readonly Interval?: string;
-    /** The time limit of one run of the check, such as `5s`, for information. It is empty or `0s` if the definition of the check sets none. */
+    /** The timeout for each run, such as `5s`. Informational only. Empty or `0s` if the check definition doesn't set one. */
     readonly Timeout?: string;
-    /** The port of the proxy through which the agent runs this check, if the proxy has `Expose.Checks`. Otherwise it is 0. */
+    /** The proxy port that the agent runs this check through if `Expose.Checks` is set, otherwise 0. */
     readonly ExposedPort?: number;
-    /** How the servers run the check, if its node is an external node. */
+    /** How the servers run the check if it belongs to an external node. */
     readonly Definition?: HealthCheckDefinitionInput;
-    /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+    /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
     readonly CreateIndex?: number;
-    /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+    /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
     readonly ModifyIndex?: number;
     /** Rollcall has no namespaces, so this field must be empty or `default`. */
     readonly Namespace?: string;
     /** Rollcall has no admin partitions, so this field must be empty or `default`. */
     readonly Partition?: string;
-    /** Must be empty, because a request cannot change the records that were imported from another cluster. */
+    /** Must be empty, because records imported from another cluster are read-only. */
     readonly PeerName?: string;
   };
 }
@@ -2988,178 +2982,178 @@ export interface CheckTxnOp {
 export interface CheckUpdate {
   /** The new status of the TTL check: `passing`, `warning` or `critical`. Required. */
   readonly Status?: string;
-  /** A text for people that explains the status. It becomes the output of the check. */
+  /** A human-readable explanation of the status, stored as the check's output. */
   readonly Output?: string;
 }
 
 export interface CompiledDiscoveryChain {
   /** The name of the service whose requests the chain describes. */
   readonly ServiceName: string;
-  /** Always `default` if it is present, because Rollcall has no namespaces and no admin partitions. */
+  /** Always `default` if present, because Rollcall has no namespaces or admin partitions. */
   readonly Namespace: string;
-  /** Always `default` if it is present, because Rollcall has no namespaces and no admin partitions. */
+  /** Always `default` if present, because Rollcall has no namespaces or admin partitions. */
   readonly Partition: string;
-  /** The datacenter of the callers for which the chain was computed. */
+  /** The calling datacenter that the chain was compiled for. */
   readonly Datacenter: string;
-  /** A hash of the overrides in the request that have changed the chain. It is absent if none has. */
+  /** A hash of the request overrides that changed the chain. Omitted if none did. */
   readonly CustomizationHash?: string;
-  /** True if no router, splitter or resolver entry changes the way to the service. */
+  /** True if no router, splitter or resolver entry affects routing to the service. */
   readonly Default?: boolean;
   /** The protocol that all services in the chain speak: `tcp`, `http`, `http2` or `grpc`. */
   readonly Protocol?: string;
   /** The `Meta` of the service's `service-defaults` entry. */
   readonly ServiceMeta?: Readonly<Record<string, string>> | null;
-  /** The extensions of Envoy that the config entries define for the service. */
+  /** The Envoy extensions that config entries define for the service. */
   readonly EnvoyExtensions?: readonly EnvoyExtension[] | null;
-  /** The key in `Nodes` of the step at which each request starts. */
+  /** The key in `Nodes` of the chain's first step. */
   readonly StartNode?: string;
-  /** The steps of the chain (routers, splitters and resolvers), by their keys. They are not the nodes of the catalog. */
+  /** A map of the chain's steps (routers, splitters and resolvers). These are unrelated to catalog nodes. */
   readonly Nodes?: Readonly<Record<string, DiscoveryGraphNode>> | null;
-  /** The groups of instances at which requests can end, by their IDs. */
+  /** The groups of instances that requests can be routed to, keyed by ID. */
   readonly Targets?: Readonly<Record<string, DiscoveryTarget>> | null;
   /** The virtual IP addresses that the servers have assigned to the service, for transparent proxies. */
   readonly AutoVirtualIPs: readonly string[] | null;
-  /** The further virtual IP addresses that a client has assigned to the service. */
+  /** Additional virtual IP addresses manually assigned to the service. */
   readonly ManualVirtualIPs: readonly string[] | null;
 }
 
 export interface Condition {
   /** The aspect that was checked: `Accepted`, `Bound`, `Conflicted` or `ResolvedRefs`. */
   readonly Type: string;
-  /** Is `True` if the statement in `Type` holds, and `False` otherwise. */
+  /** `True` if the condition in `Type` holds, otherwise `False`. */
   readonly Status: string;
-  /** The cause of the status as one word for programs, such as `GatewayNotFound`. */
+  /** A machine-readable reason for the status, such as `GatewayNotFound`. */
   readonly Reason: string;
-  /** The cause of the status as a text for people. */
+  /** A human-readable explanation of the status. */
   readonly Message: string;
-  /** The listener of this gateway, or the parent of this route, that the condition is about. Its fields are empty if the condition is about the whole entry. */
+  /** The gateway listener or route parent that the condition applies to. Its fields are empty if the condition applies to the whole entry. */
   readonly Resource: ResourceReference | null;
-  /** The time at which the condition last changed. */
+  /** When the condition last changed. */
   readonly LastTransitionTime: string | null;
 }
 
 export interface ConnectAuthorizeRequest {
   /** The name of the service that receives the connection. Required. */
   readonly Target?: string;
-  /** The SPIFFE URI in the certificate of the caller, which names the calling service. Required. */
+  /** The SPIFFE URI from the caller's certificate, which identifies the calling service. Required. */
   readonly ClientCertURI?: string;
   /** Ignored. Clients send the serial number of the caller's certificate here. */
   readonly ClientCertSerial?: string;
 }
 
 export interface ConnectAuthorizeResp {
-  /** True if intentions allow the connection, so that the service should accept it. */
+  /** True if intentions allow the connection, meaning the service should accept it. */
   readonly Authorized: boolean;
-  /** A text for people that names the intention, or the default, that has decided. */
+  /** A human-readable description of the intention or default policy that applied. */
   readonly Reason: string;
 }
 
 export interface ConnectProxyConfig {
-  /** The name of the service that this proxy represents in the mesh. Required for a `connect-proxy`; a sidecar gets the name of its service by default. */
+  /** The name of the service that this proxy represents in the mesh. Required for a `connect-proxy`. For a sidecar, defaults to its service's name. */
   readonly DestinationServiceName?: string;
-  /** The ID of the instance, on the same node, that this proxy represents. A sidecar gets the ID of its service by default. */
+  /** The ID of the local instance that this proxy represents. For a sidecar, defaults to its service's ID. */
   readonly DestinationServiceID?: string;
-  /** The address to which the proxy forwards incoming connections. Default: `127.0.0.1`. */
+  /** The address to forward incoming connections to. Default: `127.0.0.1`. */
   readonly LocalServiceAddress?: string;
-  /** The port to which the proxy forwards incoming connections. A sidecar gets the port of its service by default. */
+  /** The port to forward incoming connections to. For a sidecar, defaults to its service's port. */
   readonly LocalServicePort?: number;
-  /** Further settings that the proxy reads, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override those of config entries. The reference of proxy settings explains each key. */
+  /** Additional proxy settings, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override config entries. The proxy settings reference explains each key. */
   readonly Config?: Readonly<Record<string, unknown>> | null;
-  /** The services that this service calls. For each one, the proxy listens on a local port, and forwards the connections to a healthy instance. */
+  /** The services that this service calls. For each one, the proxy listens on a local port and forwards connections to a healthy instance. */
   readonly Upstreams?: readonly Upstream[] | null;
-  /** Says whether connections to other datacenters and peers pass through mesh gateways. */
+  /** Whether connections to other datacenters and peers pass through mesh gateways. */
   readonly MeshGateway: MeshGatewayConfig;
-  /** Makes single HTTP paths of the service, such as those of health checks and metrics, reachable for clients outside the service mesh. */
+  /** Exposes individual HTTP paths, such as health check and metrics endpoints, to clients outside the mesh. */
   readonly Expose: {
-    /** If true, the agent runs the HTTP and gRPC checks of the service through the proxy, on ports from `ports.expose_min_port` on. Checks with TLS still run directly. Default: false. */
+    /** If true, the agent runs the service's HTTP and gRPC checks through the proxy, on ports starting at `ports.expose_min_port`. TLS checks still run directly. Default: false. */
     readonly Checks?: boolean;
-    /** The HTTP paths of the service that the proxy serves without TLS and without intentions, each on a port of its own. */
+    /** The HTTP paths that the proxy serves without TLS or intentions, each on its own port. */
     readonly Paths?: readonly ExposePath[] | null;
   };
-  /** The path of the Unix socket to which the proxy forwards incoming connections, in place of an address and a port. */
+  /** The path of a Unix socket to forward incoming connections to, instead of an address and port. */
   readonly LocalServiceSocketPath?: string;
   /** How the service reaches other services. With `direct` (the default), it connects to the local ports of its upstreams. With `transparent`, firewall rules redirect all its connections to the proxy. */
   readonly Mode: string;
-  /** The settings that apply if the proxy has the mode `transparent`. */
+  /** Settings that apply when the proxy is in `transparent` mode. */
   readonly TransparentProxy: TransparentProxyConfig;
-  /** With `strict` (the default), the proxy accepts only clients with a certificate of the mesh. With `permissive`, a transparent proxy also passes on connections without TLS and without intentions, if the `mesh` entry allows that. */
+  /** With `strict` (the default), the proxy accepts only clients with a mesh certificate. With `permissive`, a transparent proxy also forwards plaintext connections without enforcing intentions, if the `mesh` entry allows it. */
   readonly MutualTLSMode?: string;
   /** Makes Envoy log each connection or request. */
   readonly AccessLogs: AccessLogsConfig;
-  /** Extensions that change the configuration of Envoy sidecars, in the order of this list. Setting them needs the permission `mesh:write`. */
+  /** Extensions that modify the Envoy sidecar configuration, applied in order. Setting them requires `mesh:write`. */
   readonly EnvoyExtensions?: readonly EnvoyExtension[] | null;
 }
 
 export interface ConnectProxyConfigInput {
-  /** The name of the service that this proxy represents in the mesh. Required for a `connect-proxy`; a sidecar gets the name of its service by default. */
+  /** The name of the service that this proxy represents in the mesh. Required for a `connect-proxy`. For a sidecar, defaults to its service's name. */
   readonly DestinationServiceName?: string;
-  /** The ID of the instance, on the same node, that this proxy represents. A sidecar gets the ID of its service by default. */
+  /** The ID of the local instance that this proxy represents. For a sidecar, defaults to its service's ID. */
   readonly DestinationServiceID?: string;
-  /** The address to which the proxy forwards incoming connections. Default: `127.0.0.1`. */
+  /** The address to forward incoming connections to. Default: `127.0.0.1`. */
   readonly LocalServiceAddress?: string;
-  /** The port to which the proxy forwards incoming connections. A sidecar gets the port of its service by default. */
+  /** The port to forward incoming connections to. For a sidecar, defaults to its service's port. */
   readonly LocalServicePort?: number;
-  /** Further settings that the proxy reads, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override those of config entries. The reference of proxy settings explains each key. */
+  /** Additional proxy settings, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override config entries. The proxy settings reference explains each key. */
   readonly Config?: Readonly<Record<string, unknown>>;
-  /** The services that this service calls. For each one, the proxy listens on a local port, and forwards the connections to a healthy instance. */
+  /** The services that this service calls. For each one, the proxy listens on a local port and forwards connections to a healthy instance. */
   readonly Upstreams?: readonly UpstreamInput[];
-  /** Says whether connections to other datacenters and peers pass through mesh gateways. */
+  /** Whether connections to other datacenters and peers pass through mesh gateways. */
   readonly MeshGateway?: MeshGatewayConfigInput;
-  /** Makes single HTTP paths of the service, such as those of health checks and metrics, reachable for clients outside the service mesh. */
+  /** Exposes individual HTTP paths, such as health check and metrics endpoints, to clients outside the mesh. */
   readonly Expose?: ExposeConfigInput;
-  /** The path of the Unix socket to which the proxy forwards incoming connections, in place of an address and a port. */
+  /** The path of a Unix socket to forward incoming connections to, instead of an address and port. */
   readonly LocalServiceSocketPath?: string;
   /** How the service reaches other services. With `direct` (the default), it connects to the local ports of its upstreams. With `transparent`, firewall rules redirect all its connections to the proxy. */
   readonly Mode?: string;
-  /** The settings that apply if the proxy has the mode `transparent`. */
+  /** Settings that apply when the proxy is in `transparent` mode. */
   readonly TransparentProxy?: TransparentProxyConfigInput;
-  /** With `strict` (the default), the proxy accepts only clients with a certificate of the mesh. With `permissive`, a transparent proxy also passes on connections without TLS and without intentions, if the `mesh` entry allows that. */
+  /** With `strict` (the default), the proxy accepts only clients with a mesh certificate. With `permissive`, a transparent proxy also forwards plaintext connections without enforcing intentions, if the `mesh` entry allows it. */
   readonly MutualTLSMode?: string;
   /** Makes Envoy log each connection or request. */
   readonly AccessLogs?: AccessLogsConfigInput;
-  /** Extensions that change the configuration of Envoy sidecars, in the order of this list. Setting them needs the permission `mesh:write`. */
+  /** Extensions that modify the Envoy sidecar configuration, applied in order. Setting them requires `mesh:write`. */
   readonly EnvoyExtensions?: readonly EnvoyExtensionInput[];
 }
 
 export interface CookieConfig {
-  /** If true, the proxy creates a cookie that lasts until the browser closes. It cannot be combined with `TTL`. */
+  /** If true, the proxy creates a cookie that lasts until the browser closes. Can't be combined with `TTL`. */
   readonly Session?: boolean;
-  /** The lifetime of the cookie that the proxy creates. Without this field or `Session`, the proxy creates no cookie. */
+  /** The lifetime of the cookie that the proxy creates. Without this field or `Session`, the proxy doesn't create one. */
   readonly TTL?: number;
   /** The `Path` attribute of the cookie that the proxy creates. */
   readonly Path?: string;
 }
 
 export interface Coordinate {
-  /** The position of the node in a space of 8 dimensions, in seconds. The distance between two positions estimates the round-trip time between the nodes. */
+  /** The node's position in 8-dimensional space, in seconds. The distance between two positions estimates the round-trip time between the nodes. */
   readonly Vec: readonly number[] | null;
   /** How uncertain the position is. The value falls toward 0 as measurements confirm the position. */
   readonly Error: number;
   /** A correction from recent measurements, in seconds, that is added to each distance from this node. */
   readonly Adjustment: number;
-  /** The delay of the node's own link to the network, in seconds, which is added to each distance from this node. */
+  /** The latency of the node's own network link, in seconds, which is added to each distance from this node. */
   readonly Height: number;
 }
 
 export interface CoordinateInput {
-  /** The position of the node in a space of 8 dimensions, in seconds. The distance between two positions estimates the round-trip time between the nodes. */
+  /** The node's position in 8-dimensional space, in seconds. The distance between two positions estimates the round-trip time between the nodes. */
   readonly Vec?: readonly number[];
   /** How uncertain the position is. The value falls toward 0 as measurements confirm the position. */
   readonly Error?: number;
   /** A correction from recent measurements, in seconds, that is added to each distance from this node. */
   readonly Adjustment?: number;
-  /** The delay of the node's own link to the network, in seconds, which is added to each distance from this node. */
+  /** The latency of the node's own network link, in seconds, which is added to each distance from this node. */
   readonly Height?: number;
 }
 
 export interface CoordinateUpdateRequest {
-  /** The datacenter that handles the request. Default: the datacenter of the agent. */
+  /** The datacenter that handles the request. Default: the agent's datacenter. */
   readonly Datacenter?: string;
-  /** The name of the node whose coordinate is set. */
+  /** The name of the node to update. */
   readonly Node?: string;
   /** Rollcall has no network segments, so agents leave this field empty. */
   readonly Segment?: string;
-  /** The new coordinate of the node. It must have 8 dimensions. */
+  /** The node's new coordinate, which must have 8 dimensions. */
   readonly Coord?: CoordinateInput;
 }
 
@@ -3168,147 +3162,147 @@ export interface DatacenterMap {
   readonly Datacenter: string;
   /** Always `wan`: the gossip pool in which the coordinates were measured. */
   readonly AreaID: string;
-  /** The coordinates of the datacenter's servers. They can be compared only with others of the WAN pool. */
+  /** The coordinates of the datacenter's servers. They're comparable only with other WAN coordinates. */
   readonly Coordinates: readonly NodeCoordinate[] | null;
 }
 
 export interface DeregisterRequest {
-  /** The datacenter that handles the request. Default: the datacenter of the agent. */
+  /** The datacenter that handles the request. Default: the agent's datacenter. */
   readonly Datacenter?: string;
   /** The name of the node. Required. Without `ServiceID` and `CheckID`, the whole node is removed, with all its services and checks. */
   readonly Node?: string;
   /** The ID of the service instance to remove from the node, together with its checks. */
   readonly ServiceID?: string;
-  /** The ID of the check to remove from the node. It is ignored if `ServiceID` is set. */
+  /** The ID of the check to remove from the node. Ignored if `ServiceID` is set. */
   readonly CheckID?: string;
-  /** Ignored. It is accepted because older clients send it. */
+  /** Ignored. Accepted for compatibility with older clients. */
   readonly Address?: string;
 }
 
 export interface DestinationConfig {
-  /** The host names and IP addresses of the destination, without wildcards. At least one is required. */
+  /** The hostnames and IP addresses of the destination, without wildcards. At least one is required. */
   readonly Addresses?: readonly string[] | null;
-  /** The port of the destination, from 1 to 65535. Required. */
+  /** The destination port, from 1 to 65535. Required. */
   readonly Port?: number;
 }
 
 export interface DirEntry {
-  /** The number of times that a session has acquired the lock of this key. */
+  /** The number of times this key's lock has been acquired. */
   readonly LockIndex: number;
-  /** The name of the key, such as `app/config/port`. Slashes are ordinary characters, by which clients group keys. */
+  /** The name of the key, such as `app/config/port`. Slashes are ordinary characters that clients use to group keys. */
   readonly Key: string;
-  /** An unsigned 64-bit number that is stored with the key for the client's own use. Default: 0. */
+  /** An unsigned 64-bit integer stored with the key for the client's own use. Default: 0. */
   readonly Flags: number;
-  /** The value of the key: any bytes, encoded in Base64. It is null if the value is empty. */
+  /** The key's value, as Base64-encoded bytes. Null if the value is empty. */
   readonly Value: string | null;
-  /** The ID of the session that holds the lock of this key. It is absent if the key is not locked. */
+  /** The ID of the session holding the lock. Omitted if the key isn't locked. */
   readonly Session?: string;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface DiscoveryChainReadRequest {
-  /** The mode of mesh gateways to use in the chain, in place of that of the config entries. */
+  /** Overrides the mesh gateway mode set by config entries. */
   readonly OverrideMeshGateway?: MeshGatewayConfigInput;
-  /** The protocol to compute the chain for, in place of that of the config entries. With `tcp`, routers and splitters are left out. */
+  /** Overrides the protocol set by config entries. With `tcp`, routers and splitters are omitted. */
   readonly OverrideProtocol?: string;
-  /** The timeout for connections to use in all resolvers, in place of that of the config entries. */
+  /** Overrides the connection timeout that config entries set for every resolver. */
   readonly OverrideConnectTimeout?: number | string;
 }
 
 export interface DiscoveryChainReadResponse {
-  /** The way of a request to the service, computed from its routers, splitters and resolvers. */
+  /** The path that requests take to the service, compiled from its routers, splitters and resolvers. */
   readonly Chain: CompiledDiscoveryChain;
 }
 
 export interface DiscoveryFailover {
-  /** The keys in the chain's `Targets` of the instances to try, in this order. */
+  /** The targets to try, in order, as keys in the chain's `Targets`. */
   readonly Targets?: readonly string[] | null;
-  /** The failover policy of the config entries, which has no effect. */
+  /** The failover policy from the config entries. Has no effect. */
   readonly Policy?: ServiceResolverFailoverPolicy | null;
 }
 
 export interface DiscoveryGraphNode {
-  /** The kind of this step: a `router` selects by the content of a request, a `splitter` divides requests by weight, and a `resolver` selects instances. */
+  /** The step type: a `router` matches on request content, a `splitter` divides requests by weight, and a `resolver` selects instances. */
   readonly Type: string;
-  /** The name of the step, which is derived from its service or its target. */
+  /** The step's name, derived from its service or target. */
   readonly Name: string;
-  /** For a router, its routes in the order in which they are tried. The last one matches all requests. */
+  /** For a router, its routes in evaluation order. The last one matches all requests. */
   readonly Routes?: readonly DiscoveryRoute[] | null;
-  /** For a splitter, the shares into which it divides the requests. */
+  /** For a splitter, its weighted destinations. */
   readonly Splits?: readonly DiscoverySplit[] | null;
-  /** For a resolver, the target that gets the requests, and the targets for failover. */
+  /** For a resolver, the target that receives the requests, and the targets for failover. */
   readonly Resolver?: DiscoveryResolver | null;
-  /** Says how proxies distribute connections and requests over the instances of the service. */
+  /** How proxies balance connections and requests across the service's instances. */
   readonly LoadBalancer?: LoadBalancer | null;
 }
 
 export interface DiscoveryPrioritizeByLocality {
-  /** Must be empty, because Rollcall does not prefer instances by their region or zone. */
+  /** Must be empty, because Rollcall doesn't prioritize instances by region or zone. */
   readonly Mode?: string;
 }
 
 export interface DiscoveryResolver {
-  /** True if no `service-resolver` entry sets anything for the service, so that the defaults apply. */
+  /** True if no `service-resolver` entry sets anything for the service, so the defaults apply. */
   readonly Default?: boolean;
-  /** The longest time for a proxy to open a connection to an instance of the target. */
+  /** The timeout for connecting to an instance of the target. */
   readonly ConnectTimeout: string;
-  /** The longest time for an HTTP request to the target, in nanoseconds. It is absent if no entry sets one. */
+  /** The timeout for HTTP requests to the target, in nanoseconds. Omitted if no entry sets one. */
   readonly RequestTimeout?: number;
-  /** The key in `Targets` of the instances that get the requests. */
+  /** The key in `Targets` of the instances that receive the requests. */
   readonly Target?: string;
-  /** Says where the requests go if the target has no healthy instance. */
+  /** Where requests go if the target has no healthy instances. */
   readonly Failover?: DiscoveryFailover | null;
 }
 
 export interface DiscoveryRoute {
-  /** The route as the `service-router` entry defines it. */
+  /** The route as defined in the `service-router` entry. */
   readonly Definition?: ServiceRoute | null;
   /** The key in `Nodes` of the step that handles these requests next. */
   readonly NextNode?: string;
 }
 
 export interface DiscoverySplit {
-  /** The split as the `service-splitter` entry defines it. */
+  /** The split as defined in the `service-splitter` entry. */
   readonly Definition?: ServiceSplit | null;
-  /** The share of the requests that this split gets, in percent. Nested splitters are already multiplied out. */
+  /** The percentage of requests sent to this split, after flattening nested splitters. */
   readonly Weight?: number;
   /** The key in `Nodes` of the step that handles these requests next. */
   readonly NextNode?: string;
 }
 
 export interface DiscoveryTarget {
-  /** The key of this target in `Targets`, which is made of its subset, service and location. */
+  /** This target's key in `Targets`, built from its subset, service and location. */
   readonly ID?: string;
   /** The name of the service whose instances form the target. */
   readonly Service?: string;
-  /** The name of the subset that selects the instances. It is absent if all instances count. */
+  /** The name of the subset that selects the instances. Omitted if all instances are included. */
   readonly ServiceSubset?: string;
-  /** Always `default` if it is present, because Rollcall has no namespaces and no admin partitions. */
+  /** Always `default` if present, because Rollcall has no namespaces or admin partitions. */
   readonly Namespace?: string;
-  /** Always `default` if it is present, because Rollcall has no namespaces and no admin partitions. */
+  /** Always `default` if present, because Rollcall has no namespaces or admin partitions. */
   readonly Partition?: string;
-  /** The datacenter in which the instances run. */
+  /** The datacenter where the instances run. */
   readonly Datacenter?: string;
-  /** The name of the peer that exports the instances. It is absent for instances of this cluster. */
+  /** The name of the peer that exports the instances. Omitted for instances in this cluster. */
   readonly Peer?: string;
-  /** Says whether connections to other datacenters and peers pass through mesh gateways. */
+  /** Whether connections to other datacenters and peers pass through mesh gateways. */
   readonly MeshGateway: MeshGatewayConfig;
-  /** The definition of the subset that `ServiceSubset` names. */
+  /** The definition of the subset specified by `ServiceSubset`. */
   readonly Subset: ServiceResolverSubset;
-  /** The settings that apply if the proxy has the mode `transparent`. */
+  /** Settings that apply when the proxy is in `transparent` mode. */
   readonly TransparentProxy?: TransparentProxyConfig;
-  /** The longest time for a proxy to open a connection to one of the instances. */
+  /** The timeout for connecting to one of the instances. */
   readonly ConnectTimeout?: string;
-  /** True if the `service-defaults` of the service has an `ExternalSNI`, so that its TLS is managed outside the mesh. */
+  /** True if the service's `service-defaults` entry sets `ExternalSNI`, meaning its TLS is managed outside the mesh. */
   readonly External?: boolean;
-  /** The server name that proxies request in their TLS connections to this target. */
+  /** The TLS server name that proxies send when connecting to this target. */
   readonly SNI?: string;
-  /** The name of the cluster that represents this target in Envoy, as it appears in Envoy's metrics. */
+  /** The target's Envoy cluster name, as it appears in Envoy's metrics. */
   readonly Name?: string;
-  /** Preferring nearby instances is not supported, so the `Mode` in this block must be empty. */
+  /** Locality-aware routing isn't supported, so `Mode` must be empty. */
   readonly PrioritizeByLocality?: DiscoveryPrioritizeByLocality | null;
 }
 
@@ -3317,11 +3311,11 @@ export interface EnvoyExtension {
   readonly Name: string;
   /** If true, the proxy denies all traffic while the extension cannot be applied, and `builtin/ext-authz` denies traffic while its service is down. Default: false. */
   readonly Required: boolean;
-  /** The settings of the extension, which depend on its `Name`. */
+  /** The extension's settings, which depend on its `Name`. */
   readonly Arguments: Readonly<Record<string, unknown>> | null;
-  /** A constraint on the version of Consul, such as `>= 1.16.0`. Only its syntax is checked; it has no effect. */
+  /** A Consul version constraint, such as `>= 1.16.0`. Only its syntax is checked; it has no effect. */
   readonly ConsulVersion: string;
-  /** A constraint on the version of Envoy, such as `>= 1.26.0`. Only its syntax is checked; it has no effect. */
+  /** An Envoy version constraint, such as `>= 1.26.0`. Only its syntax is checked; it has no effect. */
   readonly EnvoyVersion: string;
 }
 
@@ -3330,42 +3324,42 @@ export interface EnvoyExtensionInput {
   readonly Name?: string;
   /** If true, the proxy denies all traffic while the extension cannot be applied, and `builtin/ext-authz` denies traffic while its service is down. Default: false. */
   readonly Required?: boolean;
-  /** The settings of the extension, which depend on its `Name`. */
+  /** The extension's settings, which depend on its `Name`. */
   readonly Arguments?: Readonly<Record<string, unknown>>;
-  /** A constraint on the version of Consul, such as `>= 1.16.0`. Only its syntax is checked; it has no effect. */
+  /** A Consul version constraint, such as `>= 1.16.0`. Only its syntax is checked; it has no effect. */
   readonly ConsulVersion?: string;
-  /** A constraint on the version of Envoy, such as `>= 1.26.0`. Only its syntax is checked; it has no effect. */
+  /** An Envoy version constraint, such as `>= 1.26.0`. Only its syntax is checked; it has no effect. */
   readonly EnvoyVersion?: string;
 }
 
 export interface ExcludedInstance {
-  /** The name of the node on which the excluded instance runs. */
+  /** The node that the excluded instance runs on. */
   readonly Node: string;
-  /** The ID of the instance that the result leaves out. */
+  /** The ID of the instance omitted from the result. */
   readonly ServiceID: string;
-  /** Why the instance is left out. Each reason is an object with details, whose `Kind` is `check`, `maintenance`, `filter`, `tag`, `node-meta`, `truncation`, `registration` or `dns-token`. */
+  /** Why the instance was excluded. Each reason is an object whose `Kind` is `check`, `maintenance`, `filter`, `tag`, `node-meta`, `truncation`, `registration` or `dns-token`. */
   readonly Reasons: readonly unknown[] | null;
 }
 
 export interface ExpiringToken {
-  /** Raft index at which the token was created */
+  /** The Raft index at which the token was created. */
   readonly CreateIndex: number;
-  /** Accessor ID of the token; empty if your token lacks `acl:read` */
+  /** The token's accessor ID. Empty unless you have `acl:read`. */
   readonly AccessorID: string;
-  /** Description of the token; empty if your token lacks `acl:read` */
+  /** The token's description. Empty unless you have `acl:read`. */
   readonly Description: string;
-  /** Time until the token expires, in seconds; negative afterward */
+  /** Seconds until the token expires. Negative once expired. */
   readonly SecondsLeft: number;
-  /** Time from the creation of the token to its expiry, in seconds */
+  /** The time from the token's creation to its expiry, in seconds. */
   readonly LifetimeSeconds: number;
 }
 
 export interface ExplainedInstances {
   /** The instances that the same request returns without `explain`. */
   readonly Instances: readonly CheckServiceNode[] | null;
-  /** The other instances of the service, each with the reasons why it is left out. */
+  /** The service's other instances, each with the reasons it was excluded. */
   readonly Excluded: readonly ExcludedInstance[] | null;
-  /** The nodes of these instances whose agents cannot update the catalog, so that their health can be outdated. They are reported only for the agent's own datacenter. */
+  /** The nodes hosting these instances whose agents can't update the catalog, so their health may be stale. Reported only for the agent's own datacenter. */
   readonly Unsynced?: readonly UnsyncedNode[] | null;
   /** True if no instance is healthy, and failing instances are returned because the service is configured to fail open. */
   readonly FailOpen?: boolean;
@@ -3376,43 +3370,43 @@ export interface ExportedService {
   readonly Name: string;
   /** Rollcall has no namespaces, so this field must be empty or `default`. */
   readonly Namespace?: string;
-  /** The peers that get the service. At least one is required. */
+  /** The peers to export the service to. At least one is required. */
   readonly Consumers?: readonly ServiceConsumer[] | null;
 }
 
 export interface ExportedServicesConfigEntry {
-  /** The kind of the config entry, such as `service-defaults`. It decides which other fields the entry has. Required. */
+  /** The kind of config entry, such as `service-defaults`. It determines which other fields the entry has. Required. */
   readonly Kind: string;
-  /** The name of the entry, which is unique within its kind. An entry that configures a service or a gateway has the name of that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
+  /** The name of the entry, which is unique within its kind. An entry that configures a service or gateway is named after that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
   readonly Name: string;
-  /** The services that peers may discover and call. */
+  /** The services that peers can discover and call. */
   readonly Services?: readonly ExportedService[] | null;
-  /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
+  /** Up to 64 arbitrary key/value pairs. In `service-defaults`, setting `fail-open` to `true` makes lookups return failing instances when none are healthy. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
+  /** A hash of the entry's content. The servers compute it on every write and ignore any value you provide. */
   readonly Hash?: number;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface ExposeConfig {
-  /** If true, the agent runs the HTTP and gRPC checks of the service through the proxy, on ports from `ports.expose_min_port` on. Checks with TLS still run directly. Default: false. */
+  /** If true, the agent runs the service's HTTP and gRPC checks through the proxy, on ports starting at `ports.expose_min_port`. TLS checks still run directly. Default: false. */
   readonly Checks?: boolean;
-  /** The HTTP paths of the service that the proxy serves without TLS and without intentions, each on a port of its own. */
+  /** The HTTP paths that the proxy serves without TLS or intentions, each on its own port. */
   readonly Paths?: readonly AgentExposePath[] | null;
 }
 
 export interface ExposeConfigInput {
-  /** If true, the agent runs the HTTP and gRPC checks of the service through the proxy, on ports from `ports.expose_min_port` on. Checks with TLS still run directly. Default: false. */
+  /** If true, the agent runs the service's HTTP and gRPC checks through the proxy, on ports starting at `ports.expose_min_port`. TLS checks still run directly. Default: false. */
   readonly Checks?: boolean;
-  /** The HTTP paths of the service that the proxy serves without TLS and without intentions, each on a port of its own. */
+  /** The HTTP paths that the proxy serves without TLS or intentions, each on its own port. */
   readonly Paths?: readonly ExposePathInput[];
 }
 
 export interface ExposePath {
-  /** The port on which the proxy serves this path. Required, and each exposed path needs another port. */
+  /** The port on which the proxy serves this path. Each exposed path needs its own port. Required. */
   readonly ListenerPort?: number;
   /** The exact HTTP path to expose, such as `/metrics`. Required. */
   readonly Path?: string;
@@ -3420,12 +3414,12 @@ export interface ExposePath {
   readonly LocalPathPort?: number;
   /** The protocol of the exposed path: `http` (the default) or `http2`. */
   readonly Protocol?: string;
-  /** True if the agent added this path for an HTTP or gRPC check, because `Checks` is set. Do not set it yourself. */
+  /** True if the agent added this path for an HTTP or gRPC check because `Checks` is set. Don't set it yourself. */
   readonly ParsedFromCheck?: boolean;
 }
 
 export interface ExposePathInput {
-  /** The port on which the proxy serves this path. Required, and each exposed path needs another port. */
+  /** The port on which the proxy serves this path. Each exposed path needs its own port. Required. */
   readonly ListenerPort?: number;
   /** The exact HTTP path to expose, such as `/metrics`. Required. */
   readonly Path?: string;
@@ -3433,7 +3427,7 @@ export interface ExposePathInput {
   readonly LocalPathPort?: number;
   /** The protocol of the exposed path: `http` (the default) or `http2`. */
   readonly Protocol?: string;
-  /** True if the agent added this path for an HTTP or gRPC check, because `Checks` is set. Do not set it yourself. */
+  /** True if the agent added this path for an HTTP or gRPC check because `Checks` is set. Don't set it yourself. */
   readonly ParsedFromCheck?: boolean;
 }
 
@@ -3442,61 +3436,61 @@ export interface FailingCheck {
   readonly Node: string;
   /** The ID of the check, which is unique on its node. */
   readonly CheckID: string;
-  /** The name of the check, for people to read. */
+  /** A human-readable name for the check. */
   readonly Name: string;
   /** The result of the check: `warning` or `critical`. */
   readonly Status: string;
-  /** The name of the service that the check tests. It is absent for a check of the node. */
+  /** The name of the service being checked. Omitted for node checks. */
   readonly ServiceName?: string;
-  /** The ID of the instance that the check tests. It is absent for a check of the node. */
+  /** The ID of the instance being checked. Omitted for node checks. */
   readonly ServiceID?: string;
   /** The first 200 characters of the check's output, or of its notes if it has no output. */
   readonly Output?: string;
-  /** The time at which the check got this status. It is absent if the history has not recorded it. */
+  /** When the check entered this status. Omitted if the history has no record of it. */
   readonly Since?: string | null;
 }
 
 export interface FeatureGate {
-  /** The name of a feature that can be switched on or off. */
+  /** The name of a feature that can be enabled or disabled. */
   readonly Name: string;
 }
 
 export interface FederationState {
   /** The name of the datacenter that this record describes. */
   readonly Datacenter: string;
-  /** The instances of the mesh gateways through which other datacenters reach this one. */
+  /** The mesh gateway instances that other datacenters use to reach this one. */
   readonly MeshGateways?: readonly CheckServiceNode[] | null;
-  /** The time at which the datacenter last reported its gateways. */
+  /** When the datacenter last reported its gateways. */
   readonly UpdatedAt: string;
-  /** The `ModifyIndex` that this record has in the primary datacenter, from which the others copy it. */
+  /** This record's `ModifyIndex` in the primary datacenter, which the others replicate it from. */
   readonly PrimaryModifyIndex: number;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface FederationStateResponse {
-  /** The mesh gateways of the datacenter that the request names. */
+  /** The requested datacenter's mesh gateways. */
   readonly State: FederationState;
 }
 
 export interface FileSystemCertificateConfigEntry {
-  /** The kind of the config entry, such as `service-defaults`. It decides which other fields the entry has. Required. */
+  /** The kind of config entry, such as `service-defaults`. It determines which other fields the entry has. Required. */
   readonly Kind: string;
-  /** The name of the entry, which is unique within its kind. An entry that configures a service or a gateway has the name of that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
+  /** The name of the entry, which is unique within its kind. An entry that configures a service or gateway is named after that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
   readonly Name: string;
-  /** In an `inline-certificate`, the certificate as PEM text. In a `file-system-certificate`, the path of its file on the gateway's machine. Required. */
+  /** In an `inline-certificate`, the PEM-encoded certificate. In a `file-system-certificate`, the file path on the gateway's machine. Required. */
   readonly Certificate: string;
-  /** In an `inline-certificate`, the private key as PEM text; an RSA key needs at least 2048 bits. In a `file-system-certificate`, the path of its file on the gateway's machine. Required. */
+  /** In an `inline-certificate`, the PEM-encoded private key (at least 2048 bits for RSA). In a `file-system-certificate`, the file path on the gateway's machine. Required. */
   readonly PrivateKey: string;
-  /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
+  /** Up to 64 arbitrary key/value pairs. In `service-defaults`, setting `fail-open` to `true` makes lookups return failing instances when none are healthy. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
+  /** A hash of the entry's content. The servers compute it on every write and ignore any value you provide. */
   readonly Hash?: number;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
@@ -3505,272 +3499,272 @@ export interface FullCheck {
   readonly Node: string;
   /** The ID of the check, which is unique on its node. */
   readonly CheckID: string;
-  /** The name of the check, for people to read. */
+  /** A human-readable name for the check. */
   readonly Name: string;
-  /** The result of the check: `passing`, `warning` or `critical`. DNS leaves out instances with a critical check. */
+  /** The check's result: `passing`, `warning` or `critical`. DNS excludes instances with a critical check. */
   readonly Status: string;
-  /** A free text for people, such as what the check tests. It is only stored and shown. */
+  /** Free-form notes, such as what the check tests. Informational only. */
   readonly Notes: string;
-  /** The text that the last run of the check produced, such as the response of the service or an error. While the status stays the same, the catalog gets a new output only every `check_update_interval`. */
+  /** The output from the check's last run, such as the service's response or an error. While the status is unchanged, output is synced to the catalog only once per `check_update_interval`. */
   readonly Output: string;
-  /** The ID of the service instance that the check tests. If it is empty, the check tests the node, and counts for all instances on that node. */
+  /** The ID of the service instance being checked. If empty, this is a node check, which affects every instance on the node. */
   readonly ServiceID: string;
-  /** The name of the service that the check tests. It is copied from the instance, and is empty for a check of the node. */
+  /** The name of the service being checked, copied from the instance. Empty for node checks. */
   readonly ServiceName: string;
-  /** The tags of the instance that the check tests. They are copied from the instance. */
+  /** The tags copied from the instance being checked. */
   readonly ServiceTags: readonly string[] | null;
-  /** How the check works: `http`, `tcp`, `udp`, `grpc`, `h2ping`, `ttl`, `script`, `docker`, `os_service`, `alias`, `maintenance` or `session`. It is empty for `serfHealth`, the check that says whether the node's agent is alive. */
+  /** The check type: `http`, `tcp`, `udp`, `grpc`, `h2ping`, `ttl`, `script`, `docker`, `os_service`, `alias`, `maintenance` or `session`. Empty for `serfHealth`, which reports whether the node's agent is alive. */
   readonly Type: string;
-  /** The port of the proxy through which the agent runs this check, if the proxy has `Expose.Checks`. Otherwise it is 0. */
+  /** The proxy port that the agent runs this check through if `Expose.Checks` is set, otherwise 0. */
   readonly ExposedPort: number;
-  /** Always empty in this response, because the agent does not show how it runs its checks. The field exists for clients that expect it. */
+  /** Always empty in this response, because the agent doesn't expose its check definitions. Included for client compatibility. */
   readonly Definition: FullCheckDefinition;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface FullCheckDefinition {
-  /** Always empty in this response, because the agent does not show how it runs its checks. The field exists for clients that expect it. */
+  /** Always empty in this response, because the agent doesn't expose its check definitions. Included for client compatibility. */
   readonly Interval: string;
-  /** Always empty in this response, because the agent does not show how it runs its checks. The field exists for clients that expect it. */
+  /** Always empty in this response, because the agent doesn't expose its check definitions. Included for client compatibility. */
   readonly Timeout: string;
-  /** Always empty in this response, because the agent does not show how it runs its checks. The field exists for clients that expect it. */
+  /** Always empty in this response, because the agent doesn't expose its check definitions. Included for client compatibility. */
   readonly DeregisterCriticalServiceAfter: string;
-  /** Always empty in this response, because the agent does not show how it runs its checks. The field exists for clients that expect it. */
+  /** Always empty in this response, because the agent doesn't expose its check definitions. Included for client compatibility. */
   readonly HTTP: string;
-  /** Always empty in this response, because the agent does not show how it runs its checks. The field exists for clients that expect it. */
+  /** Always empty in this response, because the agent doesn't expose its check definitions. Included for client compatibility. */
   readonly Header: Readonly<Record<string, readonly string[] | null>> | null;
-  /** Always empty in this response, because the agent does not show how it runs its checks. The field exists for clients that expect it. */
+  /** Always empty in this response, because the agent doesn't expose its check definitions. Included for client compatibility. */
   readonly Method: string;
-  /** Always empty in this response, because the agent does not show how it runs its checks. The field exists for clients that expect it. */
+  /** Always empty in this response, because the agent doesn't expose its check definitions. Included for client compatibility. */
   readonly Body: string;
-  /** Always empty in this response, because the agent does not show how it runs its checks. The field exists for clients that expect it. */
+  /** Always empty in this response, because the agent doesn't expose its check definitions. Included for client compatibility. */
   readonly TLSSkipVerify: boolean;
-  /** Always empty in this response, because the agent does not show how it runs its checks. The field exists for clients that expect it. */
+  /** Always empty in this response, because the agent doesn't expose its check definitions. Included for client compatibility. */
   readonly TCP: string;
-  /** Always empty in this response, because the agent does not show how it runs its checks. The field exists for clients that expect it. */
+  /** Always empty in this response, because the agent doesn't expose its check definitions. Included for client compatibility. */
   readonly TLSServerName: string;
-  /** Always empty in this response, because the agent does not show how it runs its checks. The field exists for clients that expect it. */
+  /** Always empty in this response, because the agent doesn't expose its check definitions. Included for client compatibility. */
   readonly TCPUseTLS: boolean;
-  /** Always empty in this response, because the agent does not show how it runs its checks. The field exists for clients that expect it. */
+  /** Always empty in this response, because the agent doesn't expose its check definitions. Included for client compatibility. */
   readonly UDP: string;
-  /** Always empty in this response, because the agent does not show how it runs its checks. The field exists for clients that expect it. */
+  /** Always empty in this response, because the agent doesn't expose its check definitions. Included for client compatibility. */
   readonly GRPC: string;
-  /** Always empty in this response, because the agent does not show how it runs its checks. The field exists for clients that expect it. */
+  /** Always empty in this response, because the agent doesn't expose its check definitions. Included for client compatibility. */
   readonly GRPCUseTLS: boolean;
-  /** Always empty in this response, because the agent does not show how it runs its checks. The field exists for clients that expect it. */
+  /** Always empty in this response, because the agent doesn't expose its check definitions. Included for client compatibility. */
   readonly OSService: string;
 }
 
 export interface GatewayConfig {
-  /** The number of services to which this gateway forwards connections. */
+  /** The number of services behind this gateway. */
   readonly AssociatedServiceCount?: number;
 }
 
 export interface GatewayService {
-  /** The gateway whose config entry names the service. */
+  /** The gateway whose config entry lists the service. */
   readonly Gateway: ServiceName;
   /** The service to which the gateway forwards connections. */
   readonly Service: ServiceName;
-  /** The kind of the gateway, such as `ingress-gateway` or `terminating-gateway`. */
+  /** The kind of gateway, such as `ingress-gateway` or `terminating-gateway`. */
   readonly GatewayKind: string;
   /** The port on which an ingress gateway listens for this service. */
   readonly Port?: number;
   /** The protocol of the ingress gateway's listener: `tcp`, `http`, `http2` or `grpc`. */
   readonly Protocol?: string;
-  /** The host names by which an ingress gateway recognizes the HTTP requests for this service. */
+  /** The hostnames that an ingress gateway routes to this service. */
   readonly Hosts?: readonly string[] | null;
-  /** The path of a PEM file on the terminating gateway's machine, with the authorities that sign the certificate of the service. If it is set, the gateway connects to the service with TLS. */
+  /** The path to a PEM file on the terminating gateway's machine containing the CAs used to verify the service's certificate. If set, the gateway connects to the service over TLS. */
   readonly CAFile?: string;
-  /** The path of a PEM file on the terminating gateway's machine, with the client certificate that the gateway shows to the service. It needs `KeyFile` and `CAFile`. */
+  /** The path to a PEM file on the terminating gateway's machine containing the client certificate that the gateway presents to the service. Requires `KeyFile` and `CAFile`. */
   readonly CertFile?: string;
-  /** The path of a PEM file on the terminating gateway's machine, with the private key of `CertFile`. */
+  /** The path to a PEM file on the terminating gateway's machine containing the private key for `CertFile`. */
   readonly KeyFile?: string;
-  /** The server name that the terminating gateway requests in its TLS handshake with the service. */
+  /** The server name that the terminating gateway sends in its TLS handshake with the service. */
   readonly SNI?: string;
-  /** True if the config entry of the gateway includes the service with `*`, and not by its name. */
+  /** True if the gateway's config entry matches the service with `*` rather than by name. */
   readonly FromWildcard?: boolean;
-  /** Is `service` for a service in the catalog, `destination` for addresses outside the catalog that `service-defaults` defines, and empty if neither exists yet. */
+  /** `service` for a service in the catalog, `destination` for addresses outside the catalog defined in `service-defaults`, or empty if neither exists yet. */
   readonly ServiceKind?: string;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface GatewayServiceTLSConfig {
-  /** Makes the gateway fetch its certificate from a server of Envoy's secret discovery service (SDS). */
+  /** Makes the gateway fetch its certificate from an Envoy secret discovery service (SDS) server. */
   readonly SDS?: GatewayTLSSDSConfig | null;
 }
 
 export interface GatewayTLSConfig {
-  /** If true, the gateway serves TLS, with a certificate from the certificate authority of the mesh unless it has another one. Default: false. */
+  /** If true, the gateway serves TLS, using a certificate from the mesh CA unless another is configured. Default: false. */
   readonly Enabled: boolean;
-  /** Makes the gateway fetch its certificate from a server of Envoy's secret discovery service (SDS). */
+  /** Makes the gateway fetch its certificate from an Envoy secret discovery service (SDS) server. */
   readonly SDS?: GatewayTLSSDSConfig | null;
-  /** The oldest accepted version of TLS: `TLSv1_0`, `TLSv1_1`, `TLSv1_2`, `TLSv1_3`, or `TLS_AUTO` (the default), which leaves the choice to Envoy. */
+  /** The minimum TLS version: `TLSv1_0`, `TLSv1_1`, `TLSv1_2`, `TLSv1_3`, or `TLS_AUTO` (the default), which leaves the choice to Envoy. */
   readonly TLSMinVersion?: string;
-  /** The newest accepted version of TLS: `TLSv1_0`, `TLSv1_1`, `TLSv1_2`, `TLSv1_3`, or `TLS_AUTO` (the default), which leaves the choice to Envoy. */
+  /** The maximum TLS version: `TLSv1_0`, `TLSv1_1`, `TLSv1_2`, `TLSv1_3`, or `TLS_AUTO` (the default), which leaves the choice to Envoy. */
   readonly TLSMaxVersion?: string;
-  /** The permitted cipher suites for TLS 1.2 and older, such as `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`. Default: those of Envoy. */
+  /** The allowed cipher suites for TLS 1.2 and older, such as `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`. If unset, Envoy's defaults apply. */
   readonly CipherSuites?: readonly string[] | null;
 }
 
 export interface GatewayTLSSDSConfig {
-  /** The name of the Envoy cluster that leads to the SDS server. Define it in `envoy_extra_static_clusters_json` before Envoy starts. */
+  /** The name of the Envoy cluster for the SDS server. Define it in `envoy_extra_static_clusters_json` before Envoy starts. */
   readonly ClusterName?: string;
   /** The name of the certificate that the gateway requests from the SDS server. */
   readonly CertResource?: string;
 }
 
 export interface GaugeValue {
-  /** The name of the metric, including the prefix of `telemetry.metrics_prefix`. */
+  /** The metric name, including the `telemetry.metrics_prefix` prefix. */
   readonly Name: string;
-  /** The last value of the gauge, in the unit of the metric. */
+  /** The gauge's latest value, in the metric's unit. */
   readonly Value: number;
-  /** The labels that distinguish this series from others of the same metric, as names and values. */
+  /** The name/value labels that identify this series within the metric. */
   readonly Labels: Readonly<Record<string, string>> | null;
 }
 
 export interface HTTPFilters {
-  /** Changes to the headers of each request. If several change one header, the last one applies. */
+  /** Request header modifications. If several modify the same header, the last one wins. */
   readonly Headers: readonly HTTPHeaderFilter[] | null;
-  /** Changes the path of each request before the gateway forwards it. */
+  /** Rewrites the request path before forwarding. */
   readonly URLRewrite: URLRewrite | null;
-  /** Says which failed requests the gateway repeats, and how often. */
+  /** Which failed requests the gateway retries, and how many times. */
   readonly RetryFilter?: RetryFilter | null;
-  /** Limits how long a request may take. */
+  /** Limits how long a request can take. */
   readonly TimeoutFilter?: TimeoutFilter | null;
-  /** Not supported: API gateways cannot verify JSON Web Tokens. An entry that sets this block is refused. */
+  /** Not supported: API gateways can't verify JSON Web Tokens. An entry that sets this block is rejected. */
   readonly JWT?: Readonly<Record<string, unknown>> | null;
-  /** Not supported: API gateways cannot use external authorization. An entry that sets this block is refused. */
+  /** Not supported: API gateways can't use external authorization. An entry that sets this block is rejected. */
   readonly ExtAuthz?: Readonly<Record<string, unknown>> | null;
-  /** Not supported: API gateways cannot use external processing. An entry that sets this list is refused. */
+  /** Not supported: API gateways can't use external processing. An entry that sets this list is rejected. */
   readonly ExtProc?: readonly (Readonly<Record<string, unknown>> | null)[] | null;
 }
 
 export interface HTTPHeaderFilter {
-  /** Headers to add, as names and values. A header that exists keeps its values, and gets this one too. */
+  /** Headers to add, as name/value pairs. If a header already exists, the value is appended. */
   readonly Add: Readonly<Record<string, string>> | null;
   /** The names of the headers to remove. */
   readonly Remove: readonly string[] | null;
-  /** Headers to set, as names and values. The value replaces all values that the header had. */
+  /** Headers to set, as name/value pairs. Any existing values are replaced. */
   readonly Set: Readonly<Record<string, string>> | null;
 }
 
 export interface HTTPHeaderMatch {
-  /** How the value is compared: `exact`, `regex`, or `present` for any value. For a header, also `prefix` or `suffix`. Required. */
+  /** How the value is compared: `exact`, `regex`, or `present` for any value. Headers also support `prefix` and `suffix`. Required. */
   readonly Match: string;
-  /** The name of the header or query parameter that this condition tests. Required. */
+  /** The name of the header or query parameter to test. Required. */
   readonly Name: string;
-  /** The text or regular expression with which the value of the request is compared. */
+  /** The string or regular expression to compare against. */
   readonly Value: string;
-  /** If true, the result of the condition is reversed. Default: false. */
+  /** If true, negates the condition. Default: false. */
   readonly Invert?: boolean;
 }
 
 export interface HTTPHeaderModifiers {
-  /** Headers to add, as names and values. A header that exists keeps its values, and gets this one too. */
+  /** Headers to add, as name/value pairs. If a header already exists, the value is appended. */
   readonly Add?: Readonly<Record<string, string>> | null;
-  /** Headers to set, as names and values. The value replaces all values that the header had. */
+  /** Headers to set, as name/value pairs. Any existing values are replaced. */
   readonly Set?: Readonly<Record<string, string>> | null;
   /** The names of the headers to remove. */
   readonly Remove?: readonly string[] | null;
 }
 
 export interface HTTPMatch {
-  /** Conditions for the headers of a request. A request must meet all of them. */
+  /** Request header conditions, all of which must match. */
   readonly Headers: readonly HTTPHeaderMatch[] | null;
-  /** The HTTP method that a request must have, such as `GET`. Default: any method. */
+  /** The HTTP method to match, such as `GET`. Default: any method. */
   readonly Method: string;
-  /** The condition for the path of a request. Default: any path. */
+  /** The condition that the request path must meet. Default: any path. */
   readonly Path: HTTPPathMatch;
-  /** Conditions for the query parameters of a request. A request must meet all of them. */
+  /** Query parameter conditions, all of which must match. */
   readonly Query: readonly HTTPQueryMatch[] | null;
 }
 
 export interface HTTPPathMatch {
-  /** How the path is compared: `exact`, `prefix` or `regex`. If it is empty, every path matches. */
+  /** How the path is compared: `exact`, `prefix` or `regex`. If empty, every path matches. */
   readonly Match: string;
   /** The path or prefix, which starts with `/`, or the regular expression (RE2). */
   readonly Value: string;
 }
 
 export interface HTTPQueryMatch {
-  /** How the value is compared: `exact`, `regex`, or `present` for any value. For a header, also `prefix` or `suffix`. Required. */
+  /** How the value is compared: `exact`, `regex`, or `present` for any value. Headers also support `prefix` and `suffix`. Required. */
   readonly Match: string;
-  /** The name of the header or query parameter that this condition tests. Required. */
+  /** The name of the header or query parameter to test. Required. */
   readonly Name: string;
-  /** The text or regular expression with which the value of the request is compared. */
+  /** The string or regular expression to compare against. */
   readonly Value: string;
 }
 
 export interface HTTPResponseFilters {
-  /** Changes to the headers of each response. If several change one header, the last one applies. */
+  /** Response header modifications. If several modify the same header, the last one wins. */
   readonly Headers: readonly HTTPHeaderFilter[] | null;
 }
 
 export interface HTTPRouteConfigEntry {
-  /** The kind of the config entry, such as `service-defaults`. It decides which other fields the entry has. Required. */
+  /** The kind of config entry, such as `service-defaults`. It determines which other fields the entry has. Required. */
   readonly Kind: string;
-  /** The name of the entry, which is unique within its kind. An entry that configures a service or a gateway has the name of that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
+  /** The name of the entry, which is unique within its kind. An entry that configures a service or gateway is named after that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
   readonly Name: string;
-  /** The API gateways, or single listeners of them, to which the route attaches. */
+  /** The API gateways or individual listeners that the route attaches to. */
   readonly Parents: readonly ResourceReference[] | null;
-  /** Say which requests go to which services. If several rules match, the one with the longest path wins, then the one with the most conditions for headers, and then for query parameters. */
+  /** The rules that route requests to services. If several match, the longest path wins. Ties go to the rule with the most header conditions, then the most query parameter conditions. */
   readonly Rules: readonly HTTPRouteRule[] | null;
-  /** The host names to which the route applies, without wildcards. Default: the `Hostname` of the listener. */
+  /** The hostnames that the route applies to, without wildcards. Default: the listener's `Hostname`. */
   readonly Hostnames: readonly string[] | null;
-  /** Says whether the entry was accepted and is in use, and why not. The leader sets it, and a write does not change it. */
+  /** Whether the entry is accepted and in use and, if not, why. Set by the leader and ignored in writes. */
   readonly Status: Status;
-  /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
+  /** Up to 64 arbitrary key/value pairs. In `service-defaults`, setting `fail-open` to `true` makes lookups return failing instances when none are healthy. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
+  /** A hash of the entry's content. The servers compute it on every write and ignore any value you provide. */
   readonly Hash?: number;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface HTTPRouteRule {
-  /** Changes to the requests, and their retries and timeouts. The filters of a service take precedence over those of its rule. */
+  /** Request modifications, retries and timeouts. A service's filters take precedence over its rule's filters. */
   readonly Filters: HTTPFilters;
-  /** Changes to the responses, before the gateway returns them to the client. */
+  /** Modifications to apply to responses before returning them to the client. */
   readonly ResponseFilters?: HTTPResponseFilters | null;
-  /** The rule applies to a request that meets one of these. Without any, it applies to all requests. */
+  /** The rule applies to requests that meet any of these conditions. If empty, it applies to all requests. */
   readonly Matches: readonly HTTPMatch[] | null;
-  /** The services among which the matching requests are divided by their weights. Without one, the gateway responds with 503. */
+  /** The services to split matching requests across, by weight. If empty, the gateway responds with 503. */
   readonly Services: readonly HTTPService[] | null;
 }
 
 export interface HTTPService {
-  /** The name of the service in the mesh that gets the traffic. */
+  /** The name of the mesh service that receives the traffic. */
   readonly Name: string;
-  /** The share of the rule's requests that this service gets, relative to the weights of the other services. The default is also the minimum: 1. */
+  /** This service's share of the rule's requests, relative to the other services' weights. The default and minimum is 1. */
   readonly Weight: number;
-  /** Changes to the requests, and their retries and timeouts. The filters of a service take precedence over those of its rule. */
+  /** Request modifications, retries and timeouts. A service's filters take precedence over its rule's filters. */
   readonly Filters: HTTPFilters;
-  /** Changes to the responses, before the gateway returns them to the client. */
+  /** Modifications to apply to responses before returning them to the client. */
   readonly ResponseFilters?: HTTPResponseFilters | null;
-  /** Gives the gateway a certificate from an SDS server for the clients of this service. */
+  /** The SDS certificate that the gateway presents to this service's clients. */
   readonly TLS?: GatewayServiceTLSConfig | null;
-  /** Limits for the connections and requests that the gateway sends to this service. */
+  /** Limits on the connections and requests that the gateway sends to this service. */
   readonly Limits?: APIGatewayLimits | null;
 }
 
 export interface HashPolicy {
-  /** The kind of value that is hashed: `header`, `cookie` or `query_parameter`. It cannot be combined with `SourceIP`. */
+  /** The kind of value to hash: `header`, `cookie` or `query_parameter`. Can't be combined with `SourceIP`. */
   readonly Field?: string;
   /** The name of the header, cookie or query parameter whose value is hashed. Required with `Field`. */
   readonly FieldValue?: string;
-  /** Makes the proxy create the cookie if a request lacks it. Only for the `Field` `cookie`. */
+  /** Makes the proxy generate the cookie if it's missing from a request. Valid only when `Field` is `cookie`. */
   readonly CookieConfig?: CookieConfig | null;
-  /** If true, the IP address of the caller is hashed. Default: false. */
+  /** If true, hashes the caller's IP address. Default: false. */
   readonly SourceIP?: boolean;
-  /** If true, the later hash policies are skipped when this one has produced a hash. Default: false. */
+  /** If true, skips the remaining hash policies once this one produces a hash. Default: false. */
   readonly Terminal?: boolean;
 }
 
@@ -3779,143 +3773,143 @@ export interface HealthCheck {
   readonly Node: string;
   /** The ID of the check, which is unique on its node. */
   readonly CheckID: string;
-  /** The name of the check, for people to read. */
+  /** A human-readable name for the check. */
   readonly Name: string;
-  /** The result of the check: `passing`, `warning` or `critical`. DNS leaves out instances with a critical check. */
+  /** The check's result: `passing`, `warning` or `critical`. DNS excludes instances with a critical check. */
   readonly Status: string;
-  /** A free text for people, such as what the check tests. It is only stored and shown. */
+  /** Free-form notes, such as what the check tests. Informational only. */
   readonly Notes: string;
-  /** The text that the last run of the check produced, such as the response of the service or an error. While the status stays the same, the catalog gets a new output only every `check_update_interval`. */
+  /** The output from the check's last run, such as the service's response or an error. While the status is unchanged, output is synced to the catalog only once per `check_update_interval`. */
   readonly Output: string;
-  /** The ID of the service instance that the check tests. If it is empty, the check tests the node, and counts for all instances on that node. */
+  /** The ID of the service instance being checked. If empty, this is a node check, which affects every instance on the node. */
   readonly ServiceID: string;
-  /** The name of the service that the check tests. It is copied from the instance, and is empty for a check of the node. */
+  /** The name of the service being checked, copied from the instance. Empty for node checks. */
   readonly ServiceName: string;
-  /** The tags of the instance that the check tests. They are copied from the instance. */
+  /** The tags copied from the instance being checked. */
   readonly ServiceTags: readonly string[] | null;
-  /** How the check works: `http`, `tcp`, `udp`, `grpc`, `h2ping`, `ttl`, `script`, `docker`, `os_service`, `alias`, `maintenance` or `session`. It is empty for `serfHealth`, the check that says whether the node's agent is alive. */
+  /** The check type: `http`, `tcp`, `udp`, `grpc`, `h2ping`, `ttl`, `script`, `docker`, `os_service`, `alias`, `maintenance` or `session`. Empty for `serfHealth`, which reports whether the node's agent is alive. */
   readonly Type: string;
-  /** The time between two runs of the check, such as `10s`, for information. It is empty or `0s` if no agent runs the check at intervals. */
+  /** How often the check runs, such as `10s`. Informational only. Empty or `0s` if no agent runs the check periodically. */
   readonly Interval: string;
-  /** The time limit of one run of the check, such as `5s`, for information. It is empty or `0s` if the definition of the check sets none. */
+  /** The timeout for each run, such as `5s`. Informational only. Empty or `0s` if the check definition doesn't set one. */
   readonly Timeout: string;
-  /** The port of the proxy through which the agent runs this check, if the proxy has `Expose.Checks`. Otherwise it is 0. */
+  /** The proxy port that the agent runs this check through if `Expose.Checks` is set, otherwise 0. */
   readonly ExposedPort: number;
-  /** How to run a check that was registered directly in the catalog. The servers run it only if the node has the metadata `external-node` with the value `true`. It is empty for the checks of agents. */
+  /** How to run a check that was registered directly in the catalog. The servers run it only if the node's `external-node` metadata is `true`. Empty for agent checks. */
   readonly Definition: HealthCheckDefinition;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface HealthCheckDefinition {
-  /** The time between two runs of the check of an external node. Default: 30 seconds; the minimum is 1 second. */
+  /** How often to run an external node's check. Default: 30 seconds; the minimum is 1 second. */
   readonly Interval?: string;
-  /** Only stored. The servers limit the output of the checks of external nodes by their own `check_output_max_size`. */
+  /** Stored but unused. The servers apply their own `check_output_max_size` to external node checks. */
   readonly OutputMaxSize?: number;
-  /** The time after which a run of the check counts as critical. Default: 10 seconds. */
+  /** How long the check can run before it's marked critical. Default: 10 seconds. */
   readonly Timeout?: string;
-  /** If the check of an external node stays critical for this long, the servers deregister its service instance. Default: never. */
+  /** If an external node's check stays critical for this long, the servers deregister its service instance. Default: never. */
   readonly DeregisterCriticalServiceAfter?: string;
   /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
   readonly HTTP?: string;
-  /** The headers that an HTTP check sends. Each name has a list of values. */
+  /** The headers that an HTTP check sends. Each name maps to a list of values. */
   readonly Header?: Readonly<Record<string, readonly string[] | null>> | null;
-  /** The method of the requests of an HTTP check. Default: `GET`. */
+  /** The request method for an HTTP check. Default: `GET`. */
   readonly Method?: string;
   /** The body that an HTTP check sends with each request. Default: none. */
   readonly Body?: string;
-  /** If true, a check that uses TLS accepts any certificate of its target. Default: false. */
+  /** If true, a TLS check skips verification of the target's certificate. Default: false. */
   readonly TLSSkipVerify?: boolean;
   /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
   readonly TCP?: string;
-  /** Only stored. The servers run HTTP, TCP and gRPC checks of external nodes, and do not use this field. To use it, register the check with an agent. */
+  /** Stored but unused. The servers ignore this field when running HTTP, TCP and gRPC checks for external nodes. To use it, register the check with an agent. */
   readonly ScriptArgs?: readonly string[] | null;
-  /** Only stored. The servers run HTTP, TCP and gRPC checks of external nodes, and do not use this field. To use it, register the check with an agent. */
+  /** Stored but unused. The servers ignore this field when running HTTP, TCP and gRPC checks for external nodes. To use it, register the check with an agent. */
   readonly DockerContainerID?: string;
-  /** Only stored. The servers run HTTP, TCP and gRPC checks of external nodes, and do not use this field. To use it, register the check with an agent. */
+  /** Stored but unused. The servers ignore this field when running HTTP, TCP and gRPC checks for external nodes. To use it, register the check with an agent. */
   readonly Shell?: string;
-  /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only the answer `SERVING` is passing. */
+  /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only a `SERVING` response passes. */
   readonly GRPC?: string;
   /** If true, a gRPC check connects with TLS. Default: false. */
   readonly GRPCUseTLS?: boolean;
-  /** Only stored. The servers run HTTP, TCP and gRPC checks of external nodes, and do not use this field. To use it, register the check with an agent. */
+  /** Stored but unused. The servers ignore this field when running HTTP, TCP and gRPC checks for external nodes. To use it, register the check with an agent. */
   readonly AliasNode?: string;
-  /** Only stored. The servers run HTTP, TCP and gRPC checks of external nodes, and do not use this field. To use it, register the check with an agent. */
+  /** Stored but unused. The servers ignore this field when running HTTP, TCP and gRPC checks for external nodes. To use it, register the check with an agent. */
   readonly AliasService?: string;
-  /** Only stored. The servers run HTTP, TCP and gRPC checks of external nodes, and do not use this field. To use it, register the check with an agent. */
+  /** Stored but unused. The servers ignore this field when running HTTP, TCP and gRPC checks for external nodes. To use it, register the check with an agent. */
   readonly TTL?: string;
-  /** Only stored. The servers run HTTP, TCP and gRPC checks of external nodes, and do not use this field. To use it, register the check with an agent. */
+  /** Stored but unused. The servers ignore this field when running HTTP, TCP and gRPC checks for external nodes. To use it, register the check with an agent. */
   readonly TLSServerName?: string;
-  /** Only stored. The servers run HTTP, TCP and gRPC checks of external nodes, and do not use this field. To use it, register the check with an agent. */
+  /** Stored but unused. The servers ignore this field when running HTTP, TCP and gRPC checks for external nodes. To use it, register the check with an agent. */
   readonly DisableRedirects?: boolean;
-  /** Only stored. The servers run HTTP, TCP and gRPC checks of external nodes, and do not use this field. To use it, register the check with an agent. */
+  /** Stored but unused. The servers ignore this field when running HTTP, TCP and gRPC checks for external nodes. To use it, register the check with an agent. */
   readonly TCPUseTLS?: boolean;
-  /** Only stored. The servers run HTTP, TCP and gRPC checks of external nodes, and do not use this field. To use it, register the check with an agent. */
+  /** Stored but unused. The servers ignore this field when running HTTP, TCP and gRPC checks for external nodes. To use it, register the check with an agent. */
   readonly UDP?: string;
-  /** Only stored. The servers run HTTP, TCP and gRPC checks of external nodes, and do not use this field. To use it, register the check with an agent. */
+  /** Stored but unused. The servers ignore this field when running HTTP, TCP and gRPC checks for external nodes. To use it, register the check with an agent. */
   readonly H2PING?: string;
-  /** Only stored. The servers run HTTP, TCP and gRPC checks of external nodes, and do not use this field. To use it, register the check with an agent. */
+  /** Stored but unused. The servers ignore this field when running HTTP, TCP and gRPC checks for external nodes. To use it, register the check with an agent. */
   readonly H2PingUseTLS?: boolean;
-  /** Only stored. The servers run HTTP, TCP and gRPC checks of external nodes, and do not use this field. To use it, register the check with an agent. */
+  /** Stored but unused. The servers ignore this field when running HTTP, TCP and gRPC checks for external nodes. To use it, register the check with an agent. */
   readonly OSService?: string;
-  /** For a check with the `Type` `session`: the servers keep the check passing while its node has a session with this name, and critical otherwise. */
+  /** For a `session` check, the servers keep the check passing while its node has a session with this name, and critical otherwise. */
   readonly SessionName?: string;
 }
 
 export interface HealthCheckDefinitionInput {
-  /** The time between two runs of the check of an external node. Default: 30 seconds; the minimum is 1 second. */
+  /** How often to run an external node's check. Default: 30 seconds; the minimum is 1 second. */
   readonly Interval?: number | string;
-  /** Only stored. The servers limit the output of the checks of external nodes by their own `check_output_max_size`. */
+  /** Stored but unused. The servers apply their own `check_output_max_size` to external node checks. */
   readonly OutputMaxSize?: number;
-  /** The time after which a run of the check counts as critical. Default: 10 seconds. */
+  /** How long the check can run before it's marked critical. Default: 10 seconds. */
   readonly Timeout?: number | string;
-  /** If the check of an external node stays critical for this long, the servers deregister its service instance. Default: never. */
+  /** If an external node's check stays critical for this long, the servers deregister its service instance. Default: never. */
   readonly DeregisterCriticalServiceAfter?: number | string;
   /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
   readonly HTTP?: string;
-  /** The headers that an HTTP check sends. Each name has a list of values. */
+  /** The headers that an HTTP check sends. Each name maps to a list of values. */
   readonly Header?: Readonly<Record<string, readonly string[]>>;
-  /** The method of the requests of an HTTP check. Default: `GET`. */
+  /** The request method for an HTTP check. Default: `GET`. */
   readonly Method?: string;
   /** The body that an HTTP check sends with each request. Default: none. */
   readonly Body?: string;
-  /** If true, a check that uses TLS accepts any certificate of its target. Default: false. */
+  /** If true, a TLS check skips verification of the target's certificate. Default: false. */
   readonly TLSSkipVerify?: boolean;
   /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
   readonly TCP?: string;
-  /** Only stored. The servers run HTTP, TCP and gRPC checks of external nodes, and do not use this field. To use it, register the check with an agent. */
+  /** Stored but unused. The servers ignore this field when running HTTP, TCP and gRPC checks for external nodes. To use it, register the check with an agent. */
   readonly ScriptArgs?: readonly string[];
-  /** Only stored. The servers run HTTP, TCP and gRPC checks of external nodes, and do not use this field. To use it, register the check with an agent. */
+  /** Stored but unused. The servers ignore this field when running HTTP, TCP and gRPC checks for external nodes. To use it, register the check with an agent. */
   readonly DockerContainerID?: string;
-  /** Only stored. The servers run HTTP, TCP and gRPC checks of external nodes, and do not use this field. To use it, register the check with an agent. */
+  /** Stored but unused. The servers ignore this field when running HTTP, TCP and gRPC checks for external nodes. To use it, register the check with an agent. */
   readonly Shell?: string;
-  /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only the answer `SERVING` is passing. */
+  /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only a `SERVING` response passes. */
   readonly GRPC?: string;
   /** If true, a gRPC check connects with TLS. Default: false. */
   readonly GRPCUseTLS?: boolean;
-  /** Only stored. The servers run HTTP, TCP and gRPC checks of external nodes, and do not use this field. To use it, register the check with an agent. */
+  /** Stored but unused. The servers ignore this field when running HTTP, TCP and gRPC checks for external nodes. To use it, register the check with an agent. */
   readonly AliasNode?: string;
-  /** Only stored. The servers run HTTP, TCP and gRPC checks of external nodes, and do not use this field. To use it, register the check with an agent. */
+  /** Stored but unused. The servers ignore this field when running HTTP, TCP and gRPC checks for external nodes. To use it, register the check with an agent. */
   readonly AliasService?: string;
-  /** Only stored. The servers run HTTP, TCP and gRPC checks of external nodes, and do not use this field. To use it, register the check with an agent. */
+  /** Stored but unused. The servers ignore this field when running HTTP, TCP and gRPC checks for external nodes. To use it, register the check with an agent. */
   readonly TTL?: number | string;
-  /** Only stored. The servers run HTTP, TCP and gRPC checks of external nodes, and do not use this field. To use it, register the check with an agent. */
+  /** Stored but unused. The servers ignore this field when running HTTP, TCP and gRPC checks for external nodes. To use it, register the check with an agent. */
   readonly TLSServerName?: string;
-  /** Only stored. The servers run HTTP, TCP and gRPC checks of external nodes, and do not use this field. To use it, register the check with an agent. */
+  /** Stored but unused. The servers ignore this field when running HTTP, TCP and gRPC checks for external nodes. To use it, register the check with an agent. */
   readonly DisableRedirects?: boolean;
-  /** Only stored. The servers run HTTP, TCP and gRPC checks of external nodes, and do not use this field. To use it, register the check with an agent. */
+  /** Stored but unused. The servers ignore this field when running HTTP, TCP and gRPC checks for external nodes. To use it, register the check with an agent. */
   readonly TCPUseTLS?: boolean;
-  /** Only stored. The servers run HTTP, TCP and gRPC checks of external nodes, and do not use this field. To use it, register the check with an agent. */
+  /** Stored but unused. The servers ignore this field when running HTTP, TCP and gRPC checks for external nodes. To use it, register the check with an agent. */
   readonly UDP?: string;
-  /** Only stored. The servers run HTTP, TCP and gRPC checks of external nodes, and do not use this field. To use it, register the check with an agent. */
+  /** Stored but unused. The servers ignore this field when running HTTP, TCP and gRPC checks for external nodes. To use it, register the check with an agent. */
   readonly H2PING?: string;
-  /** Only stored. The servers run HTTP, TCP and gRPC checks of external nodes, and do not use this field. To use it, register the check with an agent. */
+  /** Stored but unused. The servers ignore this field when running HTTP, TCP and gRPC checks for external nodes. To use it, register the check with an agent. */
   readonly H2PingUseTLS?: boolean;
-  /** Only stored. The servers run HTTP, TCP and gRPC checks of external nodes, and do not use this field. To use it, register the check with an agent. */
+  /** Stored but unused. The servers ignore this field when running HTTP, TCP and gRPC checks for external nodes. To use it, register the check with an agent. */
   readonly OSService?: string;
-  /** For a check with the `Type` `session`: the servers keep the check passing while its node has a session with this name, and critical otherwise. */
+  /** For a `session` check, the servers keep the check passing while its node has a session with this name, and critical otherwise. */
   readonly SessionName?: string;
 }
 
@@ -3924,81 +3918,81 @@ export interface HealthCheckInput {
   readonly Node?: string;
   /** The ID of the check, which is unique on its node. */
   readonly CheckID?: string;
-  /** The name of the check, for people to read. */
+  /** A human-readable name for the check. */
   readonly Name?: string;
-  /** The result of the check: `passing`, `warning` or `critical`. DNS leaves out instances with a critical check. */
+  /** The check's result: `passing`, `warning` or `critical`. DNS excludes instances with a critical check. */
   readonly Status?: string;
-  /** A free text for people, such as what the check tests. It is only stored and shown. */
+  /** Free-form notes, such as what the check tests. Informational only. */
   readonly Notes?: string;
-  /** The text that the last run of the check produced, such as the response of the service or an error. While the status stays the same, the catalog gets a new output only every `check_update_interval`. */
+  /** The output from the check's last run, such as the service's response or an error. While the status is unchanged, output is synced to the catalog only once per `check_update_interval`. */
   readonly Output?: string;
-  /** The ID of the service instance that the check tests. If it is empty, the check tests the node, and counts for all instances on that node. */
+  /** The ID of the service instance being checked. If empty, this is a node check, which affects every instance on the node. */
   readonly ServiceID?: string;
-  /** The name of the service that the check tests. It is copied from the instance, and is empty for a check of the node. */
+  /** The name of the service being checked, copied from the instance. Empty for node checks. */
   readonly ServiceName?: string;
-  /** The tags of the instance that the check tests. They are copied from the instance. */
+  /** The tags copied from the instance being checked. */
   readonly ServiceTags?: readonly string[];
-  /** How the check works: `http`, `tcp`, `udp`, `grpc`, `h2ping`, `ttl`, `script`, `docker`, `os_service`, `alias`, `maintenance` or `session`. It is empty for `serfHealth`, the check that says whether the node's agent is alive. */
+  /** The check type: `http`, `tcp`, `udp`, `grpc`, `h2ping`, `ttl`, `script`, `docker`, `os_service`, `alias`, `maintenance` or `session`. Empty for `serfHealth`, which reports whether the node's agent is alive. */
   readonly Type?: string;
-  /** The time between two runs of the check, such as `10s`, for information. It is empty or `0s` if no agent runs the check at intervals. */
+  /** How often the check runs, such as `10s`. Informational only. Empty or `0s` if no agent runs the check periodically. */
   readonly Interval?: string;
-  /** The time limit of one run of the check, such as `5s`, for information. It is empty or `0s` if the definition of the check sets none. */
+  /** The timeout for each run, such as `5s`. Informational only. Empty or `0s` if the check definition doesn't set one. */
   readonly Timeout?: string;
-  /** The port of the proxy through which the agent runs this check, if the proxy has `Expose.Checks`. Otherwise it is 0. */
+  /** The proxy port that the agent runs this check through if `Expose.Checks` is set, otherwise 0. */
   readonly ExposedPort?: number;
-  /** How to run a check that was registered directly in the catalog. The servers run it only if the node has the metadata `external-node` with the value `true`. It is empty for the checks of agents. */
+  /** How to run a check that was registered directly in the catalog. The servers run it only if the node's `external-node` metadata is `true`. Empty for agent checks. */
   readonly Definition?: HealthCheckDefinitionInput;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex?: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex?: number;
 }
 
 export interface HealthSummary {
-  /** The name of the service or check that is counted. It is absent in the item for nodes. */
+  /** The name of the service or check being counted. Omitted for nodes. */
   readonly Name?: string;
   /** The number of nodes, instances or checks that this item counts. */
   readonly Total: number;
-  /** How many of them are passing. A node or an instance counts with the worst status of its own checks. */
+  /** How many are passing. Each node or instance is counted under the worst status of its own checks. */
   readonly Passing: number;
-  /** How many of them have a warning as their worst status. */
+  /** How many are in the warning state. */
   readonly Warning: number;
-  /** How many of them have a critical status. */
+  /** How many are in the critical state. */
   readonly Critical: number;
 }
 
 export interface HistoryGap {
-  /** The first Raft index whose changes can be missing. */
+  /** The first Raft index whose changes may be missing. */
   readonly FromIndex: number;
-  /** The last Raft index whose changes can be missing. */
+  /** The last Raft index whose changes may be missing. */
   readonly ToIndex: number;
-  /** The time at which the gap starts, or null if it is not known. */
+  /** When the gap starts, or null if unknown. */
   readonly From: string | null;
-  /** The time at which the gap ends, or null if it is not known. */
+  /** When the gap ends, or null if unknown. */
   readonly To: string | null;
-  /** The kinds of changes that can be missing, such as `key`. */
+  /** The kinds of changes that may be missing, such as `key`. */
   readonly Kinds?: readonly string[] | null;
   /** Why the server has no record of these changes. */
   readonly Reason: string;
 }
 
 export interface HistoryPage {
-  /** The name of the server that recorded these changes. It is empty if that server keeps no history. */
+  /** The name of the server that recorded these changes. Empty if that server keeps no history. */
   readonly Server: string;
-  /** The time at which the history of this server starts. */
+  /** When this server's history begins. */
   readonly Since: string;
-  /** The ranges in which changes can be missing: the time before the history starts, and the gaps within this page. */
+  /** The ranges in which changes may be missing: the time before the history starts, and the gaps within this page. */
   readonly Gaps: readonly HistoryGap[] | null;
-  /** The changes that match the parameters, the newest first. */
+  /** The matching changes, newest first. */
   readonly Changes: readonly StateChange[] | null;
-  /** Pass this text as the parameter `before` to get the next page. It is empty on the last page. */
+  /** Pass this value as the `before` parameter to get the next page. Empty on the last page. */
   readonly Next: string;
 }
 
 export interface HistoryPurge {
   /** The names of the servers that have deleted their history. */
   readonly Purged: readonly string[] | null;
-  /** The names of the servers that did not confirm, and may still have their history. */
+  /** The names of the servers that didn't confirm and may still have their history. */
   readonly Missing: readonly string[] | null;
 }
 
@@ -4010,7 +4004,7 @@ export interface ImportedService {
 }
 
 export interface IndexedCARoots {
-  /** The `ID` of the root under which new certificates are signed. */
+  /** The `ID` of the root that new certificates are issued under. */
   readonly ActiveRootID: string;
   /** The domain that identifies this cluster in the SPIFFE URI of each certificate, as `CLUSTER-ID.consul`. */
   readonly TrustDomain: string;
@@ -4019,111 +4013,111 @@ export interface IndexedCARoots {
 }
 
 export interface IngressGatewayConfigEntry {
-  /** The kind of the config entry, such as `service-defaults`. It decides which other fields the entry has. Required. */
+  /** The kind of config entry, such as `service-defaults`. It determines which other fields the entry has. Required. */
   readonly Kind: string;
-  /** The name of the entry, which is unique within its kind. An entry that configures a service or a gateway has the name of that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
+  /** The name of the entry, which is unique within its kind. An entry that configures a service or gateway is named after that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
   readonly Name: string;
-  /** The TLS settings for all listeners of the gateway. */
+  /** TLS settings for all of the gateway's listeners. */
   readonly TLS: GatewayTLSConfig;
   /** The ports on which the gateway accepts traffic from outside the mesh, each with its services. */
   readonly Listeners: readonly IngressListener[] | null;
-  /** The limits for all services of the gateway. A service can override each of them. */
+  /** Default limits for all of the gateway's services. Each service can override them. */
   readonly Defaults?: IngressServiceConfig | null;
-  /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
+  /** Up to 64 arbitrary key/value pairs. In `service-defaults`, setting `fail-open` to `true` makes lookups return failing instances when none are healthy. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
+  /** A hash of the entry's content. The servers compute it on every write and ignore any value you provide. */
   readonly Hash?: number;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface IngressListener {
-  /** The port on which the gateway listens. Each listener needs another port. */
+  /** The port on which the gateway listens. Each listener needs its own port. */
   readonly Port: number;
-  /** The protocol of the listener: `tcp` (the default), `http`, `http2` or `grpc`. Its services must have the same protocol. */
+  /** The listener's protocol: `tcp` (the default), `http`, `http2` or `grpc`. Its services must use the same protocol. */
   readonly Protocol: string;
-  /** The TLS settings of this listener, which override those of the gateway. They cannot disable TLS if the gateway enables it. */
+  /** This listener's TLS settings, which override the gateway's. They can't disable TLS if the gateway enables it. */
   readonly TLS?: GatewayTLSConfig | null;
-  /** The services to which the listener forwards. A `tcp` listener has exactly one; the others select a service by the `Host` header. */
+  /** The services that the listener forwards to. A `tcp` listener has exactly one; the others select a service by the `Host` header. */
   readonly Services: readonly IngressService[] | null;
 }
 
 export interface IngressService {
-  /** The name of the service. On a listener that is not `tcp`, `*` stands for all services with the protocol of the listener. */
+  /** The service name. On a non-`tcp` listener, `*` matches all services that use the listener's protocol. */
   readonly Name: string;
-  /** The values of the `Host` header that select this service. A name can start with `*.`. Default: `NAME.ingress.*`. Not allowed for `tcp`, or with the name `*`. */
+  /** The `Host` header values that route to this service. A name can start with `*.`. Default: `NAME.ingress.*`. Not allowed for `tcp`, or when the service name is `*`. */
   readonly Hosts: readonly string[] | null;
-  /** Gives this service a certificate of its own. The service then needs `Hosts`. */
+  /** Gives this service its own certificate. Requires `Hosts`. */
   readonly TLS?: GatewayServiceTLSConfig | null;
-  /** Changes to the headers of each request, before the proxy forwards it. Values can contain Envoy's variables, such as `%DOWNSTREAM_REMOTE_ADDRESS%`. */
+  /** Header modifications to apply before the proxy forwards a request. Values can contain Envoy's variables, such as `%DOWNSTREAM_REMOTE_ADDRESS%`. */
   readonly RequestHeaders?: HTTPHeaderModifiers | null;
-  /** Changes to the headers of each response, before the proxy returns it to the caller. */
+  /** Header modifications to apply before the proxy returns a response to the caller. */
   readonly ResponseHeaders?: HTTPHeaderModifiers | null;
-  /** The largest number of connections that one proxy opens to the instances of the destination. Default: Envoy's limit, 1024. */
+  /** The maximum number of connections that each proxy opens to the destination's instances. Default: 1024 (set by Envoy). */
   readonly MaxConnections?: number;
-  /** The largest number of HTTP requests that wait in one proxy for a connection to the destination. Further requests fail. Default: Envoy's limit, 1024. */
+  /** The maximum number of HTTP requests that each proxy queues while waiting for a connection to the destination. Additional requests fail. Default: 1024 (set by Envoy). */
   readonly MaxPendingRequests?: number;
-  /** The largest number of HTTP requests that one proxy has in progress at the destination. Further requests fail. Default: Envoy's limit, 1024. */
+  /** The maximum number of in-flight HTTP requests from each proxy to the destination. Additional requests fail. Default: 1024 (set by Envoy). */
   readonly MaxConcurrentRequests?: number;
-  /** Says when a proxy stops using an instance for a while, because requests to that instance have failed. */
+  /** Controls when a proxy temporarily ejects an instance after failed requests (outlier detection). */
   readonly PassiveHealthCheck?: PassiveHealthCheck | null;
-  /** Pairs of keys and values for your own use. They are only stored. */
+  /** Arbitrary key/value pairs. Informational only. */
   readonly Meta?: Readonly<Record<string, string>> | null;
 }
 
 export interface IngressServiceConfig {
-  /** The largest number of connections that one proxy opens to the instances of the destination. Default: Envoy's limit, 1024. */
+  /** The maximum number of connections that each proxy opens to the destination's instances. Default: 1024 (set by Envoy). */
   readonly MaxConnections: number;
-  /** The largest number of HTTP requests that wait in one proxy for a connection to the destination. Further requests fail. Default: Envoy's limit, 1024. */
+  /** The maximum number of HTTP requests that each proxy queues while waiting for a connection to the destination. Additional requests fail. Default: 1024 (set by Envoy). */
   readonly MaxPendingRequests: number;
-  /** The largest number of HTTP requests that one proxy has in progress at the destination. Further requests fail. Default: Envoy's limit, 1024. */
+  /** The maximum number of in-flight HTTP requests from each proxy to the destination. Additional requests fail. Default: 1024 (set by Envoy). */
   readonly MaxConcurrentRequests: number;
-  /** Says when a proxy stops using an instance for a while, because requests to that instance have failed. */
+  /** Controls when a proxy temporarily ejects an instance after failed requests (outlier detection). */
   readonly PassiveHealthCheck?: PassiveHealthCheck | null;
 }
 
 export interface InlineCertificateConfigEntry {
-  /** The kind of the config entry, such as `service-defaults`. It decides which other fields the entry has. Required. */
+  /** The kind of config entry, such as `service-defaults`. It determines which other fields the entry has. Required. */
   readonly Kind: string;
-  /** The name of the entry, which is unique within its kind. An entry that configures a service or a gateway has the name of that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
+  /** The name of the entry, which is unique within its kind. An entry that configures a service or gateway is named after that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
   readonly Name: string;
-  /** In an `inline-certificate`, the certificate as PEM text. In a `file-system-certificate`, the path of its file on the gateway's machine. Required. */
+  /** In an `inline-certificate`, the PEM-encoded certificate. In a `file-system-certificate`, the file path on the gateway's machine. Required. */
   readonly Certificate: string;
-  /** In an `inline-certificate`, the private key as PEM text; an RSA key needs at least 2048 bits. In a `file-system-certificate`, the path of its file on the gateway's machine. Required. */
+  /** In an `inline-certificate`, the PEM-encoded private key (at least 2048 bits for RSA). In a `file-system-certificate`, the file path on the gateway's machine. Required. */
   readonly PrivateKey: string;
-  /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
+  /** Up to 64 arbitrary key/value pairs. In `service-defaults`, setting `fail-open` to `true` makes lookups return failing instances when none are healthy. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
+  /** A hash of the entry's content. The servers compute it on every write and ignore any value you provide. */
   readonly Hash?: number;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface InstancesInDns {
   /** The instances that the same request returns without `explain`. */
   readonly Instances: readonly CheckServiceNode[] | null;
-  /** The other instances of the service, each with the reasons why it is left out. */
+  /** The service's other instances, each with the reasons it was excluded. */
   readonly Excluded: readonly ExcludedInstance[] | null;
-  /** The nodes of these instances whose agents cannot update the catalog, so that their health can be outdated. They are reported only for the agent's own datacenter. */
+  /** The nodes hosting these instances whose agents can't update the catalog, so their health may be stale. Reported only for the agent's own datacenter. */
   readonly Unsynced?: readonly UnsyncedNode[] | null;
   /** True if no instance is healthy, and failing instances are returned because the service is configured to fail open. */
   readonly FailOpen?: boolean;
-  /** A text that gives the largest number of addresses in a DNS response, and the settings that determine it. */
+  /** A description of the maximum number of addresses in a DNS response and the settings that determine it. */
   readonly Limit: string;
 }
 
 export interface Intention {
-  /** The time at which the intention was created. Only intentions with an `ID` have a meaningful one. */
+  /** When the intention was created. Meaningful only for intentions with an `ID`. */
   readonly CreatedAt?: string;
-  /** The time at which the intention was last changed. Only intentions with an `ID` have a meaningful one. */
+  /** When the intention was last changed. Meaningful only for intentions with an `ID`. */
   readonly UpdatedAt?: string;
-  /** The UUID of the intention. Only intentions that were created with `POST /v1/connect/intentions` have one. */
+  /** The intention's UUID. Only intentions created with `POST /v1/connect/intentions` have one. */
   readonly ID?: string;
-  /** A free text that tells people why the intention exists. */
+  /** A human-readable explanation of why the intention exists. */
   readonly Description?: string;
   /** Rollcall has no namespaces, so this field must be empty or `default`. */
   readonly SourceNS: string;
@@ -4137,115 +4131,115 @@ export interface Intention {
   readonly SourcePartition?: string;
   /** Rollcall has no admin partitions, so this field must be empty or `default`. */
   readonly DestinationPartition?: string;
-  /** The name of the peer (another cluster) in which the calling service runs. It is absent for a service of this cluster. */
+  /** The peer cluster where the calling service runs. Omitted for services in this cluster. */
   readonly SourcePeer?: string;
   /** Rollcall has no sameness groups, so this field must be empty. */
   readonly SourceSamenessGroup?: string;
-  /** The kind of the source. It is always `consul`, which stands for a service in the catalog. */
+  /** The source type. Always `consul`, meaning a service in the catalog. */
   readonly SourceType: string;
-  /** Decides about all connections from the source: `allow` or `deny`. Set either this field or `Permissions`. */
+  /** Whether to `allow` or `deny` all connections from the source. Set either this field or `Permissions`. */
   readonly Action?: string;
-  /** Rules for single HTTP requests, in place of `Action`. The first rule that matches a request decides. If none matches, the default policy for intentions decides. */
+  /** Per-request HTTP rules, used instead of `Action`. The first matching rule wins. If none match, the default intention policy applies. */
   readonly Permissions?: readonly IntentionPermission[] | null;
-  /** Requires a valid JSON Web Token in each request that is allowed. Only Envoy verifies tokens, and only for HTTP services. */
+  /** Requires a valid JSON Web Token on every allowed request. Only Envoy verifies tokens, and only for HTTP services. */
   readonly JWT?: IntentionJWTRequirement | null;
-  /** Only stored, for clients of early versions of Consul. It has no effect. */
+  /** Has no effect. Stored for compatibility with early Consul clients. */
   readonly DefaultAddr?: string;
-  /** Only stored, for clients of early versions of Consul. It has no effect. */
+  /** Has no effect. Stored for compatibility with early Consul clients. */
   readonly DefaultPort?: number;
-  /** Pairs of keys and values for your own use. They are only stored. */
+  /** Arbitrary key/value pairs. Informational only. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** The rank of the intention, which the servers compute: exact names rank higher than `*`. If several intentions apply to a connection, the one with the highest number decides. */
+  /** The intention's precedence, computed by the servers. Exact names rank higher than `*`. If several intentions match a connection, the highest precedence wins. */
   readonly Precedence: number;
   /** A hash of the intention's content, which the servers compute. */
   readonly Hash?: string | null;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface IntentionCreateResponse {
-  /** The UUID of the new intention, by which clients read, change or delete it. */
+  /** The new intention's UUID, used to read, update or delete it. */
   readonly ID: string;
 }
 
 export interface IntentionHTTPHeaderPermission {
-  /** The name of the header that this condition tests. */
+  /** The name of the header to test. */
   readonly Name: string;
-  /** If true, the condition is met by any value, as long as the request has one. */
+  /** If true, matches any value, as long as one is present in the request. */
   readonly Present?: boolean;
-  /** The condition is met if the value equals this text. */
+  /** Matches if the value equals this string. */
   readonly Exact?: string;
-  /** The condition is met if the value starts with this text. */
+  /** Matches if the value starts with this string. */
   readonly Prefix?: string;
-  /** The condition is met if the value ends with this text. */
+  /** Matches if the value ends with this string. */
   readonly Suffix?: string;
-  /** The condition is met if the value contains this text. */
+  /** Matches if the value contains this string. */
   readonly Contains?: string;
-  /** The condition is met if the whole value matches this regular expression (RE2). */
+  /** Matches the whole value against this regular expression (RE2). */
   readonly Regex?: string;
-  /** If true, the result of the condition is reversed. Default: false. */
+  /** If true, negates the condition. Default: false. */
   readonly Invert?: boolean;
-  /** If true, the comparison ignores the difference between upper and lower case. It cannot be combined with `Present` or `Regex`. */
+  /** If true, the comparison is case-insensitive. Can't be combined with `Present` or `Regex`. */
   readonly IgnoreCase?: boolean;
 }
 
 export interface IntentionHTTPHeaderPermissionInput {
-  /** The name of the header that this condition tests. */
+  /** The name of the header to test. */
   readonly Name?: string;
-  /** If true, the condition is met by any value, as long as the request has one. */
+  /** If true, matches any value, as long as one is present in the request. */
   readonly Present?: boolean;
-  /** The condition is met if the value equals this text. */
+  /** Matches if the value equals this string. */
   readonly Exact?: string;
-  /** The condition is met if the value starts with this text. */
+  /** Matches if the value starts with this string. */
   readonly Prefix?: string;
-  /** The condition is met if the value ends with this text. */
+  /** Matches if the value ends with this string. */
   readonly Suffix?: string;
-  /** The condition is met if the value contains this text. */
+  /** Matches if the value contains this string. */
   readonly Contains?: string;
-  /** The condition is met if the whole value matches this regular expression (RE2). */
+  /** Matches the whole value against this regular expression (RE2). */
   readonly Regex?: string;
-  /** If true, the result of the condition is reversed. Default: false. */
+  /** If true, negates the condition. Default: false. */
   readonly Invert?: boolean;
-  /** If true, the comparison ignores the difference between upper and lower case. It cannot be combined with `Present` or `Regex`. */
+  /** If true, the comparison is case-insensitive. Can't be combined with `Present` or `Regex`. */
   readonly IgnoreCase?: boolean;
 }
 
 export interface IntentionHTTPPermission {
-  /** Matches a request whose path equals this text. Set at most one of `PathExact`, `PathPrefix` and `PathRegex`. */
+  /** Matches a request whose path equals this string. Set at most one of `PathExact`, `PathPrefix` and `PathRegex`. */
   readonly PathExact?: string;
-  /** Matches a request whose path starts with this text, such as `/admin`. */
+  /** Matches a request whose path starts with this string, such as `/admin`. */
   readonly PathPrefix?: string;
   /** Matches a request whose whole path matches this regular expression (RE2). */
   readonly PathRegex?: string;
-  /** Conditions for the headers of a request. A request must meet all of them. */
+  /** Request header conditions, all of which must match. */
   readonly Header?: readonly IntentionHTTPHeaderPermission[] | null;
   /** Matches a request with one of these HTTP methods, such as `GET`. Default: all methods. */
   readonly Methods?: readonly string[] | null;
 }
 
 export interface IntentionHTTPPermissionInput {
-  /** Matches a request whose path equals this text. Set at most one of `PathExact`, `PathPrefix` and `PathRegex`. */
+  /** Matches a request whose path equals this string. Set at most one of `PathExact`, `PathPrefix` and `PathRegex`. */
   readonly PathExact?: string;
-  /** Matches a request whose path starts with this text, such as `/admin`. */
+  /** Matches a request whose path starts with this string, such as `/admin`. */
   readonly PathPrefix?: string;
   /** Matches a request whose whole path matches this regular expression (RE2). */
   readonly PathRegex?: string;
-  /** Conditions for the headers of a request. A request must meet all of them. */
+  /** Request header conditions, all of which must match. */
   readonly Header?: readonly IntentionHTTPHeaderPermissionInput[];
   /** Matches a request with one of these HTTP methods, such as `GET`. Default: all methods. */
   readonly Methods?: readonly string[];
 }
 
 export interface IntentionInput {
-  /** The time at which the intention was created. Only intentions with an `ID` have a meaningful one. */
+  /** When the intention was created. Meaningful only for intentions with an `ID`. */
   readonly CreatedAt?: string;
-  /** The time at which the intention was last changed. Only intentions with an `ID` have a meaningful one. */
+  /** When the intention was last changed. Meaningful only for intentions with an `ID`. */
   readonly UpdatedAt?: string;
-  /** The UUID of the intention. Only intentions that were created with `POST /v1/connect/intentions` have one. */
+  /** The intention's UUID. Only intentions created with `POST /v1/connect/intentions` have one. */
   readonly ID?: string;
-  /** A free text that tells people why the intention exists. */
+  /** A human-readable explanation of why the intention exists. */
   readonly Description?: string;
   /** Rollcall has no namespaces, so this field must be empty or `default`. */
   readonly SourceNS?: string;
@@ -4259,105 +4253,105 @@ export interface IntentionInput {
   readonly SourcePartition?: string;
   /** Rollcall has no admin partitions, so this field must be empty or `default`. */
   readonly DestinationPartition?: string;
-  /** The name of the peer (another cluster) in which the calling service runs. It is absent for a service of this cluster. */
+  /** The peer cluster where the calling service runs. Omitted for services in this cluster. */
   readonly SourcePeer?: string;
   /** Rollcall has no sameness groups, so this field must be empty. */
   readonly SourceSamenessGroup?: string;
-  /** The kind of the source. It is always `consul`, which stands for a service in the catalog. */
+  /** The source type. Always `consul`, meaning a service in the catalog. */
   readonly SourceType?: string;
-  /** Decides about all connections from the source: `allow` or `deny`. Set either this field or `Permissions`. */
+  /** Whether to `allow` or `deny` all connections from the source. Set either this field or `Permissions`. */
   readonly Action?: string;
-  /** Rules for single HTTP requests, in place of `Action`. The first rule that matches a request decides. If none matches, the default policy for intentions decides. */
+  /** Per-request HTTP rules, used instead of `Action`. The first matching rule wins. If none match, the default intention policy applies. */
   readonly Permissions?: readonly IntentionPermissionInput[];
-  /** Requires a valid JSON Web Token in each request that is allowed. Only Envoy verifies tokens, and only for HTTP services. */
+  /** Requires a valid JSON Web Token on every allowed request. Only Envoy verifies tokens, and only for HTTP services. */
   readonly JWT?: IntentionJWTRequirementInput;
-  /** Only stored, for clients of early versions of Consul. It has no effect. */
+  /** Has no effect. Stored for compatibility with early Consul clients. */
   readonly DefaultAddr?: string;
-  /** Only stored, for clients of early versions of Consul. It has no effect. */
+  /** Has no effect. Stored for compatibility with early Consul clients. */
   readonly DefaultPort?: number;
-  /** Pairs of keys and values for your own use. They are only stored. */
+  /** Arbitrary key/value pairs. Informational only. */
   readonly Meta?: Readonly<Record<string, string>>;
-  /** The rank of the intention, which the servers compute: exact names rank higher than `*`. If several intentions apply to a connection, the one with the highest number decides. */
+  /** The intention's precedence, computed by the servers. Exact names rank higher than `*`. If several intentions match a connection, the highest precedence wins. */
   readonly Precedence?: number;
   /** A hash of the intention's content, which the servers compute. */
   readonly Hash?: string;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex?: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex?: number;
 }
 
 export interface IntentionJWTClaimVerification {
-  /** The keys that lead to the claim in the token's payload, such as `["perms", "role"]` for a nested claim. */
+  /** The path to the claim in the token's payload, such as `["perms", "role"]` for a nested claim. */
   readonly Path?: readonly string[] | null;
-  /** The text that the claim must equal. */
+  /** The string that the claim must equal. */
   readonly Value?: string;
 }
 
 export interface IntentionJWTClaimVerificationInput {
-  /** The keys that lead to the claim in the token's payload, such as `["perms", "role"]` for a nested claim. */
+  /** The path to the claim in the token's payload, such as `["perms", "role"]` for a nested claim. */
   readonly Path?: readonly string[];
-  /** The text that the claim must equal. */
+  /** The string that the claim must equal. */
   readonly Value?: string;
 }
 
 export interface IntentionJWTProvider {
   /** The name of the `jwt-provider` config entry that describes the issuer. */
   readonly Name?: string;
-  /** The claims that the token must all have, with their values. */
+  /** The claims and values that the token must contain. */
   readonly VerifyClaims?: readonly IntentionJWTClaimVerification[] | null;
 }
 
 export interface IntentionJWTProviderInput {
   /** The name of the `jwt-provider` config entry that describes the issuer. */
   readonly Name?: string;
-  /** The claims that the token must all have, with their values. */
+  /** The claims and values that the token must contain. */
   readonly VerifyClaims?: readonly IntentionJWTClaimVerificationInput[];
 }
 
 export interface IntentionJWTRequirement {
-  /** The accepted issuers of tokens. A request needs a valid token from one of them. */
+  /** The accepted token issuers. A request needs a valid token from one of them. */
   readonly Providers?: readonly IntentionJWTProvider[] | null;
 }
 
 export interface IntentionJWTRequirementInput {
-  /** The accepted issuers of tokens. A request needs a valid token from one of them. */
+  /** The accepted token issuers. A request needs a valid token from one of them. */
   readonly Providers?: readonly IntentionJWTProviderInput[];
 }
 
 export interface IntentionPermission {
-  /** Decides about the requests that match: `allow` or `deny`. Required. */
+  /** Whether to `allow` or `deny` matching requests. Required. */
   readonly Action: string;
-  /** The conditions for the path, headers and method. A request matches if it meets all of them. */
+  /** Path, header and method conditions, all of which must match. */
   readonly HTTP?: IntentionHTTPPermission | null;
-  /** Requires a valid JSON Web Token in each request that is allowed. Only Envoy verifies tokens, and only for HTTP services. */
+  /** Requires a valid JSON Web Token on every allowed request. Only Envoy verifies tokens, and only for HTTP services. */
   readonly JWT?: IntentionJWTRequirement | null;
 }
 
 export interface IntentionPermissionInput {
-  /** Decides about the requests that match: `allow` or `deny`. Required. */
+  /** Whether to `allow` or `deny` matching requests. Required. */
   readonly Action?: string;
-  /** The conditions for the path, headers and method. A request matches if it meets all of them. */
+  /** Path, header and method conditions, all of which must match. */
   readonly HTTP?: IntentionHTTPPermissionInput;
-  /** Requires a valid JSON Web Token in each request that is allowed. Only Envoy verifies tokens, and only for HTTP services. */
+  /** Requires a valid JSON Web Token on every allowed request. Only Envoy verifies tokens, and only for HTTP services. */
   readonly JWT?: IntentionJWTRequirementInput;
 }
 
 export interface IntentionQueryCheckResponse {
-  /** True if the source may connect to the destination. It is false if the deciding intention has `Permissions`, because those decide about single requests. */
+  /** True if the source is allowed to connect to the destination. False if the matching intention has `Permissions`, because those are evaluated per request. */
   readonly Allowed: boolean;
 }
 
 export interface IssuedCert {
   /** The serial number of the certificate, in hexadecimal. */
   readonly SerialNumber: string;
-  /** The certificate, followed by its intermediate certificates, as PEM text. */
+  /** The PEM-encoded certificate, followed by its intermediates. */
   readonly CertPEM: string;
-  /** The private key of the certificate, as PEM text. The agent creates the key, and never sends it to the servers. */
+  /** The certificate's PEM-encoded private key. The agent generates the key and never sends it to the servers. */
   readonly PrivateKeyPEM?: string;
   /** The name of the service that the certificate identifies. */
   readonly Service?: string;
-  /** The SPIFFE URI by which the certificate identifies the service. */
+  /** The SPIFFE URI that identifies the service. */
   readonly ServiceURI?: string;
   /** The node name, if the certificate identifies an agent. */
   readonly Agent?: string;
@@ -4365,86 +4359,86 @@ export interface IssuedCert {
   readonly AgentURI?: string;
   /** The SPIFFE URI in the certificate, if it identifies a server. */
   readonly ServerURI?: string;
-  /** Is `mesh-gateway` if the certificate identifies a mesh gateway. */
+  /** Set to `mesh-gateway` if the certificate identifies a mesh gateway. */
   readonly Kind?: string;
   /** The SPIFFE URI in the certificate, if it identifies a mesh gateway. */
   readonly KindURI?: string;
-  /** The time from which the certificate is valid. */
+  /** When the certificate becomes valid. */
   readonly ValidAfter: string;
-  /** The time at which the certificate expires. The agent replaces the certificate before then. */
+  /** When the certificate expires. The agent renews it before then. */
   readonly ValidBefore: string;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface JSONWebKeySet {
-  /** A key set that is given in the entry, or in a file. Set either this block or `Remote`. */
+  /** A key set provided inline or in a file. Set either this block or `Remote`. */
   readonly Local?: LocalJWKS | null;
   /** A key set that each proxy fetches from a server. */
   readonly Remote?: RemoteJWKS | null;
 }
 
 export interface JWKSCluster {
-  /** How Envoy finds the address of the key server: `STRICT_DNS` (the default), `LOGICAL_DNS`, or `STATIC` for an IP address. With `EDS` or `ORIGINAL_DST`, the provider accepts no token. */
+  /** How Envoy resolves the key server's address: `STRICT_DNS` (the default), `LOGICAL_DNS`, or `STATIC` for an IP address. With `EDS` or `ORIGINAL_DST`, the provider rejects all tokens. */
   readonly DiscoveryType?: string;
-  /** Says how Envoy verifies the certificate of the key server. Without it, Envoy accepts any certificate. */
+  /** How Envoy verifies the key server's certificate. If omitted, Envoy accepts any certificate. */
   readonly TLSCertificates?: JWKSTLSCertificate | null;
-  /** The longest time for Envoy to connect to the key server. Default: 5 seconds. */
+  /** The timeout for connecting to the key server. Default: 5 seconds. */
   readonly ConnectTimeout?: number;
 }
 
 export interface JWKSRetryPolicy {
-  /** How often Envoy repeats a failed fetch of the key set. Default: 0. */
+  /** How many times Envoy retries a failed key set fetch. Default: 0. */
   readonly NumRetries?: number;
-  /** The pauses between the attempts, which grow with each failure. */
+  /** The delay between retries, which increases with each failure. */
   readonly RetryPolicyBackOff?: RetryPolicyBackOff | null;
 }
 
 export interface JWKSTLSCertProviderInstance {
-  /** Only stored, because Envoy does not implement certificate provider instances. */
+  /** Stored but unused, because Envoy does not implement certificate provider instances. */
   readonly InstanceName?: string;
-  /** Only stored, because Envoy does not implement certificate provider instances. */
+  /** Stored but unused, because Envoy does not implement certificate provider instances. */
   readonly CertificateName?: string;
 }
 
 export interface JWKSTLSCertTrustedCA {
-  /** The path of a PEM file with the authorities, on the machine of each proxy. */
+  /** The path to a PEM file of CA certificates on each proxy's machine. */
   readonly Filename?: string;
-  /** The name of an environment variable of Envoy that contains the authorities as PEM text. */
+  /** The name of a variable in Envoy's environment that contains PEM-encoded CA certificates. */
   readonly EnvironmentVariable?: string;
-  /** The certificates of the authorities, as PEM text. */
+  /** The CA certificates in PEM format. */
   readonly InlineString?: string;
-  /** The certificates of the authorities, as PEM text that is encoded in Base64. */
+  /** The CA certificates in PEM format, encoded as Base64. */
   readonly InlineBytes?: string | null;
 }
 
 export interface JWKSTLSCertificate {
-  /** Envoy does not implement this block, so a provider that has it accepts no token. Use `TrustedCA`. */
+  /** Envoy doesn't implement this block, so a provider that sets it rejects all tokens. Use `TrustedCA` instead. */
   readonly CaCertificateProviderInstance?: JWKSTLSCertProviderInstance | null;
-  /** The authorities that sign the certificate of the key server. Set exactly one of the fields in this block. */
+  /** The CAs used to verify the key server's certificate. Set exactly one of the fields in this block. */
   readonly TrustedCA?: JWKSTLSCertTrustedCA | null;
 }
 
 export interface JWTCacheConfig {
-  /** The number of verified tokens that Envoy remembers. Default: 0, which disables the cache. */
+  /** The number of verified tokens to cache. Default: 0, which disables the cache. */
   readonly Size?: number;
 }
 
 export interface JWTForwardingConfig {
-  /** The name of the header in which the service gets the payload, encoded in Base64 for URLs. Required. */
+  /** The header that carries the Base64URL-encoded payload to the service. Required. */
   readonly HeaderName?: string;
-  /** If true, the encoded payload ends with the padding of Base64 (`=`). Default: false. */
+  /** If true, the encoded payload includes Base64 padding (`=`). Default: false. */
   readonly PadForwardPayloadHeader: boolean;
 }
 
 export interface JWTLocation {
-  /** Takes the token from a header. Each location sets exactly one of `Header`, `QueryParam` and `Cookie`. */
+  /** Reads the token from a header. Each location sets exactly one of `Header`, `QueryParam` and `Cookie`. */
   readonly Header?: JWTLocationHeader | null;
-  /** Takes the token from a query parameter of the request. */
+  /** Reads the token from a query parameter. */
   readonly QueryParam?: JWTLocationQueryParam | null;
-  /** Takes the token from a cookie of the request. */
+  /** Reads the token from a cookie. */
   readonly Cookie?: JWTLocationCookie | null;
 }
 
@@ -4458,7 +4452,7 @@ export interface JWTLocationHeader {
   readonly Name?: string;
   /** The text that precedes the token in the header, such as `Bearer` and a space. */
   readonly ValuePrefix?: string;
-  /** If true, the service gets the header with the token too. By default, Envoy removes it. The value of the last header location applies to all. */
+  /** If true, forwards the token's header to the service. By default, Envoy removes it. The setting on the last header location applies to all of them. */
   readonly Forward?: boolean;
 }
 
@@ -4468,42 +4462,42 @@ export interface JWTLocationQueryParam {
 }
 
 export interface JWTProviderConfigEntry {
-  /** The kind of the config entry, such as `service-defaults`. It decides which other fields the entry has. Required. */
+  /** The kind of config entry, such as `service-defaults`. It determines which other fields the entry has. Required. */
   readonly Kind: string;
-  /** The name by which intentions refer to this provider. Required. */
+  /** The name that intentions use to reference this provider. Required. */
   readonly Name?: string;
-  /** The public keys with which proxies verify the signatures of tokens. Required. */
+  /** The public keys that proxies use to verify token signatures. Required. */
   readonly JSONWebKeySet?: JSONWebKeySet | null;
-  /** The value that the claim `iss` of a token must have. Default: any issuer. */
+  /** The required value of the token's `iss` claim. Default: any issuer. */
   readonly Issuer?: string;
-  /** The claim `aud` of a token must contain one of these values. Default: any audience. */
+  /** The token's `aud` claim must contain one of these values. Default: any audience. */
   readonly Audiences?: readonly string[] | null;
-  /** The places in a request where proxies look for the token. Default: the header `Authorization: Bearer`, and the query parameter `access_token`. */
+  /** Where proxies look for the token in a request. Default: the `Authorization: Bearer` header and the `access_token` query parameter. */
   readonly Locations?: readonly (JWTLocation | null)[] | null;
-  /** Passes the payload of a verified token to the service, in a header. */
+  /** Forwards a verified token's payload to the service in a header. */
   readonly Forwarding?: JWTForwardingConfig | null;
-  /** The difference between clocks that is tolerated when the times in a token are checked, in seconds. Default: 30. */
+  /** The clock skew to tolerate when validating a token's timestamps, in seconds. Default: 30. */
   readonly ClockSkewSeconds?: number;
-  /** Makes Envoy remember verified tokens, so that it does not verify them at each request. */
+  /** Makes Envoy cache verified tokens instead of verifying them on every request. */
   readonly CacheConfig?: JWTCacheConfig | null;
-  /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
+  /** Up to 64 arbitrary key/value pairs. In `service-defaults`, setting `fail-open` to `true` makes lookups return failing instances when none are healthy. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
+  /** A hash of the entry's content. The servers compute it on every write and ignore any value you provide. */
   readonly Hash?: number;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface KVTxnOp {
-  /** What to do. `set`, `cas`, `lock` and `unlock` write the key. `get`, `get-or-empty` and `get-tree` read. `delete`, `delete-cas` and `delete-tree` remove. `check-index`, `check-session` and `check-not-exists` fail the transaction unless their condition holds. */
+  /** The operation to perform. `set`, `cas`, `lock` and `unlock` write the key. `get`, `get-or-empty` and `get-tree` read keys. `delete`, `delete-cas` and `delete-tree` remove them. `check-index`, `check-session` and `check-not-exists` fail the transaction unless their condition holds. */
   readonly Verb?: string;
-  /** The name of the key, such as `app/config/port`. Slashes are ordinary characters, by which clients group keys. For `get-tree` and `delete-tree`, it is a prefix. */
+  /** The name of the key, such as `app/config/port`. Slashes are ordinary characters that clients use to group keys. For `get-tree` and `delete-tree`, it is a prefix. */
   readonly Key?: string;
-  /** The value of the key: any bytes, encoded in Base64. It is null if the value is empty. */
+  /** The key's value, as Base64-encoded bytes. Null if the value is empty. */
   readonly Value?: string;
-  /** An unsigned 64-bit number that is stored with the key for the client's own use. Default: 0. */
+  /** An unsigned 64-bit integer stored with the key for the client's own use. Default: 0. */
   readonly Flags?: number;
   /** The `ModifyIndex` that the key must have for `cas`, `delete-cas` and `check-index`. With `cas`, 0 means that the key must not exist. */
   readonly Index?: number;
@@ -4518,29 +4512,29 @@ export interface KVTxnOp {
 export interface KeyVersion {
   /** The Raft index of the write that created this version. */
   readonly Index: number;
-  /** The time of the write, or null if the server does not know it. */
+  /** The time of the write, or null if unknown. */
   readonly Time: string | null;
   /** True if this write deleted the key. */
   readonly IsDeleted?: boolean;
-  /** An unsigned 64-bit number that is stored with the key for the client's own use. Default: 0. */
+  /** An unsigned 64-bit integer stored with the key for the client's own use. Default: 0. */
   readonly Flags: number;
-  /** The value of the key: any bytes, encoded in Base64. It is null if the value is empty. */
+  /** The key's value, as Base64-encoded bytes. Null if the value is empty. */
   readonly Value: string | null;
 }
 
 export interface KeyringArgs {
-  /** The gossip encryption key: 16, 24 or 32 bytes in Base64, as `rollcall keygen` prints it. */
+  /** The gossip encryption key: 16, 24 or 32 bytes in Base64, as generated by `rollcall keygen`. */
   readonly Key?: string;
 }
 
 export interface KeyringResponse {
-  /** True for the WAN pool, which connects the servers of all datacenters. False for the LAN pool of one datacenter. */
+  /** True for the WAN pool, which connects servers across datacenters. False for a datacenter's LAN pool. */
   readonly WAN: boolean;
   /** The name of the datacenter that reports this gossip pool. */
   readonly Datacenter: string;
   /** Rollcall has no network segments, so agents leave this field empty. */
   readonly Segment: string;
-  /** The errors and notes of single members, by node name. */
+  /** Errors and messages from individual members, keyed by node name. */
   readonly Messages?: Readonly<Record<string, string>> | null;
   /** For each key, the number of members that have it installed and can decrypt with it. */
   readonly Keys: Readonly<Record<string, number>> | null;
@@ -4551,206 +4545,206 @@ export interface KeyringResponse {
 }
 
 export interface KvReplicationState {
-  /** What is copied from the other datacenter: `keys`, `config entries` or `intentions`. */
+  /** What is replicated from the other datacenter: `keys`, `config entries` or `intentions`. */
   readonly Type: string;
-  /** The prefix of the keys that are copied. It is empty for the other types. */
+  /** The replicated key prefix. Empty for other types. */
   readonly Prefix: string;
-  /** The name of the datacenter from which the records are copied. */
+  /** The datacenter that records are replicated from. */
   readonly From: string;
-  /** True if clients may write to the copied keys in this datacenter. The replication overwrites such changes later. */
+  /** True if clients can write to the replicated keys in this datacenter. Replication eventually overwrites those changes. */
   readonly Writable: boolean;
-  /** The Raft index of the source datacenter up to which all changes are copied. */
+  /** The source datacenter's Raft index up to which all changes have been replicated. */
   readonly Index: number;
-  /** The number of records that the replication has set or deleted since this server became the leader. */
+  /** The number of records that replication has set or deleted since this server became the leader. */
   readonly Written: number;
-  /** The time since the copy was last known to be complete. It is `0s` while the copy is complete. */
+  /** The time since the replica was last known to be up to date, or `0s` if it's current. */
   readonly Lag: string;
-  /** The reason why the replication is stopped. It is empty while the replication runs. */
+  /** The error that stopped replication. Empty while replication is running. */
   readonly LastError: string;
 }
 
 export interface LeastRequestConfig {
-  /** The number of random instances among which the proxy picks the one with the fewest active requests. The default is also the minimum: 2. */
+  /** The number of random instances to compare when picking the one with the fewest active requests. The default and minimum is 2. */
   readonly ChoiceCount?: number;
 }
 
 export interface LinkedService {
-  /** The name of the service in the catalog, or of a `Destination` in `service-defaults`. `*` stands for all services. */
+  /** The name of the service in the catalog, or of a `Destination` in `service-defaults`. `*` matches all services. */
   readonly Name?: string;
-  /** The path of a PEM file on the terminating gateway's machine, with the authorities that sign the certificate of the service. If it is set, the gateway connects to the service with TLS. */
+  /** The path to a PEM file on the terminating gateway's machine containing the CAs used to verify the service's certificate. If set, the gateway connects to the service over TLS. */
   readonly CAFile?: string;
-  /** The path of a PEM file on the terminating gateway's machine, with the client certificate that the gateway shows to the service. It needs `KeyFile` and `CAFile`. */
+  /** The path to a PEM file on the terminating gateway's machine containing the client certificate that the gateway presents to the service. Requires `KeyFile` and `CAFile`. */
   readonly CertFile?: string;
-  /** The path of a PEM file on the terminating gateway's machine, with the private key of `CertFile`. */
+  /** The path to a PEM file on the terminating gateway's machine containing the private key for `CertFile`. */
   readonly KeyFile?: string;
-  /** The server name that the terminating gateway requests in its TLS handshake with the service. */
+  /** The server name that the terminating gateway sends in its TLS handshake with the service. */
   readonly SNI?: string;
-  /** If true, requests keep their `Host` header. By default, the gateway replaces it if the address of the instance is a host name. */
+  /** If true, requests keep their `Host` header. By default, the gateway rewrites it if the instance's address is a hostname. */
   readonly DisableAutoHostRewrite?: boolean;
 }
 
 export interface LoadBalancer {
-  /** How a proxy picks an instance: `round_robin` (the default), `random`, `least_request`, or by a hash of the request with `ring_hash` or `maglev`. */
+  /** The load balancing policy: `round_robin` (the default), `random`, `least_request`, or the hash-based `ring_hash` and `maglev`. */
   readonly Policy?: string;
-  /** The settings of the policy `ring_hash`. Other policies must not have them. */
+  /** Settings for the `ring_hash` policy. Not allowed with other policies. */
   readonly RingHashConfig?: RingHashConfig | null;
-  /** The settings of the policy `least_request`. Other policies must not have them. */
+  /** Settings for the `least_request` policy. Not allowed with other policies. */
   readonly LeastRequestConfig?: LeastRequestConfig | null;
-  /** The parts of a request from which `ring_hash` and `maglev` compute the hash. Requests with the same hash go to the same instance. */
+  /** The request attributes that `ring_hash` and `maglev` hash on. Requests with the same hash go to the same instance. */
   readonly HashPolicies?: readonly HashPolicy[] | null;
 }
 
 export interface LocalJWKS {
   /** The JSON Web Key Set, encoded in Base64. Set either this field or `Filename`. */
   readonly JWKS?: string;
-  /** The path of a file with the JSON Web Key Set, on the machine of each proxy. */
+  /** The path to a JSON Web Key Set file on each proxy's machine. */
   readonly Filename?: string;
 }
 
 export interface Locality {
-  /** The name of the region, such as `eu-west-1`. It is only stored, and does not influence routing. */
+  /** The name of the region, such as `eu-west-1`. Informational only; it doesn't affect routing. */
   readonly Region?: string;
-  /** The name of the zone within the region, such as `eu-west-1a`. It is only stored, and does not influence routing. */
+  /** The name of the zone within the region, such as `eu-west-1a`. Informational only; it doesn't affect routing. */
   readonly Zone?: string;
 }
 
 export interface LocalityInput {
-  /** The name of the region, such as `eu-west-1`. It is only stored, and does not influence routing. */
+  /** The name of the region, such as `eu-west-1`. Informational only; it doesn't affect routing. */
   readonly Region?: string;
-  /** The name of the zone within the region, such as `eu-west-1a`. It is only stored, and does not influence routing. */
+  /** The name of the zone within the region, such as `eu-west-1a`. Informational only; it doesn't affect routing. */
   readonly Zone?: string;
 }
 
 export interface LostService {
-  /** The name under which the last instance was registered */
+  /** The name that the last instance was registered under. */
   readonly Name: string;
-  /** Time since the service lost its last instance, in seconds */
+  /** Seconds since the service lost its last instance. */
   readonly SecondsAgo: number;
 }
 
 export interface Member {
-  /** The node name of the member. In the WAN pool, a dot and the name of its datacenter follow. */
+  /** The member's node name. In the WAN pool, it's followed by a dot and the datacenter name. */
   readonly Name: string;
-  /** The IP address at which the member receives gossip. */
+  /** The member's gossip IP address. */
   readonly Addr: string;
-  /** The port at which the member receives gossip, usually 8301, or 8302 in the WAN pool. */
+  /** The member's gossip port, usually 8301 (LAN) or 8302 (WAN). */
   readonly Port: number;
-  /** What the member announces about itself, such as `role` (`consul` for a server, `node` for a client agent), `dc` and `build`. */
+  /** Metadata that the member advertises, such as `role` (`consul` for a server, `node` for a client agent), `dc` and `build`. */
   readonly Tags: Readonly<Record<string, string>> | null;
-  /** The state of the member: 1 is alive, 2 is leaving, 3 has left, 4 has failed, and 0 is none of these. */
+  /** The member's state: 0 (none), 1 (alive), 2 (leaving), 3 (left) or 4 (failed). */
   readonly Status: number;
-  /** The oldest version of the gossip protocol (memberlist) that the member understands. */
+  /** The oldest gossip (memberlist) protocol version that the member supports. */
   readonly ProtocolMin: number;
-  /** The newest version of the gossip protocol (memberlist) that the member understands. */
+  /** The newest gossip (memberlist) protocol version that the member supports. */
   readonly ProtocolMax: number;
-  /** The version of the gossip protocol (memberlist) that the member uses. */
+  /** The gossip (memberlist) protocol version that the member uses. */
   readonly ProtocolCur: number;
-  /** The oldest version of the protocol for events and queries (Serf) that the member understands. */
+  /** The oldest event and query (Serf) protocol version that the member supports. */
   readonly DelegateMin: number;
-  /** The newest version of the protocol for events and queries (Serf) that the member understands. */
+  /** The newest event and query (Serf) protocol version that the member supports. */
   readonly DelegateMax: number;
-  /** The version of the protocol for events and queries (Serf) that the member uses. */
+  /** The event and query (Serf) protocol version that the member uses. */
   readonly DelegateCur: number;
 }
 
 export interface MeshConfigEntry {
-  /** The kind of the config entry, such as `service-defaults`. It decides which other fields the entry has. Required. */
+  /** The kind of config entry, such as `service-defaults`. It determines which other fields the entry has. Required. */
   readonly Kind: string;
-  /** The name of the entry, which is unique within its kind. An entry that configures a service or a gateway has the name of that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
+  /** The name of the entry, which is unique within its kind. An entry that configures a service or gateway is named after that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
   readonly Name: string;
-  /** The settings of all proxies with the mode `transparent`. */
+  /** Settings for all proxies in `transparent` mode. */
   readonly TransparentProxy: TransparentProxyMeshConfig;
-  /** If true, services may use the `MutualTLSMode` `permissive`, which admits clients without a certificate. Default: false. */
+  /** If true, services can set `MutualTLSMode` to `permissive`, which admits clients without a certificate. Default: false. */
   readonly AllowEnablingPermissiveMutualTLS?: boolean;
-  /** If true, Envoy refuses a set of routes in which one leads to a destination that it does not know. Default: false. */
+  /** If true, Envoy rejects a route configuration that references an unknown destination. Default: false. */
   readonly ValidateClusters?: boolean;
-  /** The versions and cipher suites of TLS that proxies use with each other. */
+  /** The TLS versions and cipher suites that proxies use with each other. */
   readonly TLS?: MeshTLSConfig | null;
-  /** Says how all proxies treat HTTP requests. */
+  /** How all proxies handle HTTP requests. */
   readonly HTTP?: MeshHTTPConfig | null;
-  /** Says how the servers connect to those of peers. */
+  /** How this cluster's servers connect to peer clusters. */
   readonly Peering?: PeeringMeshConfig | null;
-  /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
+  /** Up to 64 arbitrary key/value pairs. In `service-defaults`, setting `fail-open` to `true` makes lookups return failing instances when none are healthy. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
+  /** A hash of the entry's content. The servers compute it on every write and ignore any value you provide. */
   readonly Hash?: number;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface MeshDirectionalHTTPConfig {
-  /** Says how proxies clean up the path and headers of a request before they apply intentions, so that an unusual spelling cannot bypass a rule. */
+  /** How proxies normalize request paths and headers before applying intentions, so that an unusual encoding can't bypass a rule. */
   readonly RequestNormalization?: RequestNormalizationMeshConfig | null;
 }
 
 export interface MeshDirectionalTLSConfig {
-  /** The oldest accepted version of TLS: `TLSv1_0`, `TLSv1_1`, `TLSv1_2`, `TLSv1_3`, or `TLS_AUTO` (the default), which leaves the choice to Envoy. */
+  /** The minimum TLS version: `TLSv1_0`, `TLSv1_1`, `TLSv1_2`, `TLSv1_3`, or `TLS_AUTO` (the default), which leaves the choice to Envoy. */
   readonly TLSMinVersion?: string;
-  /** The newest accepted version of TLS: `TLSv1_0`, `TLSv1_1`, `TLSv1_2`, `TLSv1_3`, or `TLS_AUTO` (the default), which leaves the choice to Envoy. */
+  /** The maximum TLS version: `TLSv1_0`, `TLSv1_1`, `TLSv1_2`, `TLSv1_3`, or `TLS_AUTO` (the default), which leaves the choice to Envoy. */
   readonly TLSMaxVersion?: string;
-  /** The permitted cipher suites for TLS 1.2 and older, such as `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`. Default: those of Envoy. */
+  /** The allowed cipher suites for TLS 1.2 and older, such as `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`. If unset, Envoy's defaults apply. */
   readonly CipherSuites?: readonly string[] | null;
-  /** The permitted key exchanges, the preferred one first: `X25519MLKEM768`, `X25519`, `P-256`, `P-384` or `P-521`. */
+  /** The allowed key exchanges, in order of preference: `X25519MLKEM768`, `X25519`, `P-256`, `P-384` or `P-521`. */
   readonly ECDHCurves?: readonly string[] | null;
 }
 
 export interface MeshGatewayConfig {
-  /** With `local`, connections pass a mesh gateway of the caller's datacenter first. With `remote`, they go straight to a mesh gateway of the destination's datacenter. With `none`, they go straight to the instance. If it is empty, a more general setting applies, and finally `none`. */
+  /** With `local`, connections go through a mesh gateway in the caller's datacenter first. With `remote`, they go straight to a mesh gateway in the destination's datacenter. With `none`, they go straight to the instance. If empty, the mode is inherited from a broader setting, falling back to `none`. */
   readonly Mode?: string;
 }
 
 export interface MeshGatewayConfigInput {
-  /** With `local`, connections pass a mesh gateway of the caller's datacenter first. With `remote`, they go straight to a mesh gateway of the destination's datacenter. With `none`, they go straight to the instance. If it is empty, a more general setting applies, and finally `none`. */
+  /** With `local`, connections go through a mesh gateway in the caller's datacenter first. With `remote`, they go straight to a mesh gateway in the destination's datacenter. With `none`, they go straight to the instance. If empty, the mode is inherited from a broader setting, falling back to `none`. */
   readonly Mode?: string;
 }
 
 export interface MeshHTTPConfig {
-  /** If true, proxies do not pass the header `X-Forwarded-Client-Cert`, which describes the certificate of the caller, to their services. Default: false. */
+  /** If true, proxies don't send their services the `X-Forwarded-Client-Cert` header, which describes the caller's certificate. Default: false. */
   readonly SanitizeXForwardedClientCert: boolean;
-  /** The settings for the requests that proxies receive. */
+  /** Settings for inbound requests. */
   readonly Incoming?: MeshDirectionalHTTPConfig | null;
 }
 
 export interface MeshTLSConfig {
-  /** The TLS settings for the connections that proxies accept from the mesh. */
+  /** TLS settings for inbound connections from the mesh. */
   readonly Incoming?: MeshDirectionalTLSConfig | null;
-  /** The TLS settings for the connections that proxies open to their upstreams. */
+  /** TLS settings for outbound connections to upstreams. */
   readonly Outgoing?: MeshDirectionalTLSConfig | null;
 }
 
 export interface MetricsSummary {
-  /** The start of the interval of 10 seconds that these numbers describe. */
+  /** The start of the 10-second interval that these metrics cover. */
   readonly Timestamp: string;
-  /** The metrics that have a current value, such as the used memory. */
+  /** Metrics that report a current value, such as memory usage. */
   readonly Gauges: readonly GaugeValue[] | null;
-  /** Always empty. The field exists for clients that expect it. */
+  /** Always empty. Included for client compatibility. */
   readonly Points: readonly unknown[] | null;
-  /** The metrics that count events. `Sum` is the count within the interval. */
+  /** Metrics that count events. `Sum` is the count within the interval. */
   readonly Counters: readonly SampledValue[] | null;
-  /** The metrics that measure each event, such as the duration of requests. */
+  /** Metrics that measure individual events, such as request duration. */
   readonly Samples: readonly SampledValue[] | null;
 }
 
 export interface Node {
-  /** The UUID of the node. It is empty for a node that was registered without one. */
+  /** The node's UUID. Empty if the node was registered without one. */
   readonly ID: string;
   /** The name of the node (the machine), which is unique in its datacenter. */
   readonly Node: string;
-  /** The IP address or host name of the node. Services without an address of their own are reached at this address. */
+  /** The node's IP address or hostname. Also used for services that don't specify their own address. */
   readonly Address: string;
   /** The name of the datacenter that the node belongs to. */
   readonly Datacenter: string;
-  /** Further addresses of the node, by a tag such as `lan` or `wan`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
+  /** Additional addresses for the node, keyed by a tag such as `lan` or `wan`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
   readonly TaggedAddresses: Readonly<Record<string, string>> | null;
-  /** Pairs of keys and values that describe the node. The parameter `node-meta` and filters select nodes by them. */
+  /** Key/value metadata for the node. You can match on it with filters or the `node-meta` parameter. */
   readonly Meta: Readonly<Record<string, string>> | null;
-  /** The region and zone in which the node runs. They are only stored and returned. */
+  /** The region and zone where the node runs. Informational only. */
   readonly Locality?: Locality | null;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
@@ -4759,256 +4753,256 @@ export interface NodeCoordinate {
   readonly Node: string;
   /** Rollcall has no network segments, so agents leave this field empty. */
   readonly Segment: string;
-  /** The network coordinate of the node, from which round-trip times to other nodes are estimated. */
+  /** The node's network coordinate, used to estimate round-trip times to other nodes. */
   readonly Coord: Coordinate | null;
 }
 
 export interface NodeInfo {
-  /** The UUID of the node. It is empty for a node that was registered without one. */
+  /** The node's UUID. Empty if the node was registered without one. */
   readonly ID: string;
   /** The name of the node (the machine), which is unique in its datacenter. */
   readonly Node: string;
-  /** The IP address or host name of the node. Services without an address of their own are reached at this address. */
+  /** The node's IP address or hostname. Also used for services that don't specify their own address. */
   readonly Address: string;
-  /** Further addresses of the node, by a tag such as `lan` or `wan`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
+  /** Additional addresses for the node, keyed by a tag such as `lan` or `wan`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
   readonly TaggedAddresses: Readonly<Record<string, string>> | null;
-  /** Pairs of keys and values that describe the node. The parameter `node-meta` and filters select nodes by them. */
+  /** Key/value metadata for the node. You can match on it with filters or the `node-meta` parameter. */
   readonly Meta: Readonly<Record<string, string>> | null;
-  /** The service instances that are registered on the node. */
+  /** The service instances registered on the node. */
   readonly Services: readonly NodeService[] | null;
-  /** The checks of the node and of all its service instances. */
+  /** The checks for the node and all of its service instances. */
   readonly Checks: readonly HealthCheck[] | null;
 }
 
 export interface NodeInput {
-  /** The UUID of the node. It is empty for a node that was registered without one. */
+  /** The node's UUID. Empty if the node was registered without one. */
   readonly ID?: string;
   /** The name of the node (the machine), which is unique in its datacenter. */
   readonly Node?: string;
-  /** The IP address or host name of the node. Services without an address of their own are reached at this address. */
+  /** The node's IP address or hostname. Also used for services that don't specify their own address. */
   readonly Address?: string;
   /** The name of the datacenter that the node belongs to. */
   readonly Datacenter?: string;
-  /** Further addresses of the node, by a tag such as `lan` or `wan`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
+  /** Additional addresses for the node, keyed by a tag such as `lan` or `wan`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
   readonly TaggedAddresses?: Readonly<Record<string, string>>;
-  /** Pairs of keys and values that describe the node. The parameter `node-meta` and filters select nodes by them. */
+  /** Key/value metadata for the node. You can match on it with filters or the `node-meta` parameter. */
   readonly Meta?: Readonly<Record<string, string>>;
-  /** The region and zone in which the node runs. They are only stored and returned. */
+  /** The region and zone where the node runs. Informational only. */
   readonly Locality?: LocalityInput;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex?: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex?: number;
   /** Rollcall has no admin partitions, so this field must be empty or `default`. */
   readonly Partition?: string;
-  /** Must be empty, because a request cannot change the records that were imported from another cluster. */
+  /** Must be empty, because records imported from another cluster are read-only. */
   readonly PeerName?: string;
 }
 
 export interface NodeService {
-  /** The role of the instance: empty for an ordinary service, `connect-proxy` for a proxy of the service mesh, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
+  /** The instance's role: empty for an ordinary service, `connect-proxy` for a mesh proxy, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
   readonly Kind?: string;
-  /** The ID of the service instance, which is unique on its node. Default: the name of the service. */
+  /** The ID of the service instance, which is unique on its node. Default: the service name. */
   readonly ID: string;
-  /** The name of the service, which all its instances share and by which clients look it up. */
+  /** The service name, shared by all of its instances and used for lookups. */
   readonly Service: string;
-  /** Labels of the instance, such as `primary` or `v2`. Clients select instances by them, with the parameter `tag` or the DNS name `TAG.NAME.service.consul`. */
+  /** Labels for the instance, such as `primary` or `v2`. Clients can filter by tag with the `tag` parameter or by looking up `TAG.NAME.service.consul`. */
   readonly Tags: readonly string[] | null;
-  /** The IP address or host name at which clients reach the instance. If it is empty, clients use the address of the node. */
+  /** The instance's IP address or hostname. If empty, clients use the node's address. */
   readonly Address: string;
-  /** Further addresses of the instance, by a tag such as `wan` or `lan_ipv6`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
+  /** Additional addresses for the instance, keyed by a tag such as `wan` or `lan_ipv6`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
   readonly TaggedAddresses?: Readonly<Record<string, ServiceAddress>> | null;
-  /** Pairs of keys and values that describe the instance, such as its version. There can be 64 pairs. A key has up to 128 letters, digits, `-` and `_`, and a value up to 512 bytes. */
+  /** Up to 64 key/value pairs describing the instance, such as its version. Keys can contain up to 128 letters, digits, hyphens and underscores, and values can be up to 512 bytes. */
   readonly Meta: Readonly<Record<string, string>> | null;
-  /** The port on which the instance listens. If the instance has `Ports`, this is the number of its default port. */
+  /** The port that the instance listens on. If `Ports` is set, this is the default port. */
   readonly Port?: number;
-  /** The named ports of an instance that listens on several. Exactly one of them is the default port. */
+  /** Named ports for an instance that listens on more than one. Exactly one must be the default. */
   readonly Ports?: readonly ServicePort[] | null;
-  /** The path of the Unix socket on which the instance listens, in place of an address and a port. */
+  /** The path of the Unix socket that the instance listens on, instead of an address and port. */
   readonly SocketPath?: string;
-  /** The weights that DNS SRV records give the instance, so that clients can send it a larger or smaller share of the requests. Default: 1 for both. */
+  /** The instance's weights in DNS SRV records, which clients can use for weighted load balancing. Default: 1 for both. */
   readonly Weights: Weights;
-  /** If true, other programs may change the tags of the instance in the catalog, and its agent adopts them. If false (the default), the agent restores its own tags. */
+  /** If true, external tools can change the instance's tags in the catalog, and its agent adopts them. If false (the default), the agent restores its own tags. */
   readonly EnableTagOverride: boolean;
-  /** The region and zone in which the instance runs. They are only stored and returned. */
+  /** The region and zone where the instance runs. Informational only. */
   readonly Locality?: Locality | null;
-  /** The role of the service among AI workloads, with its settings. It is only stored and returned. */
+  /** The service's AI workload role and settings. Informational only. */
   readonly AI?: Readonly<Record<string, unknown>> | null;
-  /** The settings of a proxy or gateway of the service mesh. Ordinary services do not need them. */
+  /** Settings for a mesh proxy or gateway. Ordinary services don't need them. */
   readonly Proxy: ConnectProxyConfig;
-  /** Says how the service takes part in the service mesh, which encrypts and authorizes the connections between services. */
+  /** How the service participates in the service mesh, which encrypts and authorizes connections between services. */
   readonly Connect: ServiceConnect;
-  /** The name of the peer (another cluster) from which this record was imported. It is empty or absent for a record of this cluster. */
+  /** The peer cluster that this record was imported from. Empty or omitted for local records. */
   readonly PeerName: string;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface NodeServiceInput {
-  /** The role of the instance: empty for an ordinary service, `connect-proxy` for a proxy of the service mesh, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
+  /** The instance's role: empty for an ordinary service, `connect-proxy` for a mesh proxy, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
   readonly Kind?: string;
-  /** The ID of the service instance, which is unique on its node. Default: the name of the service. */
+  /** The ID of the service instance, which is unique on its node. Default: the service name. */
   readonly ID?: string;
-  /** The name of the service, which all its instances share and by which clients look it up. */
+  /** The service name, shared by all of its instances and used for lookups. */
   readonly Service?: string;
-  /** Labels of the instance, such as `primary` or `v2`. Clients select instances by them, with the parameter `tag` or the DNS name `TAG.NAME.service.consul`. */
+  /** Labels for the instance, such as `primary` or `v2`. Clients can filter by tag with the `tag` parameter or by looking up `TAG.NAME.service.consul`. */
   readonly Tags?: readonly string[];
-  /** The IP address or host name at which clients reach the instance. If it is empty, clients use the address of the node. */
+  /** The instance's IP address or hostname. If empty, clients use the node's address. */
   readonly Address?: string;
-  /** Further addresses of the instance, by a tag such as `wan` or `lan_ipv6`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
+  /** Additional addresses for the instance, keyed by a tag such as `wan` or `lan_ipv6`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
   readonly TaggedAddresses?: Readonly<Record<string, ServiceAddressInput>>;
-  /** Pairs of keys and values that describe the instance, such as its version. There can be 64 pairs. A key has up to 128 letters, digits, `-` and `_`, and a value up to 512 bytes. */
+  /** Up to 64 key/value pairs describing the instance, such as its version. Keys can contain up to 128 letters, digits, hyphens and underscores, and values can be up to 512 bytes. */
   readonly Meta?: Readonly<Record<string, string>>;
-  /** The port on which the instance listens. If the instance has `Ports`, this is the number of its default port. */
+  /** The port that the instance listens on. If `Ports` is set, this is the default port. */
   readonly Port?: number;
-  /** The named ports of an instance that listens on several. Exactly one of them is the default port. */
+  /** Named ports for an instance that listens on more than one. Exactly one must be the default. */
   readonly Ports?: readonly ServicePortInput[];
-  /** The path of the Unix socket on which the instance listens, in place of an address and a port. */
+  /** The path of the Unix socket that the instance listens on, instead of an address and port. */
   readonly SocketPath?: string;
-  /** The weights that DNS SRV records give the instance, so that clients can send it a larger or smaller share of the requests. Default: 1 for both. */
+  /** The instance's weights in DNS SRV records, which clients can use for weighted load balancing. Default: 1 for both. */
   readonly Weights?: WeightsInput;
-  /** If true, other programs may change the tags of the instance in the catalog, and its agent adopts them. If false (the default), the agent restores its own tags. */
+  /** If true, external tools can change the instance's tags in the catalog, and its agent adopts them. If false (the default), the agent restores its own tags. */
   readonly EnableTagOverride?: boolean;
-  /** The region and zone in which the instance runs. They are only stored and returned. */
+  /** The region and zone where the instance runs. Informational only. */
   readonly Locality?: LocalityInput;
-  /** The role of the service among AI workloads, with its settings. It is only stored and returned. */
+  /** The service's AI workload role and settings. Informational only. */
   readonly AI?: Readonly<Record<string, unknown>>;
-  /** The settings of a proxy or gateway of the service mesh. Ordinary services do not need them. */
+  /** Settings for a mesh proxy or gateway. Ordinary services don't need them. */
   readonly Proxy?: ConnectProxyConfigInput;
-  /** Says how the service takes part in the service mesh, which encrypts and authorizes the connections between services. */
+  /** How the service participates in the service mesh, which encrypts and authorizes connections between services. */
   readonly Connect?: {
-    /** If true, the service itself uses the certificates of the service mesh, and needs no proxy. Default: false. */
+    /** If true, the service handles mesh certificates itself and doesn't need a proxy. Default: false. */
     readonly Native?: boolean;
   };
-  /** The name of the peer (another cluster) from which this record was imported. It is empty or absent for a record of this cluster. */
+  /** The peer cluster that this record was imported from. Empty or omitted for local records. */
   readonly PeerName?: string;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex?: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex?: number;
 }
 
 export interface NodeServiceList {
-  /** The node that the request names, or null if the catalog does not have it. */
+  /** The requested node, or null if it isn't in the catalog. */
   readonly Node: Node | null;
-  /** The service instances that are registered on the node. */
+  /** The service instances registered on the node. */
   readonly Services: readonly NodeService[] | null;
 }
 
 export interface NodeServices {
-  /** The node that the request names. */
+  /** The requested node. */
   readonly Node: Node;
-  /** The service instances on the node, by their IDs. */
+  /** The service instances on the node, keyed by ID. */
   readonly Services: Readonly<Record<string, NodeService>> | null;
 }
 
 export interface NodeState {
   /** The name of the node (the machine), which is unique in its datacenter. */
   readonly Node: string;
-  /** The IP address or host name of the node. Services without an address of their own are reached at this address. */
+  /** The node's IP address or hostname. Also used for services that don't specify their own address. */
   readonly Address: string;
-  /** The state of the node by its own checks: `unreachable` (its agent has failed), `critical`, `warning`, `maintenance` or `passing`. */
+  /** The node's state, based on its own checks: `unreachable` (its agent has failed), `critical`, `warning`, `maintenance` or `passing`. */
   readonly Status: string;
   /** The number of service instances on the node. */
   readonly Instances?: number;
-  /** True if the node is one of the servers of the cluster. */
+  /** True if the node is one of the cluster's servers. */
   readonly IsServer?: boolean;
-  /** The names of the services on the node. They are listed only if the node is not passing. */
+  /** The names of the services on the node. Listed only if the node isn't passing. */
   readonly Services?: readonly string[] | null;
 }
 
 export interface NodeTxnOp {
-  /** What to do: `get` reads the record, `set` writes it, and `delete` removes it. `cas` and `delete-cas` write or remove it only if its `ModifyIndex` still equals the given one. */
+  /** The operation: `get` reads the record, `set` writes it, and `delete` removes it. `cas` and `delete-cas` write or remove it only if its `ModifyIndex` still matches. */
   readonly Verb?: string;
-  /** The node to write. To read or delete a node, its name is enough. */
+  /** The node to write. To read or delete a node, you need only its name. */
   readonly Node?: NodeInput;
 }
 
 export interface NotifyTest {
-  /** The node name of the server that has sent the test messages. */
+  /** The node name of the server that sent the test messages. */
   readonly Server: string;
-  /** The result for each receiver. It is empty if no server has a receiver. */
+  /** The result for each receiver. Empty if none are configured on any server. */
   readonly Receivers: readonly TestDelivery[] | null;
 }
 
 export interface OperatorHealthReply {
-  /** True if all servers of the datacenter are healthy. */
+  /** True if all servers in the datacenter are healthy. */
   readonly Healthy: boolean;
-  /** The number of further voters that can fail before the cluster loses its quorum, and with it the ability to write. */
+  /** How many more voters can fail before the cluster loses quorum and stops accepting writes. */
   readonly FailureTolerance: number;
   /** The health of each server in the Raft configuration. */
   readonly Servers: readonly ServerHealth[] | null;
-  /** The state of the scheduled backups. It is absent if the servers make none. */
+  /** The status of scheduled backups. Omitted if none are configured. */
   readonly Backup?: BackupStatus | null;
-  /** The size of the data and its quota. It is present only when at least 80 % of the quota is used. */
+  /** The data size and storage quota. Included only when at least 80% of the quota is used. */
   readonly Storage?: StorageUsage | null;
 }
 
 export interface PassiveHealthCheck {
-  /** The time between two rounds in which the proxy reviews which instances are excluded. Default: Envoy's 10 seconds. */
+  /** How often the proxy reevaluates which instances to eject. Default: 10 seconds (set by Envoy). */
   readonly Interval?: number;
-  /** The number of failures in a row (5xx responses or failed connections) after which the proxy excludes an instance. Default: Envoy's 5. */
+  /** The number of consecutive failures (5xx responses or failed connections) before the proxy ejects an instance. Default: 5 (set by Envoy). */
   readonly MaxFailures?: number;
-  /** The probability, in percent, that an instance is really excluded when it reaches `MaxFailures`. Default: Envoy's 100. */
+  /** The percentage chance that an instance is ejected when it reaches `MaxFailures`. Default: 100 (set by Envoy). */
   readonly EnforcingConsecutive5xx?: number | null;
-  /** The probability, in percent, that an instance is really excluded when it reaches `ConsecutiveGatewayFailure`. Default: Envoy's 0. */
+  /** The percentage chance that an instance is ejected when it reaches `ConsecutiveGatewayFailure`. Default: 0 (set by Envoy). */
   readonly EnforcingConsecutiveGatewayFailure?: number | null;
-  /** The number of 5xx responses in a row after which the proxy excludes an instance. If it is set, it replaces `MaxFailures`. */
+  /** The number of consecutive 5xx responses before the proxy ejects an instance. Overrides `MaxFailures`. */
   readonly Consecutive5xx?: number | null;
-  /** The number of responses with status 502, 503 or 504 in a row after which the proxy can exclude an instance. Default: Envoy's 5. */
+  /** The number of consecutive 502, 503 or 504 responses before the proxy can eject an instance. Default: 5 (set by Envoy). */
   readonly ConsecutiveGatewayFailure?: number | null;
-  /** The largest share of the instances, in percent, that can be excluded at one time. Default: Envoy's 10. For the service of a peer, it is always 100. */
+  /** The maximum percentage of instances that can be ejected at a time. Default: 10 (set by Envoy). Always 100 for a peer's service. */
   readonly MaxEjectionPercent?: number | null;
-  /** How long an instance is excluded, multiplied by the number of times that it was excluded. Default: Envoy's 30 seconds. */
+  /** How long an instance stays ejected, multiplied by the number of times it's been ejected. Default: 30 seconds (set by Envoy). */
   readonly BaseEjectionTime?: number;
 }
 
 export interface PeeredServiceName {
-  /** The name of the peer that exports the service. It is empty for a service of this cluster. */
+  /** The name of the peer that exports the service. Empty for services in this cluster. */
   readonly Peer: string;
   /** An object that contains the name of the service. */
   readonly ServiceName: ServiceName;
 }
 
 export interface Peering {
-  /** The UUID of the peering in this cluster, which the servers choose. */
+  /** The UUID of the peering in this cluster, generated by the servers. */
   readonly ID: string;
-  /** The name under which this cluster knows the other cluster, the peer. */
+  /** The local name for the peer cluster. */
   readonly Name: string;
-  /** The time at which the peering was marked for deletion. It is absent otherwise. */
+  /** When the peering was marked for deletion. Omitted if it hasn't been. */
   readonly DeletedAt?: string | null;
-  /** Pairs of keys and values for your own use. They are only stored. */
+  /** Arbitrary key/value pairs. Informational only. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** The state of the connection: `PENDING` (the token was not used yet), `ESTABLISHING`, `ACTIVE`, `FAILING`, `DELETING`, or `TERMINATED` (the peer has deleted the peering). */
+  /** The connection state: `PENDING` (the token hasn't been used yet), `ESTABLISHING`, `ACTIVE`, `FAILING`, `DELETING`, or `TERMINATED` (the peer has deleted the peering). */
   readonly State: string;
-  /** The ID of the peering in the other cluster. Only the cluster that dials has it. */
+  /** The peering's ID in the other cluster. Set only in the dialing cluster. */
   readonly PeerID?: string;
-  /** The certificates of the authorities, as PEM texts, with which this cluster verifies the servers that it dials. */
+  /** The PEM-encoded CA certificates used to verify the peer's servers when dialing. */
   readonly PeerCAPems?: readonly string[] | null;
-  /** The name that this cluster expects in the certificates of the servers that it dials. */
+  /** The name to expect in the peer's server certificates when dialing. */
   readonly PeerServerName?: string;
-  /** The addresses at which this cluster dials the peer, as `host:port`. The cluster that created the token has none. */
+  /** The `host:port` addresses used to dial the peer. Empty in the cluster that generated the token. */
   readonly PeerServerAddresses?: readonly string[] | null;
   /** What the two clusters exchange, and when they last did so. */
   readonly StreamStatus: PeeringStreamStatus;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
-  /** Says where the peer is, as the peer itself has reported. */
+  /** The peer's self-reported location. */
   readonly Remote: PeeringRemoteInfo;
 }
 
 export interface PeeringEstablishRequest {
-  /** The name under which this cluster will know the other cluster. It must be a valid DNS label. Required. */
+  /** The local name for the peer cluster. Must be a valid DNS label. Required. */
   readonly PeerName?: string;
   /** Rollcall has no admin partitions, so this field must be empty or `default`. */
   readonly Partition?: string;
-  /** Pairs of keys and values that are stored with the peering, for your own use. */
+  /** Arbitrary key/value pairs stored with the peering. */
   readonly Meta?: Readonly<Record<string, string>>;
-  /** The token that the other cluster has created with `POST /v1/peering/token`. Required. */
+  /** The token that the other cluster generated with `POST /v1/peering/token`. Required. */
   readonly PeeringToken?: string;
 }
 
@@ -5017,32 +5011,32 @@ export interface PeeringEstablishResponse {
 }
 
 export interface PeeringGenerateTokenRequest {
-  /** The name under which this cluster will know the other cluster. It must be a valid DNS label. Required. */
+  /** The local name for the peer cluster. Must be a valid DNS label. Required. */
   readonly PeerName?: string;
   /** Rollcall has no admin partitions, so this field must be empty or `default`. */
   readonly Partition?: string;
-  /** Pairs of keys and values that are stored with the peering, for your own use. */
+  /** Arbitrary key/value pairs stored with the peering. */
   readonly Meta?: Readonly<Record<string, string>>;
-  /** The addresses, as `host:port`, that the peer dials in place of those of the servers, such as the address of a load balancer. */
+  /** The `host:port` addresses that the peer should dial instead of the servers' own, such as a load balancer's address. */
   readonly ServerExternalAddresses?: readonly string[];
 }
 
 export interface PeeringGenerateTokenResponse {
-  /** The text to give to the other cluster, which establishes the peering with it. It contains the addresses of the servers, and a secret that works once. */
+  /** The token that the other cluster uses to establish the peering. It contains the server addresses and a single-use secret. */
   readonly PeeringToken: string;
 }
 
 export interface PeeringMeshConfig {
-  /** If true, the connections between the servers of this cluster and those of its peers pass through mesh gateways. Default: false. */
+  /** If true, connections between this cluster's servers and its peers' servers go through mesh gateways. Default: false. */
   readonly PeerThroughMeshGateways: boolean;
 }
 
 export interface PeeringRemoteInfo {
-  /** The admin partition of the peer, which is `default` unless the peer runs Consul Enterprise. */
+  /** The peer's admin partition, which is `default` unless the peer runs Consul Enterprise. */
   readonly Partition: string;
-  /** The name that the peer has for its own datacenter. */
+  /** The peer's own datacenter name. */
   readonly Datacenter: string;
-  /** The region and zone of the peer's servers, if they have them. */
+  /** The region and zone of the peer's servers, if set. */
   readonly Locality?: Locality | null;
 }
 
@@ -5051,37 +5045,37 @@ export interface PeeringStreamStatus {
   readonly ImportedServices: readonly string[] | null;
   /** The names of the services that this cluster sends to the peer. */
   readonly ExportedServices: readonly string[] | null;
-  /** The time at which the last heartbeat of the peer arrived, or null if none has. */
+  /** When the peer's last heartbeat arrived, or null if none has. */
   readonly LastHeartbeat: string | null;
-  /** The time at which this cluster last received a record from the peer, or null if it has not. */
+  /** When this cluster last received a record from the peer, or null if it never has. */
   readonly LastReceive: string | null;
-  /** The time at which this cluster last sent a message to the peer, or null if it has not. */
+  /** When this cluster last sent a message to the peer, or null if it never has. */
   readonly LastSend: string | null;
 }
 
 export interface PreparedQuery {
-  /** The UUID of the query, which the servers choose. */
+  /** The UUID of the query, generated by the servers. */
   readonly ID: string;
-  /** A unique name by which clients can run the query in place of its ID, also as `NAME.query.consul` in DNS. For a template, it is the prefix of the names that the template answers. */
+  /** A unique name that clients can use instead of the ID to run the query, including over DNS as `NAME.query.consul`. For a template, this is the name prefix to match. */
   readonly Name: string;
-  /** The ID of a session. The query is deleted when this session ends. Default: the query stays until it is deleted. */
+  /** The ID of a session to tie the query to. The query is deleted when the session ends. By default, it persists until you delete it. */
   readonly Session: string;
-  /** An ACL token with whose permissions the query runs, whoever calls it. Default: the token of the caller. Responses show `<hidden>` to callers without `acl:write`. */
+  /** The ACL token that the query runs with, regardless of who calls it. Default: the caller's token. Responses show `<hidden>` to callers without `acl:write`. */
   readonly Token: string;
-  /** Makes the query a template, which answers for many names. */
+  /** Makes the query a template, which can match many names. */
   readonly Template: QueryTemplateOptions;
-  /** Says which instances the query returns, and where it looks if there are none. */
+  /** Which instances the query returns, and where it fails over to if there are none. */
   readonly Service: ServiceQuery;
-  /** The settings for answers to this query over DNS. */
+  /** Settings for the query's DNS responses. */
   readonly DNS: QueryDNSOptions;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface PreparedQueryCreateResponse {
-  /** The UUID of the new query, by which clients run, change or delete it. */
+  /** The new query's UUID, used to run, update or delete it. */
   readonly ID: string;
 }
 
@@ -5090,151 +5084,151 @@ export interface PreparedQueryExecuteResponse {
   readonly Service: string;
   /** The healthy instances that the query found, each with its node and checks. */
   readonly Nodes: readonly CheckServiceNode[] | null;
-  /** The settings of the query for answers over DNS. */
+  /** Settings for the query's DNS responses. */
   readonly DNS: QueryDNSOptions;
-  /** The datacenter in which the instances were found. It is empty if they come from a peer. */
+  /** The datacenter where the instances were found. Empty if they come from a peer. */
   readonly Datacenter: string;
-  /** The number of other datacenters and peers that were tried. It is 0 if the query did not fail over. */
+  /** The number of other datacenters and peers tried, or 0 if the query didn't fail over. */
   readonly Failovers: number;
-  /** The name of the peer in which the instances were found. It is empty for instances of this cluster. */
+  /** The peer where the instances were found. Empty for instances in this cluster. */
   readonly PeerName: string;
-  /** The Raft index of the result, like the header `X-Consul-Index`. */
+  /** The result's Raft index, as in the `X-Consul-Index` header. */
   readonly Index: number;
-  /** The time since the answering server last had contact with the leader, in nanoseconds. It is 0 on the leader. */
+  /** The time since the responding server's last contact with the leader, in nanoseconds. Always 0 on the leader. */
   readonly LastContact: number;
-  /** True if the answering server knows a leader. Otherwise the result can be outdated. */
+  /** True if the responding server has a known leader. If false, the result may be stale. */
   readonly KnownLeader: boolean;
-  /** The consistency mode of the read: `leader`, `stale` or `consistent`. It is empty if the endpoint does not report one. */
+  /** The consistency mode of the read: `leader`, `stale` or `consistent`. Empty if the endpoint doesn't report one. */
   readonly ConsistencyLevel: string;
-  /** Always false. The field exists for clients that expect it. */
+  /** Always false. Included for client compatibility. */
   readonly NotModified: boolean;
-  /** Always 0. The field exists for clients that expect it. */
+  /** Always 0. Included for client compatibility. */
   readonly Backend: number;
-  /** True if records were left out because the token may not read them. */
+  /** True if records were omitted because the token isn't allowed to read them. */
   readonly ResultsFilteredByACLs: boolean;
 }
 
 export interface PreparedQueryExplainResponse {
-  /** The query that the name selects. If it is a template, its variables are filled in. */
+  /** The query that the name resolves to, with any template variables filled in. */
   readonly Query: PreparedQuery;
-  /** The Raft index of the result, like the header `X-Consul-Index`. */
+  /** The result's Raft index, as in the `X-Consul-Index` header. */
   readonly Index: number;
-  /** The time since the answering server last had contact with the leader, in nanoseconds. It is 0 on the leader. */
+  /** The time since the responding server's last contact with the leader, in nanoseconds. Always 0 on the leader. */
   readonly LastContact: number;
-  /** True if the answering server knows a leader. Otherwise the result can be outdated. */
+  /** True if the responding server has a known leader. If false, the result may be stale. */
   readonly KnownLeader: boolean;
-  /** The consistency mode of the read: `leader`, `stale` or `consistent`. It is empty if the endpoint does not report one. */
+  /** The consistency mode of the read: `leader`, `stale` or `consistent`. Empty if the endpoint doesn't report one. */
   readonly ConsistencyLevel: string;
-  /** Always false. The field exists for clients that expect it. */
+  /** Always false. Included for client compatibility. */
   readonly NotModified: boolean;
-  /** Always 0. The field exists for clients that expect it. */
+  /** Always 0. Included for client compatibility. */
   readonly Backend: number;
-  /** True if records were left out because the token may not read them. */
+  /** True if records were omitted because the token isn't allowed to read them. */
   readonly ResultsFilteredByACLs: boolean;
 }
 
 export interface PreparedQueryInput {
-  /** The UUID of the query, which the servers choose. */
+  /** The UUID of the query, generated by the servers. */
   readonly ID?: string;
-  /** A unique name by which clients can run the query in place of its ID, also as `NAME.query.consul` in DNS. For a template, it is the prefix of the names that the template answers. */
+  /** A unique name that clients can use instead of the ID to run the query, including over DNS as `NAME.query.consul`. For a template, this is the name prefix to match. */
   readonly Name?: string;
-  /** The ID of a session. The query is deleted when this session ends. Default: the query stays until it is deleted. */
+  /** The ID of a session to tie the query to. The query is deleted when the session ends. By default, it persists until you delete it. */
   readonly Session?: string;
-  /** An ACL token with whose permissions the query runs, whoever calls it. Default: the token of the caller. Responses show `<hidden>` to callers without `acl:write`. */
+  /** The ACL token that the query runs with, regardless of who calls it. Default: the caller's token. Responses show `<hidden>` to callers without `acl:write`. */
   readonly Token?: string;
-  /** Makes the query a template, which answers for many names. */
+  /** Makes the query a template, which can match many names. */
   readonly Template?: QueryTemplateOptionsInput;
-  /** Says which instances the query returns, and where it looks if there are none. */
+  /** Which instances the query returns, and where it fails over to if there are none. */
   readonly Service?: ServiceQueryInput;
-  /** The settings for answers to this query over DNS. */
+  /** Settings for the query's DNS responses. */
   readonly DNS?: QueryDNSOptionsInput;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex?: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex?: number;
 }
 
 export interface PreviousValue {
-  /** The `ModifyIndex` that the record had before the change. */
+  /** The record's `ModifyIndex` before the change. */
   readonly Index: number;
-  /** The flags that the key had before the change. */
+  /** The key's flags before the change. */
   readonly Flags: number;
-  /** The value before the change, in Base64. For a config entry or an intention, it is the JSON of the whole entry, and likewise for a policy, a role or a binding rule. For a token, it has only the policies and roles. */
+  /** The previous value, Base64-encoded. For config entries, intentions, policies, roles and binding rules, this is the whole entry as JSON. For tokens, it includes only the policies and roles. */
   readonly Value: string | null;
 }
 
 export interface ProxyConfigEntry {
-  /** The kind of the config entry, such as `service-defaults`. It decides which other fields the entry has. Required. */
+  /** The kind of config entry, such as `service-defaults`. It determines which other fields the entry has. Required. */
   readonly Kind: string;
-  /** The name of the entry, which is unique within its kind. An entry that configures a service or a gateway has the name of that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
+  /** The name of the entry, which is unique within its kind. An entry that configures a service or gateway is named after that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
   readonly Name: string;
-  /** Settings that all proxies get in their `Config`, such as `protocol`. The registration of a proxy can override each of them. The reference of proxy settings explains each key. */
+  /** Default `Config` settings for all proxies, such as `protocol`. A proxy's registration can override any of them. The proxy settings reference explains each key. */
   readonly Config: Readonly<Record<string, unknown>> | null;
   /** How the service reaches other services. With `direct` (the default), it connects to the local ports of its upstreams. With `transparent`, firewall rules redirect all its connections to the proxy. */
   readonly Mode?: string;
-  /** The settings that apply if the proxy has the mode `transparent`. */
+  /** Settings that apply when the proxy is in `transparent` mode. */
   readonly TransparentProxy?: TransparentProxyConfig;
-  /** With `strict` (the default), the proxy accepts only clients with a certificate of the mesh. With `permissive`, a transparent proxy also passes on connections without TLS and without intentions, if the `mesh` entry allows that. */
+  /** With `strict` (the default), the proxy accepts only clients with a mesh certificate. With `permissive`, a transparent proxy also forwards plaintext connections without enforcing intentions, if the `mesh` entry allows it. */
   readonly MutualTLSMode?: string;
-  /** Says whether connections to other datacenters and peers pass through mesh gateways. */
+  /** Whether connections to other datacenters and peers pass through mesh gateways. */
   readonly MeshGateway: MeshGatewayConfig;
-  /** Makes single HTTP paths of the service, such as those of health checks and metrics, reachable for clients outside the service mesh. */
+  /** Exposes individual HTTP paths, such as health check and metrics endpoints, to clients outside the mesh. */
   readonly Expose: {
-    /** If true, the agent runs the HTTP and gRPC checks of the service through the proxy, on ports from `ports.expose_min_port` on. Checks with TLS still run directly. Default: false. */
+    /** If true, the agent runs the service's HTTP and gRPC checks through the proxy, on ports starting at `ports.expose_min_port`. TLS checks still run directly. Default: false. */
     readonly Checks?: boolean;
-    /** The HTTP paths of the service that the proxy serves without TLS and without intentions, each on a port of its own. */
+    /** The HTTP paths that the proxy serves without TLS or intentions, each on its own port. */
     readonly Paths?: readonly ExposePath[] | null;
   };
   /** Makes Envoy log each connection or request. */
   readonly AccessLogs?: AccessLogsConfig;
-  /** Extensions that change the configuration of Envoy sidecars, in the order of this list. Setting them needs the permission `mesh:write`. */
+  /** Extensions that modify the Envoy sidecar configuration, applied in order. Setting them requires `mesh:write`. */
   readonly EnvoyExtensions?: readonly EnvoyExtension[] | null;
-  /** Only stored. Proxies always try failover targets in the order in which they are listed. */
+  /** Stored but unused. Proxies always try failover targets in the order in which they are listed. */
   readonly FailoverPolicy?: ServiceResolverFailoverPolicy | null;
-  /** Preferring nearby instances is not supported, so the `Mode` in this block must be empty. */
+  /** Locality-aware routing isn't supported, so `Mode` must be empty. */
   readonly PrioritizeByLocality?: ServiceResolverPrioritizeByLocality | null;
-  /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
+  /** Up to 64 arbitrary key/value pairs. In `service-defaults`, setting `fail-open` to `true` makes lookups return failing instances when none are healthy. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
+  /** A hash of the entry's content. The servers compute it on every write and ignore any value you provide. */
   readonly Hash?: number;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface QueryDNSOptions {
-  /** How long resolvers may cache the DNS answers of the query, such as `10s`. Default: the `dns_config.service_ttl` of the service. */
+  /** How long resolvers can cache the query's DNS responses, such as `10s`. Default: the service's `dns_config.service_ttl`. */
   readonly TTL: string;
 }
 
 export interface QueryDNSOptionsInput {
-  /** How long resolvers may cache the DNS answers of the query, such as `10s`. Default: the `dns_config.service_ttl` of the service. */
+  /** How long resolvers can cache the query's DNS responses, such as `10s`. Default: the service's `dns_config.service_ttl`. */
   readonly TTL?: string;
 }
 
 export interface QueryDatacenterOptions {
-  /** The number of other datacenters to try, in the order of their estimated round-trip time. Default: 0. */
+  /** The number of other datacenters to try, ordered by estimated round-trip time. Default: 0. */
   readonly NearestN: number;
-  /** The datacenters to try, in this order, after those of `NearestN`. Unknown datacenters are skipped. */
+  /** The datacenters to try, in order, after those selected by `NearestN`. Unknown datacenters are skipped. */
   readonly Datacenters: readonly string[] | null;
-  /** The datacenters and peers to try, in this order. It cannot be combined with `NearestN` or `Datacenters`. */
+  /** The datacenters and peers to try, in order. Can't be combined with `NearestN` or `Datacenters`. */
   readonly Targets: readonly QueryFailoverTarget[] | null;
 }
 
 export interface QueryDatacenterOptionsInput {
-  /** The number of other datacenters to try, in the order of their estimated round-trip time. Default: 0. */
+  /** The number of other datacenters to try, ordered by estimated round-trip time. Default: 0. */
   readonly NearestN?: number;
-  /** The datacenters to try, in this order, after those of `NearestN`. Unknown datacenters are skipped. */
+  /** The datacenters to try, in order, after those selected by `NearestN`. Unknown datacenters are skipped. */
   readonly Datacenters?: readonly string[];
-  /** The datacenters and peers to try, in this order. It cannot be combined with `NearestN` or `Datacenters`. */
+  /** The datacenters and peers to try, in order. Can't be combined with `NearestN` or `Datacenters`. */
   readonly Targets?: readonly QueryFailoverTargetInput[];
 }
 
 export interface QueryFailoverTarget {
-  /** The name of a peer (another cluster) whose exported instances are tried. Set either this field or `Datacenter`. */
+  /** The peer cluster to fail over to. Set either this field or `Datacenter`. */
   readonly Peer: string;
-  /** The name of a datacenter whose instances are tried. */
+  /** The datacenter to fail over to. */
   readonly Datacenter: string;
   /** Rollcall has no admin partitions, so this field must be empty or `default`. */
   readonly Partition?: string;
@@ -5243,9 +5237,9 @@ export interface QueryFailoverTarget {
 }
 
 export interface QueryFailoverTargetInput {
-  /** The name of a peer (another cluster) whose exported instances are tried. Set either this field or `Datacenter`. */
+  /** The peer cluster to fail over to. Set either this field or `Datacenter`. */
   readonly Peer?: string;
-  /** The name of a datacenter whose instances are tried. */
+  /** The datacenter to fail over to. */
   readonly Datacenter?: string;
   /** Rollcall has no admin partitions, so this field must be empty or `default`. */
   readonly Partition?: string;
@@ -5254,49 +5248,49 @@ export interface QueryFailoverTargetInput {
 }
 
 export interface QueryTemplateOptions {
-  /** With `name_prefix_match`, the query is a template that answers for every name that starts with its `Name`. It is empty for an ordinary query. */
+  /** Set to `name_prefix_match` to make the query a template that matches any name starting with its `Name`. Empty for an ordinary query. */
   readonly Type: string;
-  /** A regular expression (RE2) that is applied to the requested name. The fields of `Service` can use its groups as `${match(1)}`, `${match(2)}` and so on. */
+  /** A regular expression (RE2) applied to the requested name. Fields in `Service` can reference its capture groups as `${match(1)}`, `${match(2)}` and so on. */
   readonly Regexp: string;
-  /** If true, tags that are empty after the variables were filled in are dropped, so that they do not exclude all instances. Default: false. */
+  /** If true, drops tags that are empty after interpolation, so they don't filter out every instance. Default: false. */
   readonly RemoveEmptyTags: boolean;
 }
 
 export interface QueryTemplateOptionsInput {
-  /** With `name_prefix_match`, the query is a template that answers for every name that starts with its `Name`. It is empty for an ordinary query. */
+  /** Set to `name_prefix_match` to make the query a template that matches any name starting with its `Name`. Empty for an ordinary query. */
   readonly Type?: string;
-  /** A regular expression (RE2) that is applied to the requested name. The fields of `Service` can use its groups as `${match(1)}`, `${match(2)}` and so on. */
+  /** A regular expression (RE2) applied to the requested name. Fields in `Service` can reference its capture groups as `${match(1)}`, `${match(2)}` and so on. */
   readonly Regexp?: string;
-  /** If true, tags that are empty after the variables were filled in are dropped, so that they do not exclude all instances. Default: false. */
+  /** If true, drops tags that are empty after interpolation, so they don't filter out every instance. Default: false. */
   readonly RemoveEmptyTags?: boolean;
 }
 
 export interface RaftConfiguration {
-  /** The servers that take part in Raft, with or without a vote. */
+  /** All Raft peers, both voters and non-voters. */
   readonly Servers: readonly RaftServer[] | null;
   /** The index of the log entry that contains this configuration. */
   readonly Index: number;
 }
 
 export interface RaftServer {
-  /** The ID of the server in the Raft configuration, which is its node ID. */
+  /** The server's Raft ID, which is the same as its node ID. */
   readonly ID: string;
-  /** The node name of the server. */
+  /** The server's node name. */
   readonly Node: string;
-  /** The address at which other servers reach this one, as `host:port`. */
+  /** The address that other servers use to reach this one, as `host:port`. */
   readonly Address: string;
   /** True if this server is the current leader. */
   readonly Leader: boolean;
-  /** The version of the Raft protocol that the server uses, normally `3`. */
+  /** The Raft protocol version that the server uses, normally `3`. */
   readonly ProtocolVersion: string;
-  /** True if the server votes in elections, and counts for the quorum. */
+  /** True if the server votes in elections and counts toward quorum. */
   readonly Voter: boolean;
   /** The index of the last entry in the server's Raft log. */
   readonly LastIndex: number;
 }
 
 export interface RaftTransferLeaderReply {
-  /** True if the leader has handed over its leadership to another server. */
+  /** True if leadership was transferred to another server. */
   readonly Success: boolean;
 }
 
@@ -5305,81 +5299,81 @@ export interface ReceiverState {
   readonly Name: string;
   /** The host of the receiver's URL. The rest of the URL is secret. */
   readonly Host: string;
-  /** The reason why the last delivery has failed. It is empty after a success. */
+  /** The error from the last delivery. Empty if it succeeded. */
   readonly Error: string;
-  /** The number of deliveries that have failed in a row. */
+  /** The number of consecutive failed deliveries. */
   readonly FailureCount: number;
 }
 
 export interface RegisterRequest {
-  /** The datacenter that handles the request. Default: the datacenter of the agent. */
+  /** The datacenter that handles the request. Default: the agent's datacenter. */
   readonly Datacenter?: string;
-  /** The UUID of the node. It is optional, and lets the catalog recognize a node that has changed its name. */
+  /** The node's UUID. Optional, but it lets the catalog recognize a renamed node. */
   readonly ID?: string;
   /** The name of the node to create or update. Required. */
   readonly Node?: string;
-  /** The IP address or host name of the node. Services without an address of their own are reached at this address. Required, unless `SkipNodeUpdate` is set. */
+  /** The node's IP address or hostname. Also used for services that don't specify their own address. Required unless `SkipNodeUpdate` is set. */
   readonly Address?: string;
-  /** Further addresses of the node, by a tag such as `lan` or `wan`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
+  /** Additional addresses for the node, keyed by a tag such as `lan` or `wan`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
   readonly TaggedAddresses?: Readonly<Record<string, string>>;
-  /** Pairs of keys and values that describe the node. The parameter `node-meta` and filters select nodes by them. */
+  /** Key/value metadata for the node. You can match on it with filters or the `node-meta` parameter. */
   readonly NodeMeta?: Readonly<Record<string, string>>;
   /** A service instance to create or replace on the node. */
   readonly Service?: NodeServiceInput;
-  /** One check to create or replace on the node. This only stores the check: no agent starts to run it. */
+  /** A check to create or replace on the node. This only stores the check; no agent runs it. */
   readonly Check?: HealthCheckInput;
-  /** Several checks to create or replace on the node, in addition to `Check`. */
+  /** A list of checks to create or replace on the node, in addition to `Check`. */
   readonly Checks?: readonly HealthCheckInput[];
-  /** The region and zone in which the node runs. They are only stored and returned. */
+  /** The region and zone where the node runs. Informational only. */
   readonly Locality?: LocalityInput;
-  /** If true, a node that exists keeps its address and metadata, and only the service and the checks are written. Default: false. */
+  /** If true, an existing node keeps its address and metadata, and only the service and checks are written. Default: false. */
   readonly SkipNodeUpdate?: boolean;
 }
 
 export interface RemoteJWKS {
   /** The URL of the JSON Web Key Set, which starts with `https://` or `http://`. Required. */
   readonly URI?: string;
-  /** The longest time for a request for the key set, in milliseconds. Default: 5000. */
+  /** The timeout for fetching the key set, in milliseconds. Default: 5000. */
   readonly RequestTimeoutMs?: number;
-  /** How long Envoy uses a key set before it fetches the set again. Default: that of Envoy. */
+  /** How long Envoy caches a key set before fetching it again. If unset, Envoy's default applies. */
   readonly CacheDuration?: number;
-  /** If true, a listener of Envoy starts without waiting for the first fetch of the key set. Default: false. */
+  /** If true, Envoy starts its listeners without waiting for the initial key set fetch. Default: false. */
   readonly FetchAsynchronously?: boolean;
-  /** If true, Envoy sends the host of `URI` as the server name in its TLS handshake, which many servers need. Default: false. */
+  /** If true, Envoy sends the host from `URI` as the server name in its TLS handshake, which many servers require. Default: false. */
   readonly UseSNI?: boolean;
-  /** Says how Envoy repeats a fetch of the key set that failed. Default: it does not repeat it. */
+  /** How Envoy retries a failed key set fetch. By default, it doesn't retry. */
   readonly RetryPolicy?: JWKSRetryPolicy | null;
-  /** Says how Envoy connects to the server of the key set. */
+  /** How Envoy connects to the key server. */
   readonly JWKSCluster?: JWKSCluster | null;
 }
 
 export interface ReplicaResult {
   /** The ID of the server in the Raft configuration. */
   readonly ID: string;
-  /** The node name of the server. */
+  /** The server's node name. */
   readonly Name: string;
-  /** Is `equal` or `different` if the data of this server was compared with that of another server, and `unknown` if it could not be compared. */
+  /** `equal` or `different` if this server's data was compared with another server's, or `unknown` if it couldn't be compared. */
   readonly Status: string;
-  /** The Raft index at which the data of this server was compared. */
+  /** The Raft index at which this server's data was compared. */
   readonly Index: number;
-  /** The name of the server with whose data this server was compared. */
+  /** The name of the server that this one was compared against. */
   readonly ComparedWith: string;
-  /** The table that contains the first record that differs. */
+  /** The table that contains the first mismatched record. */
   readonly Table: string;
-  /** The key of the first record that differs. */
+  /** The key of the first mismatched record. */
   readonly Record: string;
-  /** How the first such record differs on this server: it is `missing`, `extra` or `changed`. */
+  /** How the first mismatched record differs on this server: `missing`, `extra` or `changed`. */
   readonly Difference: string;
-  /** The reason why this server could not be compared. */
+  /** Why this server couldn't be compared. */
   readonly Error: string;
-  /** What follows from a difference: `repairing` (the server repairs itself), `replace` (start it with an empty data directory), `recurred` (a repair did not help), `unreachable` (it has not confirmed its repair), or `no-majority` (the correct data is unknown). */
+  /** The outcome of a mismatch: `repairing` (the server is repairing itself), `replace` (start it with an empty data directory), `recurred` (a repair did not help), `unreachable` (it has not confirmed its repair), or `no-majority` (the correct data is unknown). */
   readonly Verdict: string;
 }
 
 export interface RequestNormalizationMeshConfig {
   /** If true, proxies do not resolve `.` and `..` in paths. A caller can then bypass intentions that match paths. Default: false. */
   readonly InsecureDisablePathNormalization?: boolean;
-  /** If true, proxies replace several slashes in a row with one. Without it, they do so only for services whose intentions have `Permissions`. */
+  /** If true, proxies merge consecutive slashes into one. Otherwise, they do so only for services whose intentions have `Permissions`. */
   readonly MergeSlashes?: boolean;
   /** What Envoy does with a path that contains `%2F` or `%5C`: `KEEP_UNCHANGED`, `REJECT_REQUEST`, `UNESCAPE_AND_REDIRECT`, `UNESCAPE_AND_FORWARD`, or `IMPLEMENTATION_SPECIFIC_DEFAULT`. */
   readonly PathWithEscapedSlashesAction?: string;
@@ -5395,52 +5389,52 @@ export interface ResolvedConsumers {
 export interface ResolvedExportedService {
   /** The name of a service that this cluster exports. */
   readonly Service: string;
-  /** Says who may discover and call the service. */
+  /** Who can discover and call the service. */
   readonly Consumers: ResolvedConsumers;
 }
 
 export interface ResourceReference {
-  /** The kind of the config entry that is referred to. Default: `api-gateway` for the parent of a route, and `inline-certificate` for a certificate. */
+  /** The kind of the referenced config entry. Default: `api-gateway` for a route's parent, and `inline-certificate` for a certificate. */
   readonly Kind: string;
-  /** The name of the config entry that is referred to. */
+  /** The name of the referenced config entry. */
   readonly Name: string;
-  /** For the parent of a route, the name of one listener of the gateway. If it is empty, the route attaches to all listeners that fit. */
+  /** For a route's parent, the name of a gateway listener. If empty, the route attaches to all compatible listeners. */
   readonly SectionName: string;
 }
 
 export interface RetryFilter {
-  /** How often the proxy repeats a request that failed for one of the reasons in the other retry fields. Default: 1 if such a reason is set. */
+  /** How many times the proxy retries a request that meets one of the retry conditions. Default: 1 if any condition is set. */
   readonly NumRetries: number;
-  /** The failures after which a request is repeated: `5xx`, `gateway-error`, `reset`, `connect-failure`, `envoy-ratelimited`, `retriable-4xx`, `refused-stream`, and for gRPC `cancelled`, `deadline-exceeded`, `internal`, `resource-exhausted` and `unavailable`. */
+  /** The failures that trigger a retry: `5xx`, `gateway-error`, `reset`, `connect-failure`, `envoy-ratelimited`, `retriable-4xx`, `refused-stream`, and for gRPC `cancelled`, `deadline-exceeded`, `internal`, `resource-exhausted` and `unavailable`. */
   readonly RetryOn: readonly string[] | null;
-  /** The HTTP status codes after which a request is repeated, such as 503. */
+  /** The HTTP status codes that trigger a retry, such as 503. */
   readonly RetryOnStatusCodes: readonly number[] | null;
-  /** If true, a request is repeated if the proxy could not connect to the instance. Default: false. */
+  /** If true, retries a request when the proxy can't connect to the instance. Default: false. */
   readonly RetryOnConnectFailure: boolean;
 }
 
 export interface RetryPolicyBackOff {
-  /** The pause from which the growing pauses between attempts start. Default: 1 second. */
+  /** The initial delay between retries. Default: 1 second. */
   readonly BaseInterval?: number;
-  /** The longest pause between two attempts. Default: Envoy's, ten times `BaseInterval`. */
+  /** The maximum delay between retries. Default: ten times `BaseInterval` (set by Envoy). */
   readonly MaxInterval?: number;
 }
 
 export interface RingHashConfig {
-  /** The smallest number of entries in the hash ring. A larger ring distributes requests more evenly. Default: 1024. */
+  /** The minimum number of entries in the hash ring. A larger ring distributes requests more evenly. Default: 1024. */
   readonly MinimumRingSize?: number;
-  /** The largest number of entries in the hash ring. The default is also the maximum: 8,388,608. */
+  /** The maximum number of entries in the hash ring. Defaults to 8,388,608, the highest allowed value. */
   readonly MaximumRingSize?: number;
 }
 
 export interface SampledValue {
-  /** The name of the metric, including the prefix of `telemetry.metrics_prefix`. */
+  /** The metric name, including the `telemetry.metrics_prefix` prefix. */
   readonly Name: string;
   /** The number of measurements in the interval. */
   readonly Count: number;
-  /** The sum of the measurements, divided by the seconds of the interval. */
+  /** The sum of the measurements divided by the interval length in seconds. */
   readonly Rate: number;
-  /** The sum of the measurements in the interval, in the unit of the metric. */
+  /** The sum of the measurements in the interval, in the metric's unit. */
   readonly Sum: number;
   /** The smallest measurement in the interval. */
   readonly Min: number;
@@ -5450,409 +5444,409 @@ export interface SampledValue {
   readonly Mean: number;
   /** The standard deviation of the measurements in the interval. */
   readonly Stddev: number;
-  /** The labels that distinguish this series from others of the same metric, as names and values. */
+  /** The name/value labels that identify this series within the metric. */
   readonly Labels: Readonly<Record<string, string>> | null;
 }
 
 export interface ServerHealth {
-  /** The ID of the server in the Raft configuration, which is its node ID. */
+  /** The server's Raft ID, which is the same as its node ID. */
   readonly ID: string;
-  /** The node name of the server. */
+  /** The server's node name. */
   readonly Name: string;
-  /** The address at which other servers reach this one, as `host:port`. */
+  /** The address that other servers use to reach this one, as `host:port`. */
   readonly Address: string;
-  /** The state of the server in the gossip pool: `alive`, `failed` or `left`. */
+  /** The server's state in the gossip pool: `alive`, `failed` or `left`. */
   readonly SerfStatus: string;
-  /** The version of Consul that the server announces. */
+  /** The Consul version that the server advertises. */
   readonly Version: string;
   /** True if this server is the current leader. */
   readonly Leader: boolean;
-  /** The time since the server last had contact with the leader. It is `0s` for the leader. */
+  /** The time since the server's last contact with the leader. Always `0s` for the leader. */
   readonly LastContact: string;
-  /** The Raft term (the number of the election) of the last entry in the server's log. */
+  /** The Raft term (election number) of the last entry in the server's log. */
   readonly LastTerm: number;
   /** The index of the last entry in the server's Raft log. */
   readonly LastIndex: number;
-  /** True if the server is alive, has recent contact with the leader, and is not too far behind the leader's log. */
+  /** True if the server is alive, has had recent contact with the leader, and is not too far behind the leader's log. */
   readonly Healthy: boolean;
-  /** True if the server votes in elections, and counts for the quorum. */
+  /** True if the server votes in elections and counts toward quorum. */
   readonly Voter: boolean;
-  /** The time at which `Healthy` last changed, in the format of RFC 3339. */
+  /** When `Healthy` last changed, in RFC 3339 format. */
   readonly StableSince: string;
-  /** What is wrong with the server: it is `behind` the leader, `stalled` by its disk, `full`, `damaged`, or has `different` data that it cannot repair. It is absent if nothing is wrong. */
+  /** The server's problem: `behind` (lagging the leader), `stalled` (blocked on its disk), `full`, `damaged` or `different` (its data has diverged and it can't repair itself). Omitted if nothing is wrong. */
   readonly Condition?: string;
-  /** A text that explains the cause of the `Condition`. */
+  /** An explanation of what caused the `Condition`. */
   readonly Reason?: string;
 }
 
 export interface ServerReport {
-  /** Node name of the server */
+  /** The server's node name. */
   readonly Name: string;
-  /** Address of the server's RPC port, as host:port */
+  /** The server's RPC address, as `host:port`. */
   readonly Address: string;
-  /** Reason why the server gave no report; if set, the fields from `Condition` on are empty */
+  /** Why the server didn't report. If set, `Condition` and the fields after it are empty. */
   readonly Error: string;
-  /** Address of the server's leader if that leader belongs to another cluster, and otherwise empty. Such a server gives no report */
+  /** The address of the server's leader if that leader belongs to another cluster, in which case the server doesn't report. Otherwise empty. */
   readonly OtherLeader: string;
-  /** current, behind, stalled or damaged */
+  /** One of `current`, `behind`, `stalled` or `damaged`. */
   readonly Condition: string;
-  /** Cause of the condition; empty for a current server */
+  /** The cause of the condition. Empty if the server is current. */
   readonly Reason: string;
-  /** Estimated memory of the server's data, in bytes */
+  /** The estimated in-memory size of the server's data, in bytes. */
   readonly StateSizeBytes: number;
-  /** Free space on the disk of the data directory, in bytes; -1 if it is unknown */
+  /** Free space on the data directory's disk, in bytes, or -1 if unknown. */
   readonly DiskFreeBytes: number;
-  /** Data directory; empty if the server keeps its data in memory */
+  /** The data directory. Empty if the server keeps its data in memory. */
   readonly DataDir: string;
-  /** The certificates that the server uses */
+  /** The certificates that the server uses. */
   readonly Expiries: readonly CertificateExpiry[] | null;
-  /** The services that have lost their last instance within an hour, and for which this server still receives lookups. It has only those that your token may read */
+  /** Services that lost their last instance in the past hour but are still being looked up on this server. Includes only services that your token can read. */
   readonly LostServices: readonly LostService[] | null;
-  /** The tokens that expire soon or have expired, and with which this server has received a call within an hour */
+  /** Expired or soon-to-expire tokens that were used on this server in the past hour. */
   readonly ExpiringTokens: readonly ExpiringToken[] | null;
-  /** The receivers of notifications in the server's configuration */
+  /** The notification receivers configured on the server. */
   readonly Receivers: readonly ReceiverState[] | null;
-  /** Whether this server is the one that sends the notifications */
+  /** Whether this server is responsible for sending notifications. */
   readonly IsSender: boolean;
-  /** Reason why this server cannot read the cluster to look for problems. It is empty if the server's last attempt has succeeded, or if it has made none */
+  /** Why this server can't read the cluster to check for problems. Empty if its last attempt succeeded or it hasn't tried yet. */
   readonly BlindReason: string;
-  /** Whether this server has only just started, and so need not send notifications yet */
+  /** Whether this server has just started and isn't expected to send notifications yet. */
   readonly IsNotifierStarting: boolean;
 }
 
 export interface ServerReports {
-  /** One report for each server, sorted by name */
+  /** One report per server, sorted by name. */
   readonly Servers: readonly ServerReport[] | null;
-  /** Whether the token of the request may read every node */
+  /** Whether the request's token can read every node. */
   readonly MayReadAllNodes: boolean;
-  /** Whether the token of the request may read every service */
+  /** Whether the request's token can read every service. */
   readonly MayReadAllServices: boolean;
 }
 
 export interface ServiceAddress {
-  /** The IP address or host name at which the instance is reached from the network that the tag names. */
+  /** The instance's IP address or hostname on the network identified by the tag. */
   readonly Address: string;
-  /** The port on which the instance is reached at this tagged address. */
+  /** The instance's port at this tagged address. */
   readonly Port: number;
 }
 
 export interface ServiceAddressInput {
-  /** The IP address or host name at which the instance is reached from the network that the tag names. */
+  /** The instance's IP address or hostname on the network identified by the tag. */
   readonly Address?: string;
-  /** The port on which the instance is reached at this tagged address. */
+  /** The instance's port at this tagged address. */
   readonly Port?: number;
 }
 
 export interface ServiceCheck {
   /** The ID of a check on the session's node. */
   readonly ID: string;
-  /** Only stored, because Rollcall has no namespaces. */
+  /** Stored but unused, because Rollcall has no namespaces. */
   readonly Namespace: string;
 }
 
 export interface ServiceCheckInput {
   /** The ID of a check on the session's node. */
   readonly ID?: string;
-  /** Only stored, because Rollcall has no namespaces. */
+  /** Stored but unused, because Rollcall has no namespaces. */
   readonly Namespace?: string;
 }
 
 export interface ServiceConfigEntry {
-  /** The kind of the config entry, such as `service-defaults`. It decides which other fields the entry has. Required. */
+  /** The kind of config entry, such as `service-defaults`. It determines which other fields the entry has. Required. */
   readonly Kind: string;
-  /** The name of the entry, which is unique within its kind. An entry that configures a service or a gateway has the name of that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
+  /** The name of the entry, which is unique within its kind. An entry that configures a service or gateway is named after that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
   readonly Name: string;
-  /** The protocol that the service speaks: `tcp`, `http`, `http2` or `grpc`. Routes, splits and intentions for single requests need one of the last three. Default: `protocol` in the `Config` of `proxy-defaults`, or `tcp`. */
+  /** The protocol that the service speaks: `tcp`, `http`, `http2` or `grpc`. Routes, splits and per-request intentions require one of the last three. Default: `protocol` in the `Config` of `proxy-defaults`, or `tcp`. */
   readonly Protocol: string;
   /** How the service reaches other services. With `direct` (the default), it connects to the local ports of its upstreams. With `transparent`, firewall rules redirect all its connections to the proxy. */
   readonly Mode?: string;
-  /** The settings that apply if the proxy has the mode `transparent`. */
+  /** Settings that apply when the proxy is in `transparent` mode. */
   readonly TransparentProxy?: TransparentProxyConfig;
-  /** With `strict` (the default), the proxy accepts only clients with a certificate of the mesh. With `permissive`, a transparent proxy also passes on connections without TLS and without intentions, if the `mesh` entry allows that. */
+  /** With `strict` (the default), the proxy accepts only clients with a mesh certificate. With `permissive`, a transparent proxy also forwards plaintext connections without enforcing intentions, if the `mesh` entry allows it. */
   readonly MutualTLSMode?: string;
-  /** Says whether connections to other datacenters and peers pass through mesh gateways. */
+  /** Whether connections to other datacenters and peers pass through mesh gateways. */
   readonly MeshGateway: MeshGatewayConfig;
-  /** Makes single HTTP paths of the service, such as those of health checks and metrics, reachable for clients outside the service mesh. */
+  /** Exposes individual HTTP paths, such as health check and metrics endpoints, to clients outside the mesh. */
   readonly Expose: {
-    /** If true, the agent runs the HTTP and gRPC checks of the service through the proxy, on ports from `ports.expose_min_port` on. Checks with TLS still run directly. Default: false. */
+    /** If true, the agent runs the service's HTTP and gRPC checks through the proxy, on ports starting at `ports.expose_min_port`. TLS checks still run directly. Default: false. */
     readonly Checks?: boolean;
-    /** The HTTP paths of the service that the proxy serves without TLS and without intentions, each on a port of its own. */
+    /** The HTTP paths that the proxy serves without TLS or intentions, each on its own port. */
     readonly Paths?: readonly ExposePath[] | null;
   };
-  /** The server name that proxies request in TLS connections to this service, in place of its name in the mesh. Set it for a service whose TLS is managed outside the mesh. */
+  /** The TLS server name that proxies send when connecting to this service, instead of its mesh name. Set it for a service whose TLS is managed outside the mesh. */
   readonly ExternalSNI?: string;
-  /** Says how the proxies of this service reach the services that it calls. */
+  /** How this service's proxies connect to its upstreams. */
   readonly UpstreamConfig?: UpstreamConfiguration | null;
-  /** Gives this name to addresses outside the catalog. Transparent proxies reach them through a terminating gateway. It cannot be combined with `UpstreamConfig`. */
+  /** Maps this service name to addresses outside the catalog. Transparent proxies reach them through a terminating gateway. Can't be combined with `UpstreamConfig`. */
   readonly Destination?: DestinationConfig | null;
-  /** The largest number of connections that each proxy of the service accepts at one time. It closes further connections. Default: no limit. */
+  /** The maximum number of concurrent connections that each of the service's proxies accepts. Additional connections are closed. Default: no limit. */
   readonly MaxInboundConnections?: number;
-  /** The longest time for a proxy to connect to its own service instance, in milliseconds. Default: 5000 with Envoy. */
+  /** The timeout for a proxy to connect to its local service instance, in milliseconds. Default: 5000 with Envoy. */
   readonly LocalConnectTimeoutMs?: number;
-  /** The longest time for the service instance to answer an HTTP request from its proxy, in milliseconds. Default: Envoy's 15000. */
+  /** The timeout for HTTP requests from a proxy to its local service instance, in milliseconds. Default: 15000 (set by Envoy). */
   readonly LocalRequestTimeoutMs?: number;
-  /** With `exact_balance`, Envoy spreads incoming connections evenly over its threads. Default: the operating system distributes them. */
+  /** Set to `exact_balance` to make Envoy spread incoming connections evenly across its threads. By default, the operating system distributes them. */
   readonly BalanceInboundConnections?: string;
-  /** Extensions that change the configuration of Envoy sidecars, in the order of this list. Setting them needs the permission `mesh:write`. */
+  /** Extensions that modify the Envoy sidecar configuration, applied in order. Setting them requires `mesh:write`. */
   readonly EnvoyExtensions?: readonly EnvoyExtension[] | null;
-  /** The largest size of the headers of a request that the proxies of the service accept, in KiB, up to 8192. Default: Envoy's 60. */
+  /** The maximum request header size that the service's proxies accept, in KiB, up to 8192. Default: 60 (set by Envoy). */
   readonly MaxRequestHeadersKB?: number | null;
-  /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
+  /** Up to 64 arbitrary key/value pairs. In `service-defaults`, setting `fail-open` to `true` makes lookups return failing instances when none are healthy. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
+  /** A hash of the entry's content. The servers compute it on every write and ignore any value you provide. */
   readonly Hash?: number;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface ServiceConnect {
-  /** If true, the service itself uses the certificates of the service mesh, and needs no proxy. Default: false. */
+  /** If true, the service handles mesh certificates itself and doesn't need a proxy. Default: false. */
   readonly Native?: boolean;
 }
 
 export interface ServiceConnectInput {
-  /** If true, the service itself uses the certificates of the service mesh, and needs no proxy. Default: false. */
+  /** If true, the service handles mesh certificates itself and doesn't need a proxy. Default: false. */
   readonly Native?: boolean;
-  /** Registers a sidecar proxy together with the service. An empty block is enough: the proxy gets the name `NAME-sidecar-proxy`, a port from `ports.sidecar_min_port` on, the address, tags and metadata of the service, and two checks. The block has the fields of a service, except `ID`. */
+  /** Registers a sidecar proxy along with the service. An empty block is enough: the proxy is named `NAME-sidecar-proxy`, inherits the service's address, tags and metadata, and gets two checks and a port starting at `ports.sidecar_min_port`. The block accepts all service fields except `ID`. */
   readonly SidecarService?: SidecarService;
 }
 
 export interface ServiceConsumer {
-  /** Only stored. Rollcall has no admin partitions, so a consumer with this field gets nothing. */
+  /** Stored but unused. Rollcall has no admin partitions, so nothing is exported to a consumer that sets this field. */
   readonly Partition?: string;
-  /** The name of the peering whose cluster gets the service. `*` is not allowed. */
+  /** The peer to export the service to. `*` is not allowed. */
   readonly Peer?: string;
   /** Rollcall has no sameness groups, so this field must be empty. */
   readonly SamenessGroup?: string;
 }
 
 export interface ServiceDefinition {
-  /** The role of the instance: empty for an ordinary service, `connect-proxy` for a proxy of the service mesh, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
+  /** The instance's role: empty for an ordinary service, `connect-proxy` for a mesh proxy, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
   readonly Kind?: string;
-  /** The ID of the service instance, which is unique on its node. Default: the name of the service. */
+  /** The ID of the service instance, which is unique on its node. Default: the service name. */
   readonly ID?: string;
-  /** The name of the service, which all its instances share and by which clients look it up. Required. Use only letters, digits and `-`, so that DNS can find it. */
+  /** The service name, shared by all of its instances and used for lookups. Required. Use only letters, digits and `-` so the name is valid in DNS. */
   readonly Name?: string;
-  /** Labels of the instance, such as `primary` or `v2`. Clients select instances by them, with the parameter `tag` or the DNS name `TAG.NAME.service.consul`. */
+  /** Labels for the instance, such as `primary` or `v2`. Clients can filter by tag with the `tag` parameter or by looking up `TAG.NAME.service.consul`. */
   readonly Tags?: readonly string[];
-  /** The IP address or host name at which clients reach the instance. If it is empty, clients use the address of the node. */
+  /** The instance's IP address or hostname. If empty, clients use the node's address. */
   readonly Address?: string;
-  /** Further addresses of the instance, by a tag such as `wan` or `lan_ipv6`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
+  /** Additional addresses for the instance, keyed by a tag such as `wan` or `lan_ipv6`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
   readonly TaggedAddresses?: Readonly<Record<string, ServiceAddressInput>>;
-  /** Pairs of keys and values that describe the instance, such as its version. There can be 64 pairs. A key has up to 128 letters, digits, `-` and `_`, and a value up to 512 bytes. */
+  /** Up to 64 key/value pairs describing the instance, such as its version. Keys can contain up to 128 letters, digits, hyphens and underscores, and values can be up to 512 bytes. */
   readonly Meta?: Readonly<Record<string, string>>;
-  /** The port on which the instance listens. If the instance has `Ports`, this is the number of its default port. */
+  /** The port that the instance listens on. If `Ports` is set, this is the default port. */
   readonly Port?: number;
-  /** The named ports of an instance that listens on several. Exactly one of them is the default port. */
+  /** Named ports for an instance that listens on more than one. Exactly one must be the default. */
   readonly Ports?: readonly ServicePortInput[];
-  /** The path of the Unix socket on which the instance listens, in place of an address and a port. */
+  /** The path of the Unix socket that the instance listens on, instead of an address and port. */
   readonly SocketPath?: string;
-  /** One health check of the instance, which the agent runs. */
+  /** A health check for the agent to run on the instance. */
   readonly Check?: CheckDefinition;
-  /** Several health checks of the instance, in addition to `Check`. The worst status among them is the health of the instance. */
+  /** A list of health checks to run in addition to `Check`. The worst status determines the instance's health. */
   readonly Checks?: readonly CheckDefinition[];
-  /** The weights that DNS SRV records give the instance, so that clients can send it a larger or smaller share of the requests. Default: 1 for both. */
+  /** The instance's weights in DNS SRV records, which clients can use for weighted load balancing. Default: 1 for both. */
   readonly Weights?: WeightsInput;
-  /** The ACL token with which the agent writes the instance to the catalog. It needs `service:write` for the name of the service. In a registration over HTTP, a token that the request sends takes precedence. */
+  /** The ACL token used to sync the instance to the catalog. It needs `service:write` on the service. When you register over HTTP, the request's token takes precedence. */
   readonly Token?: string;
-  /** If true, other programs may change the tags of the instance in the catalog, and its agent adopts them. If false (the default), the agent restores its own tags. */
+  /** If true, external tools can change the instance's tags in the catalog, and its agent adopts them. If false (the default), the agent restores its own tags. */
   readonly EnableTagOverride?: boolean;
-  /** The settings of a proxy or gateway of the service mesh. Ordinary services do not need them. */
+  /** Settings for a mesh proxy or gateway. Ordinary services don't need them. */
   readonly Proxy?: ConnectProxyConfigInput;
-  /** The region and zone in which the instance runs. They are only stored and returned. */
+  /** The region and zone where the instance runs. Informational only. */
   readonly Locality?: LocalityInput;
-  /** The role of the service among AI workloads, with its settings. It is only stored and returned. */
+  /** The service's AI workload role and settings. Informational only. */
   readonly AI?: Readonly<Record<string, unknown>>;
-  /** Says how the service takes part in the service mesh, which encrypts and authorizes the connections between services. */
+  /** How the service participates in the service mesh, which encrypts and authorizes connections between services. */
   readonly Connect?: ServiceConnectInput;
 }
 
 export interface ServiceIntentionsConfigEntry {
-  /** The kind of the config entry, such as `service-defaults`. It decides which other fields the entry has. Required. */
+  /** The kind of config entry, such as `service-defaults`. It determines which other fields the entry has. Required. */
   readonly Kind: string;
-  /** The name of the entry, which is unique within its kind. An entry that configures a service or a gateway has the name of that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
+  /** The name of the entry, which is unique within its kind. An entry that configures a service or gateway is named after that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
   readonly Name: string;
-  /** The services that may, or may not, call the service that this entry is named after. An entry named `*` applies to all services. */
+  /** The services that are allowed or denied access to the service that this entry is named after. An entry named `*` applies to all services. */
   readonly Sources: readonly SourceIntention[] | null;
-  /** Requires a valid JSON Web Token in each request that is allowed. Only Envoy verifies tokens, and only for HTTP services. */
+  /** Requires a valid JSON Web Token on every allowed request. Only Envoy verifies tokens, and only for HTTP services. */
   readonly JWT?: IntentionJWTRequirement | null;
-  /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
+  /** Up to 64 arbitrary key/value pairs. In `service-defaults`, setting `fail-open` to `true` makes lookups return failing instances when none are healthy. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
+  /** A hash of the entry's content. The servers compute it on every write and ignore any value you provide. */
   readonly Hash?: number;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface ServiceName {
-  /** The name under which the service is registered in the catalog. */
+  /** The service's name in the catalog. */
   readonly Name: string;
 }
 
 export interface ServiceNode {
-  /** The UUID of the node. It is empty for a node that was registered without one. */
+  /** The node's UUID. Empty if the node was registered without one. */
   readonly ID: string;
   /** The name of the node (the machine), which is unique in its datacenter. */
   readonly Node: string;
-  /** The IP address or host name of the node. Services without an address of their own are reached at this address. */
+  /** The node's IP address or hostname. Also used for services that don't specify their own address. */
   readonly Address: string;
   /** The name of the datacenter that the node belongs to. */
   readonly Datacenter: string;
-  /** Further addresses of the node, by a tag such as `lan` or `wan`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
+  /** Additional addresses for the node, keyed by a tag such as `lan` or `wan`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
   readonly TaggedAddresses: Readonly<Record<string, string>> | null;
-  /** Pairs of keys and values that describe the node. The parameter `node-meta` and filters select nodes by them. */
+  /** Key/value metadata for the node. You can match on it with filters or the `node-meta` parameter. */
   readonly NodeMeta: Readonly<Record<string, string>> | null;
-  /** The role of the instance: empty for an ordinary service, `connect-proxy` for a proxy of the service mesh, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
+  /** The instance's role: empty for an ordinary service, `connect-proxy` for a mesh proxy, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
   readonly ServiceKind: string;
-  /** The ID of the service instance, which is unique on its node. Default: the name of the service. */
+  /** The ID of the service instance, which is unique on its node. Default: the service name. */
   readonly ServiceID: string;
-  /** The name of the service, which all its instances share and by which clients look it up. */
+  /** The service name, shared by all of its instances and used for lookups. */
   readonly ServiceName: string;
-  /** Labels of the instance, such as `primary` or `v2`. Clients select instances by them, with the parameter `tag` or the DNS name `TAG.NAME.service.consul`. */
+  /** Labels for the instance, such as `primary` or `v2`. Clients can filter by tag with the `tag` parameter or by looking up `TAG.NAME.service.consul`. */
   readonly ServiceTags: readonly string[] | null;
-  /** The IP address or host name at which clients reach the instance. If it is empty, clients use the address of the node. */
+  /** The instance's IP address or hostname. If empty, clients use the node's address. */
   readonly ServiceAddress: string;
-  /** Further addresses of the instance, by a tag such as `wan` or `lan_ipv6`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
+  /** Additional addresses for the instance, keyed by a tag such as `wan` or `lan_ipv6`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
   readonly ServiceTaggedAddresses?: Readonly<Record<string, ServiceAddress>> | null;
-  /** The weights that DNS SRV records give the instance, so that clients can send it a larger or smaller share of the requests. Default: 1 for both. */
+  /** The instance's weights in DNS SRV records, which clients can use for weighted load balancing. Default: 1 for both. */
   readonly ServiceWeights: Weights;
-  /** Pairs of keys and values that describe the instance, such as its version. There can be 64 pairs. A key has up to 128 letters, digits, `-` and `_`, and a value up to 512 bytes. */
+  /** Up to 64 key/value pairs describing the instance, such as its version. Keys can contain up to 128 letters, digits, hyphens and underscores, and values can be up to 512 bytes. */
   readonly ServiceMeta: Readonly<Record<string, string>> | null;
-  /** The port on which the instance listens. If the instance has `Ports`, this is the number of its default port. */
+  /** The port that the instance listens on. If `Ports` is set, this is the default port. */
   readonly ServicePort: number;
-  /** The named ports of an instance that listens on several. Exactly one of them is the default port. */
+  /** Named ports for an instance that listens on more than one. Exactly one must be the default. */
   readonly ServicePorts?: readonly ServicePort[] | null;
-  /** The path of the Unix socket on which the instance listens, in place of an address and a port. */
+  /** The path of the Unix socket that the instance listens on, instead of an address and port. */
   readonly ServiceSocketPath: string;
-  /** If true, other programs may change the tags of the instance in the catalog, and its agent adopts them. If false (the default), the agent restores its own tags. */
+  /** If true, external tools can change the instance's tags in the catalog, and its agent adopts them. If false (the default), the agent restores its own tags. */
   readonly ServiceEnableTagOverride: boolean;
-  /** The settings of a proxy or gateway of the service mesh. Ordinary services do not need them. */
+  /** Settings for a mesh proxy or gateway. Ordinary services don't need them. */
   readonly ServiceProxy: ConnectProxyConfig;
-  /** Says how the service takes part in the service mesh, which encrypts and authorizes the connections between services. */
+  /** How the service participates in the service mesh, which encrypts and authorizes connections between services. */
   readonly ServiceConnect: ServiceConnect;
-  /** The region and zone in which the instance runs. They are only stored and returned. */
+  /** The region and zone where the instance runs. Informational only. */
   readonly ServiceLocality: Locality | null;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface ServicePort {
   /** The name of the port, such as `http` or `metrics`. It must be unique within the instance. */
   readonly Name: string;
-  /** The number of the port, which must be greater than 0. */
+  /** The port number, which must be greater than 0. */
   readonly Port: number;
-  /** If true, clients that ask for no named port get this one. Exactly one port must have it. */
+  /** If true, this port is used when a client doesn't request one by name. Exactly one port must be the default. */
   readonly Default: boolean;
 }
 
 export interface ServicePortInput {
   /** The name of the port, such as `http` or `metrics`. It must be unique within the instance. */
   readonly Name?: string;
-  /** The number of the port, which must be greater than 0. */
+  /** The port number, which must be greater than 0. */
   readonly Port?: number;
-  /** If true, clients that ask for no named port get this one. Exactly one port must have it. */
+  /** If true, this port is used when a client doesn't request one by name. Exactly one port must be the default. */
   readonly Default?: boolean;
 }
 
 export interface ServiceQuery {
-  /** The name of the service whose instances the query returns. Required. */
+  /** The name of the service to look up. Required. */
   readonly Service: string;
-  /** Where the query looks if this datacenter has no healthy instance. The first place that has one provides the result. */
+  /** Where to look if this datacenter has no healthy instances. The query returns results from the first location that has any. */
   readonly Failover: QueryDatacenterOptions;
-  /** If true, instances with a warning are left out too. By default, only those with a critical check are left out. */
+  /** If true, also excludes instances in the warning state. By default, only critical instances are excluded. */
   readonly OnlyPassing: boolean;
-  /** The IDs of checks whose status does not count when the query decides whether an instance is healthy. */
+  /** The IDs of checks to ignore when determining an instance's health. */
   readonly IgnoreCheckIDs: readonly string[] | null;
-  /** Sorts the instances by their estimated round-trip time from the node with this name. `_agent` is the agent that got the request, and `_ip` is the node with the client's address. Default: a random order. */
+  /** Sorts instances by estimated round-trip time from this node. Use `_agent` for the agent that received the request, or `_ip` for the node with the client's address. Default: random order. */
   readonly Near: string;
-  /** The tags that an instance must all have. A tag that starts with `!` is one that the instance must not have. */
+  /** An instance must have all of these tags. Prefix a tag with `!` to exclude instances that have it. */
   readonly Tags: readonly string[] | null;
-  /** The pairs of keys and values that the metadata of an instance's node must contain. */
+  /** Key/value pairs that must be present in the node's metadata. */
   readonly NodeMeta: Readonly<Record<string, string>> | null;
-  /** The pairs of keys and values that the metadata of an instance must contain. */
+  /** Key/value pairs that must be present in the instance's metadata. */
   readonly ServiceMeta: Readonly<Record<string, string>> | null;
-  /** If true, the query returns what accepts mesh connections for the service: its proxies and its native instances. Default: false. */
+  /** If true, the query returns the service's mesh-capable instances: its proxies and native instances. Default: false. */
   readonly Connect: boolean;
-  /** The name of the peer (another cluster) whose exported instances the query returns. Default: the instances of this cluster. */
+  /** The peer cluster to return instances from. Default: this cluster. */
   readonly Peer: string;
   /** Rollcall has no sameness groups, so this field must be empty. */
   readonly SamenessGroup: string;
 }
 
 export interface ServiceQueryInput {
-  /** The name of the service whose instances the query returns. Required. */
+  /** The name of the service to look up. Required. */
   readonly Service?: string;
-  /** Where the query looks if this datacenter has no healthy instance. The first place that has one provides the result. */
+  /** Where to look if this datacenter has no healthy instances. The query returns results from the first location that has any. */
   readonly Failover?: QueryDatacenterOptionsInput;
-  /** If true, instances with a warning are left out too. By default, only those with a critical check are left out. */
+  /** If true, also excludes instances in the warning state. By default, only critical instances are excluded. */
   readonly OnlyPassing?: boolean;
-  /** The IDs of checks whose status does not count when the query decides whether an instance is healthy. */
+  /** The IDs of checks to ignore when determining an instance's health. */
   readonly IgnoreCheckIDs?: readonly string[];
-  /** Sorts the instances by their estimated round-trip time from the node with this name. `_agent` is the agent that got the request, and `_ip` is the node with the client's address. Default: a random order. */
+  /** Sorts instances by estimated round-trip time from this node. Use `_agent` for the agent that received the request, or `_ip` for the node with the client's address. Default: random order. */
   readonly Near?: string;
-  /** The tags that an instance must all have. A tag that starts with `!` is one that the instance must not have. */
+  /** An instance must have all of these tags. Prefix a tag with `!` to exclude instances that have it. */
   readonly Tags?: readonly string[];
-  /** The pairs of keys and values that the metadata of an instance's node must contain. */
+  /** Key/value pairs that must be present in the node's metadata. */
   readonly NodeMeta?: Readonly<Record<string, string>>;
-  /** The pairs of keys and values that the metadata of an instance must contain. */
+  /** Key/value pairs that must be present in the instance's metadata. */
   readonly ServiceMeta?: Readonly<Record<string, string>>;
-  /** If true, the query returns what accepts mesh connections for the service: its proxies and its native instances. Default: false. */
+  /** If true, the query returns the service's mesh-capable instances: its proxies and native instances. Default: false. */
   readonly Connect?: boolean;
-  /** The name of the peer (another cluster) whose exported instances the query returns. Default: the instances of this cluster. */
+  /** The peer cluster to return instances from. Default: this cluster. */
   readonly Peer?: string;
   /** Rollcall has no sameness groups, so this field must be empty. */
   readonly SamenessGroup?: string;
 }
 
 export interface ServiceResolverConfigEntry {
-  /** The kind of the config entry, such as `service-defaults`. It decides which other fields the entry has. Required. */
+  /** The kind of config entry, such as `service-defaults`. It determines which other fields the entry has. Required. */
   readonly Kind: string;
-  /** The name of the entry, which is unique within its kind. An entry that configures a service or a gateway has the name of that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
+  /** The name of the entry, which is unique within its kind. An entry that configures a service or gateway is named after that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
   readonly Name: string;
-  /** The subset that gets the requests that name no subset. Default: all instances of the service. */
+  /** The subset to use when a request doesn't specify one. Default: all instances of the service. */
   readonly DefaultSubset?: string;
-  /** Named groups of the service's instances, such as `v1` and `v2`, to which routes and splits can send requests. A name has up to 63 lower-case letters, digits and `-`. */
+  /** Named groups of the service's instances, such as `v1` and `v2`, to which routes and splits can send requests. Names can contain up to 63 lowercase letters, digits and hyphens. */
   readonly Subsets?: Readonly<Record<string, ServiceResolverSubset>> | null;
-  /** Sends all requests for this service to another service, subset, datacenter or peer. It cannot be combined with `Failover`. */
+  /** Sends all requests for this service to another service, subset, datacenter or peer. Can't be combined with `Failover`. */
   readonly Redirect?: ServiceResolverRedirect | null;
-  /** Says where requests go when no healthy instance is left. The key is the name of a subset, or `*` for all others. */
+  /** Where to send requests when no healthy instances remain. Keyed by subset name, with `*` matching all other subsets. */
   readonly Failover?: Readonly<Record<string, ServiceResolverFailover>> | null;
-  /** Preferring nearby instances is not supported, so the `Mode` in this block must be empty. */
+  /** Locality-aware routing isn't supported, so `Mode` must be empty. */
   readonly PrioritizeByLocality?: ServiceResolverPrioritizeByLocality | null;
-  /** The longest time for a proxy to open a connection to an instance of the service. Default: 5 seconds. */
+  /** The timeout for connecting to an instance of the service. Default: 5 seconds. */
   readonly ConnectTimeout?: string;
-  /** The longest time for an HTTP request to the service and its whole response. A route can set its own. Default: Envoy's 15 seconds. */
+  /** The timeout for an HTTP request to the service, including the full response. Routes can override it. Default: 15 seconds (set by Envoy). */
   readonly RequestTimeout?: string;
-  /** Says how proxies distribute connections and requests over the instances of the service. */
+  /** How proxies balance connections and requests across the service's instances. */
   readonly LoadBalancer?: LoadBalancer | null;
-  /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
+  /** Up to 64 arbitrary key/value pairs. In `service-defaults`, setting `fail-open` to `true` makes lookups return failing instances when none are healthy. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
+  /** A hash of the entry's content. The servers compute it on every write and ignore any value you provide. */
   readonly Hash?: number;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface ServiceResolverFailover {
-  /** The name of the service that gets the requests. Default: the service that this entry is named after. */
+  /** The name of the service that receives the requests. Default: the service that this entry is named after. */
   readonly Service?: string;
-  /** The name of a subset that the `service-resolver` of the receiving service defines. Default: its `DefaultSubset`, or all instances. */
+  /** The name of a subset defined in the destination's `service-resolver`. Default: its `DefaultSubset`, or all instances. */
   readonly ServiceSubset?: string;
   /** Rollcall has no namespaces, so this field must be empty or `default`. */
   readonly Namespace?: string;
-  /** The datacenters to try, in this order. Default: the datacenter of the caller. */
+  /** The datacenters to try, in order. Default: the caller's datacenter. */
   readonly Datacenters?: readonly string[] | null;
-  /** The services, subsets, datacenters or peers to try, in this order. It cannot be combined with `Service`, `ServiceSubset` or `Datacenters`. */
+  /** The services, subsets, datacenters or peers to try, in order. Can't be combined with `Service`, `ServiceSubset` or `Datacenters`. */
   readonly Targets?: readonly ServiceResolverFailoverTarget[] | null;
-  /** Choosing the order of the targets is not supported, so the `Mode` in this block must be empty. */
+  /** Reordering targets isn't supported, so `Mode` must be empty. */
   readonly Policy?: ServiceResolverFailoverPolicy | null;
   /** Rollcall has no sameness groups, so this field must be empty. */
   readonly SamenessGroup?: string;
@@ -5861,371 +5855,371 @@ export interface ServiceResolverFailover {
 export interface ServiceResolverFailoverPolicy {
   /** Has no effect: targets are always tried in their listed order. `proxy-defaults` accepts `sequential` and `order-by-locality`; in a `service-resolver`, it must be empty. */
   readonly Mode?: string;
-  /** Only stored, because Rollcall does not order failover targets by region. */
+  /** Stored but unused, because Rollcall does not order failover targets by region. */
   readonly Regions?: readonly string[] | null;
 }
 
 export interface ServiceResolverFailoverTarget {
-  /** The name of the service that gets the requests. Default: the service that this entry is named after. */
+  /** The name of the service that receives the requests. Default: the service that this entry is named after. */
   readonly Service?: string;
-  /** The name of a subset that the `service-resolver` of the receiving service defines. Default: its `DefaultSubset`, or all instances. */
+  /** The name of a subset defined in the destination's `service-resolver`. Default: its `DefaultSubset`, or all instances. */
   readonly ServiceSubset?: string;
   /** Rollcall has no admin partitions, so this field must be empty or `default`. */
   readonly Partition?: string;
   /** Rollcall has no namespaces, so this field must be empty or `default`. */
   readonly Namespace?: string;
-  /** The datacenter whose instances get the requests. Default: the datacenter of the caller. */
+  /** The datacenter to send requests to. Default: the caller's datacenter. */
   readonly Datacenter?: string;
-  /** The name of the peer whose exported service gets the requests. It cannot be combined with `Datacenter` or `ServiceSubset`. */
+  /** The peer to send requests to. Can't be combined with `Datacenter` or `ServiceSubset`. */
   readonly Peer?: string;
 }
 
 export interface ServiceResolverPrioritizeByLocality {
-  /** Must be empty, because Rollcall does not prefer instances by their region or zone. */
+  /** Must be empty, because Rollcall doesn't prioritize instances by region or zone. */
   readonly Mode?: string;
 }
 
 export interface ServiceResolverRedirect {
-  /** The name of the service that gets the requests. Default: the service that this entry is named after. */
+  /** The name of the service that receives the requests. Default: the service that this entry is named after. */
   readonly Service?: string;
-  /** The name of a subset that the `service-resolver` of the receiving service defines. Default: its `DefaultSubset`, or all instances. */
+  /** The name of a subset defined in the destination's `service-resolver`. Default: its `DefaultSubset`, or all instances. */
   readonly ServiceSubset?: string;
   /** Rollcall has no namespaces, so this field must be empty or `default`. */
   readonly Namespace?: string;
   /** Rollcall has no admin partitions, so this field must be empty or `default`. */
   readonly Partition?: string;
-  /** The datacenter whose instances get the requests. Default: the datacenter of the caller. */
+  /** The datacenter to send requests to. Default: the caller's datacenter. */
   readonly Datacenter?: string;
-  /** The name of the peer whose exported service gets the requests. It cannot be combined with `Datacenter` or `ServiceSubset`. */
+  /** The peer to send requests to. Can't be combined with `Datacenter` or `ServiceSubset`. */
   readonly Peer?: string;
   /** Rollcall has no sameness groups, so this field must be empty. */
   readonly SamenessGroup?: string;
 }
 
 export interface ServiceResolverSubset {
-  /** A filter expression that selects the instances of the subset, such as `Service.Meta.version == v2`. If it is empty, all instances belong to the subset. */
+  /** A filter expression that selects the subset's instances, such as `Service.Meta.version == v2`. If empty, all instances belong to the subset. */
   readonly Filter?: string;
-  /** If true, instances with a warning get no requests. By default, only those with a critical check get none. */
+  /** If true, also excludes instances in the warning state. By default, only critical instances are excluded. */
   readonly OnlyPassing?: boolean;
 }
 
 export interface ServiceRoute {
-  /** Says which requests take this route. Without it, all requests do. */
+  /** Which requests take this route. If omitted, all requests do. */
   readonly Match?: ServiceRouteMatch | null;
-  /** Says where the matching requests go, with which timeouts and retries. Default: the service that this entry is named after. */
+  /** Where to send matching requests, and which timeouts and retries to use. Default: the service that this entry is named after. */
   readonly Destination?: ServiceRouteDestination | null;
 }
 
 export interface ServiceRouteDestination {
-  /** The name of the service that gets the requests. Default: the service that this entry is named after. */
+  /** The name of the service that receives the requests. Default: the service that this entry is named after. */
   readonly Service?: string;
-  /** The name of a subset that the `service-resolver` of the receiving service defines. Default: its `DefaultSubset`, or all instances. */
+  /** The name of a subset defined in the destination's `service-resolver`. Default: its `DefaultSubset`, or all instances. */
   readonly ServiceSubset?: string;
   /** Rollcall has no namespaces, so this field must be empty or `default`. */
   readonly Namespace?: string;
   /** Rollcall has no admin partitions, so this field must be empty or `default`. */
   readonly Partition?: string;
-  /** Replaces the part of the path that `PathPrefix` or `PathExact` has matched, before the request is forwarded. */
+  /** Replaces the part of the path matched by `PathPrefix` or `PathExact` before forwarding the request. */
   readonly PrefixRewrite?: string;
-  /** The longest time for a request and its whole response, including retries. A negative duration disables the limit. Default: `RequestTimeout` of the `service-resolver`, or Envoy's 15 seconds. */
+  /** The timeout for a request and its full response, including retries. A negative duration disables it. Default: `RequestTimeout` from the `service-resolver`, or 15 seconds (set by Envoy). */
   readonly RequestTimeout?: string;
-  /** How often the proxy repeats a request that failed for one of the reasons in the other retry fields. Default: 1 if such a reason is set. */
+  /** How many times the proxy retries a request that meets one of the retry conditions. Default: 1 if any condition is set. */
   readonly NumRetries?: number;
-  /** If true, a request is repeated if the proxy could not connect to the instance. Default: false. */
+  /** If true, retries a request when the proxy can't connect to the instance. Default: false. */
   readonly RetryOnConnectFailure?: boolean;
-  /** The HTTP status codes after which a request is repeated, such as 503. */
+  /** The HTTP status codes that trigger a retry, such as 503. */
   readonly RetryOnStatusCodes?: readonly number[] | null;
-  /** The failures after which a request is repeated: `5xx`, `gateway-error`, `reset`, `connect-failure`, `envoy-ratelimited`, `retriable-4xx`, `refused-stream`, and for gRPC `cancelled`, `deadline-exceeded`, `internal`, `resource-exhausted` and `unavailable`. */
+  /** The failures that trigger a retry: `5xx`, `gateway-error`, `reset`, `connect-failure`, `envoy-ratelimited`, `retriable-4xx`, `refused-stream`, and for gRPC `cancelled`, `deadline-exceeded`, `internal`, `resource-exhausted` and `unavailable`. */
   readonly RetryOn?: readonly string[] | null;
-  /** The longest time for which a request may transfer no data. A negative duration disables the limit. Default: Envoy's 5 minutes. */
+  /** How long a request can go without transferring data. A negative duration disables the limit. Default: 5 minutes (set by Envoy). */
   readonly IdleTimeout?: string;
-  /** Changes to the headers of each request, before the proxy forwards it. Values can contain Envoy's variables, such as `%DOWNSTREAM_REMOTE_ADDRESS%`. */
+  /** Header modifications to apply before the proxy forwards a request. Values can contain Envoy's variables, such as `%DOWNSTREAM_REMOTE_ADDRESS%`. */
   readonly RequestHeaders?: HTTPHeaderModifiers | null;
-  /** Changes to the headers of each response, before the proxy returns it to the caller. */
+  /** Header modifications to apply before the proxy returns a response to the caller. */
   readonly ResponseHeaders?: HTTPHeaderModifiers | null;
 }
 
 export interface ServiceRouteHTTPMatch {
-  /** Matches a request whose path equals this text. Set at most one of `PathExact`, `PathPrefix` and `PathRegex`. */
+  /** Matches a request whose path equals this string. Set at most one of `PathExact`, `PathPrefix` and `PathRegex`. */
   readonly PathExact?: string;
-  /** Matches a request whose path starts with this text, such as `/admin`. */
+  /** Matches a request whose path starts with this string, such as `/admin`. */
   readonly PathPrefix?: string;
   /** Matches a request whose whole path matches this regular expression (RE2). */
   readonly PathRegex?: string;
-  /** If true, `PathExact` and `PathPrefix` ignore the difference between upper and lower case. Default: false. */
+  /** If true, `PathExact` and `PathPrefix` are case-insensitive. Default: false. */
   readonly CaseInsensitive?: boolean;
-  /** Conditions for the headers of a request. A request must meet all of them. */
+  /** Request header conditions, all of which must match. */
   readonly Header?: readonly ServiceRouteHTTPMatchHeader[] | null;
-  /** Conditions for the query parameters of a request. A request must meet all of them. */
+  /** Query parameter conditions, all of which must match. */
   readonly QueryParam?: readonly ServiceRouteHTTPMatchQueryParam[] | null;
   /** Matches a request with one of these HTTP methods, such as `GET`. Default: all methods. */
   readonly Methods?: readonly string[] | null;
 }
 
 export interface ServiceRouteHTTPMatchHeader {
-  /** The name of the header that this condition tests. */
+  /** The name of the header to test. */
   readonly Name: string;
-  /** If true, the condition is met by any value, as long as the request has one. */
+  /** If true, matches any value, as long as one is present in the request. */
   readonly Present?: boolean;
-  /** The condition is met if the value equals this text. */
+  /** Matches if the value equals this string. */
   readonly Exact?: string;
-  /** The condition is met if the value starts with this text. */
+  /** Matches if the value starts with this string. */
   readonly Prefix?: string;
-  /** The condition is met if the value ends with this text. */
+  /** Matches if the value ends with this string. */
   readonly Suffix?: string;
-  /** The condition is met if the whole value matches this regular expression (RE2). */
+  /** Matches the whole value against this regular expression (RE2). */
   readonly Regex?: string;
-  /** If true, the result of the condition is reversed. Default: false. */
+  /** If true, negates the condition. Default: false. */
   readonly Invert?: boolean;
 }
 
 export interface ServiceRouteHTTPMatchQueryParam {
-  /** The name of the query parameter that this condition tests. */
+  /** The name of the query parameter to test. */
   readonly Name: string;
-  /** If true, the condition is met by any value, as long as the request has one. */
+  /** If true, matches any value, as long as one is present in the request. */
   readonly Present?: boolean;
-  /** The condition is met if the value equals this text. */
+  /** Matches if the value equals this string. */
   readonly Exact?: string;
-  /** The condition is met if the whole value matches this regular expression (RE2). */
+  /** Matches the whole value against this regular expression (RE2). */
   readonly Regex?: string;
 }
 
 export interface ServiceRouteMatch {
-  /** The conditions for the path, headers, query and method. A request must meet all of them. */
+  /** Path, header, query and method conditions, all of which must match. */
   readonly HTTP?: ServiceRouteHTTPMatch | null;
 }
 
 export interface ServiceRouterConfigEntry {
-  /** The kind of the config entry, such as `service-defaults`. It decides which other fields the entry has. Required. */
+  /** The kind of config entry, such as `service-defaults`. It determines which other fields the entry has. Required. */
   readonly Kind: string;
-  /** The name of the entry, which is unique within its kind. An entry that configures a service or a gateway has the name of that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
+  /** The name of the entry, which is unique within its kind. An entry that configures a service or gateway is named after that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
   readonly Name: string;
-  /** The routes for requests to the service. The first route that matches decides. A request that matches none goes to the service itself. */
+  /** The routes for requests to the service. The first matching route wins. Unmatched requests go to the service itself. */
   readonly Routes: readonly ServiceRoute[] | null;
-  /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
+  /** Up to 64 arbitrary key/value pairs. In `service-defaults`, setting `fail-open` to `true` makes lookups return failing instances when none are healthy. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
+  /** A hash of the entry's content. The servers compute it on every write and ignore any value you provide. */
   readonly Hash?: number;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface ServiceSplit {
-  /** The share of the requests that this split gets, in percent, in steps of 0.01. The weights of all splits must add up to 100. */
+  /** The percentage of requests to send to this split, in increments of 0.01. The weights of all splits must add up to 100. */
   readonly Weight: number;
-  /** The name of the service that gets the requests. Default: the service that this entry is named after. */
+  /** The name of the service that receives the requests. Default: the service that this entry is named after. */
   readonly Service?: string;
-  /** The name of a subset that the `service-resolver` of the receiving service defines. Default: its `DefaultSubset`, or all instances. */
+  /** The name of a subset defined in the destination's `service-resolver`. Default: its `DefaultSubset`, or all instances. */
   readonly ServiceSubset?: string;
   /** Rollcall has no namespaces, so this field must be empty or `default`. */
   readonly Namespace?: string;
   /** Rollcall has no admin partitions, so this field must be empty or `default`. */
   readonly Partition?: string;
-  /** Changes to the headers of each request, before the proxy forwards it. Values can contain Envoy's variables, such as `%DOWNSTREAM_REMOTE_ADDRESS%`. */
+  /** Header modifications to apply before the proxy forwards a request. Values can contain Envoy's variables, such as `%DOWNSTREAM_REMOTE_ADDRESS%`. */
   readonly RequestHeaders?: HTTPHeaderModifiers | null;
-  /** Changes to the headers of each response, before the proxy returns it to the caller. */
+  /** Header modifications to apply before the proxy returns a response to the caller. */
   readonly ResponseHeaders?: HTTPHeaderModifiers | null;
 }
 
 export interface ServiceSplitterConfigEntry {
-  /** The kind of the config entry, such as `service-defaults`. It decides which other fields the entry has. Required. */
+  /** The kind of config entry, such as `service-defaults`. It determines which other fields the entry has. Required. */
   readonly Kind: string;
-  /** The name of the entry, which is unique within its kind. An entry that configures a service or a gateway has the name of that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
+  /** The name of the entry, which is unique within its kind. An entry that configures a service or gateway is named after that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
   readonly Name: string;
-  /** The destinations among which the requests to the service are divided. At least one is required. */
+  /** The destinations to split the service's traffic across. At least one is required. */
   readonly Splits: readonly ServiceSplit[] | null;
-  /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
+  /** Up to 64 arbitrary key/value pairs. In `service-defaults`, setting `fail-open` to `true` makes lookups return failing instances when none are healthy. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
+  /** A hash of the entry's content. The servers compute it on every write and ignore any value you provide. */
   readonly Hash?: number;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface ServiceState {
-  /** The name of the service, which all its instances share and by which clients look it up. */
+  /** The service name, shared by all of its instances and used for lookups. */
   readonly Name: string;
-  /** The role of the instance: empty for an ordinary service, `connect-proxy` for a proxy of the service mesh, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
+  /** The instance's role: empty for an ordinary service, `connect-proxy` for a mesh proxy, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
   readonly Kind?: string;
-  /** All tags that at least one instance of the service has. */
+  /** The combined tags of all the service's instances. */
   readonly Tags?: readonly string[] | null;
   /** For a proxy, the names of the services that its instances represent. */
   readonly ProxyFor?: readonly string[] | null;
-  /** The values of the metadata `external-source` of the instances, which name the tools that registered them. */
+  /** The instances' `external-source` metadata values, which identify the tools that registered them. */
   readonly ExternalSources?: readonly string[] | null;
-  /** The number of instances with a critical check. The checks of their nodes and sidecar proxies count too. */
+  /** The number of instances with a critical check, including node and sidecar proxy checks. */
   readonly Critical?: number;
-  /** The number of instances whose worst check has a warning. */
+  /** The number of instances whose worst check status is warning. */
   readonly Warning?: number;
-  /** How many of the critical and warning instances fail only because of a check of their node. */
+  /** How many of the critical and warning instances fail only because of a node check. */
   readonly ByNode?: number;
-  /** The number of instances that are in maintenance mode, or whose node is. */
+  /** The number of instances in service or node maintenance mode. */
   readonly Maintenance?: number;
   /** The number of instances whose checks all pass. */
   readonly Passing?: number;
-  /** The number of instances that have no check, and whose node has none. */
+  /** The number of instances with no service or node checks. */
   readonly Unchecked?: number;
-  /** Why the rollout of new settings is rejected or stuck, from the `run-problem` metadata of an instance whose wrapper and agent are running. */
+  /** Why a settings rollout is rejected or stuck, from the `run-problem` metadata of an instance whose wrapper and agent are running. */
   readonly RolloutProblem?: string;
 }
 
 export interface ServiceSummary {
-  /** The role of the instance: empty for an ordinary service, `connect-proxy` for a proxy of the service mesh, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
+  /** The instance's role: empty for an ordinary service, `connect-proxy` for a mesh proxy, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
   readonly Kind?: string;
-  /** The name of the service, which all its instances share and by which clients look it up. */
+  /** The service name, shared by all of its instances and used for lookups. */
   readonly Name: string;
-  /** All tags that at least one instance of the service has. */
+  /** The combined tags of all the service's instances. */
   readonly Tags: readonly string[] | null;
-  /** The names of the nodes on which the instances run. */
+  /** The names of the nodes that the instances run on. */
   readonly Nodes: readonly string[] | null;
   /** The number of registered instances of the service. */
   readonly InstanceCount: number;
-  /** The number of passing checks of the instances, of their nodes and of their proxies. */
+  /** The number of passing checks across the instances, their nodes and their proxies. */
   readonly ChecksPassing: number;
-  /** The number of checks with a warning among those of the instances, their nodes and their proxies. */
+  /** The number of warning checks across the instances, their nodes and their proxies. */
   readonly ChecksWarning: number;
-  /** The number of critical checks of the instances, of their nodes and of their proxies. */
+  /** The number of critical checks across the instances, their nodes and their proxies. */
   readonly ChecksCritical: number;
-  /** The values of the metadata `external-source` of the instances, which name the tools that registered them. */
+  /** The instances' `external-source` metadata values, which identify the tools that registered them. */
   readonly ExternalSources: readonly string[] | null;
   /** Details that apply only if the service is a gateway. */
   readonly GatewayConfig: GatewayConfig;
-  /** The name of the datacenter in which the instances run. */
+  /** The datacenter where the instances run. */
   readonly Datacenter: string;
-  /** True if the service has proxies, and all of them have the mode `transparent`. */
+  /** True if the service has proxies and they all use `transparent` mode. */
   readonly TransparentProxy: boolean;
-  /** True if the service takes part in the service mesh without a proxy. */
+  /** True if the service participates in the service mesh without a proxy. */
   readonly ConnectNative: boolean;
-  /** True if the service has at least one proxy of the service mesh. */
+  /** True if the service has at least one mesh proxy. */
   readonly ConnectedWithProxy: boolean;
-  /** True if the service has instances, and a gateway forwards connections to it. */
+  /** True if the service has instances and a gateway forwards connections to it. */
   readonly ConnectedWithGateway: boolean;
 }
 
 export interface ServiceTxnOp {
-  /** What to do: `get` reads the record, `set` writes it, and `delete` removes it. `cas` and `delete-cas` write or remove it only if its `ModifyIndex` still equals the given one. */
+  /** The operation: `get` reads the record, `set` writes it, and `delete` removes it. `cas` and `delete-cas` write or remove it only if its `ModifyIndex` still matches. */
   readonly Verb?: string;
   /** The name of the node on which the instance is registered. */
   readonly Node?: string;
-  /** The service instance to write. To read or delete an instance, its `ID` is enough. */
+  /** The service instance to write. To read or delete an instance, you need only its `ID`. */
   readonly Service?: AgentServiceInput;
 }
 
 export interface ServiceUsage {
-  /** The number of nodes in the catalog of the datacenter. */
+  /** The number of nodes in the datacenter's catalog. */
   readonly Nodes: number;
-  /** The number of different service names in the catalog. */
+  /** The number of distinct service names in the catalog. */
   readonly Services: number;
-  /** The number of all service instances, including proxies and gateways. */
+  /** The total number of service instances, including proxies and gateways. */
   readonly ServiceInstances: number;
-  /** The number of instances in the service mesh, by their kind. `connect-native` counts the services that need no proxy. */
+  /** The number of instances in the service mesh, by kind. `connect-native` counts services that don't need a proxy. */
   readonly ConnectServiceInstances: Readonly<Record<string, number>> | null;
-  /** The number of instances without proxies, gateways and the service `consul` of the servers. Rollcall bills nothing; the name is Consul's. */
+  /** The number of instances, excluding proxies, gateways and the servers' `consul` service. The name comes from Consul; Rollcall has no billing. */
   readonly BillableServiceInstances: number;
 }
 
 export interface Session {
-  /** The UUID of the session, which the servers choose. Requests name it to acquire locks and to renew the session. */
+  /** The session's UUID, generated by the servers. Use it to acquire locks and renew the session. */
   readonly ID: string;
-  /** A free text that tells people what the session is for. It need not be unique. */
+  /** A human-readable name for the session. It doesn't have to be unique. */
   readonly Name: string;
-  /** The node that the session belongs to. The session ends when this node is deregistered. Default: the node of the agent. */
+  /** The node that the session belongs to. The session ends when this node is deregistered. Default: the agent's node. */
   readonly Node: string;
-  /** After the session has ended, no session can acquire its locks for this long, so that the former holder can notice the loss. Default: 15 seconds; at most 60 seconds apply. A number below 1000 counts as seconds. */
+  /** How long the session's locks stay unavailable after it ends, giving the previous holder time to notice. Defaults to 15 seconds and is capped at 60. Numbers below 1000 are interpreted as seconds. */
   readonly LockDelay: number;
   /** What happens to the locked keys when the session ends: `release` (the default) unlocks them, and `delete` deletes them. */
   readonly Behavior: string;
-  /** The session ends unless it is renewed within this time, such as `30s`. The leader waits twice this time before it ends the session. It must be between `session_ttl_min` (10 seconds) and 24 hours. Default: no TTL. */
+  /** The session ends unless it is renewed within this time, such as `30s`. The leader waits twice this long before invalidating the session. Must be between `session_ttl_min` (10 seconds) and 24 hours. Default: no TTL. */
   readonly TTL: string;
   /** The IDs of checks on the session's node. The session ends when one of them becomes critical or is removed. Default: `serfHealth`, which fails when the node's agent does. An empty list removes this default. */
   readonly NodeChecks: readonly string[] | null;
-  /** Checks of service instances on the session's node. The session ends when one of them becomes critical or is removed. */
+  /** Service checks on the session's node. The session ends when one of them becomes critical or is removed. */
   readonly ServiceChecks: readonly ServiceCheck[] | null;
-  /** An older form of `NodeChecks`: the IDs of further checks that the session depends on. An empty list also removes the default `serfHealth`. */
+  /** An older form of `NodeChecks`: the IDs of additional checks that the session depends on. An empty list also removes the default `serfHealth`. */
   readonly Checks?: readonly string[] | null;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface SessionCreateResponse {
-  /** The UUID of the new session, with which the client acquires locks and renews the session. */
+  /** The new session's UUID, used to acquire locks and renew the session. */
   readonly ID: string;
 }
 
 export interface SessionInput {
-  /** The UUID of the session, which the servers choose. Requests name it to acquire locks and to renew the session. */
+  /** The session's UUID, generated by the servers. Use it to acquire locks and renew the session. */
   readonly ID?: string;
-  /** A free text that tells people what the session is for. It need not be unique. */
+  /** A human-readable name for the session. It doesn't have to be unique. */
   readonly Name?: string;
-  /** The node that the session belongs to. The session ends when this node is deregistered. Default: the node of the agent. */
+  /** The node that the session belongs to. The session ends when this node is deregistered. Default: the agent's node. */
   readonly Node?: string;
-  /** After the session has ended, no session can acquire its locks for this long, so that the former holder can notice the loss. Default: 15 seconds; at most 60 seconds apply. A number below 1000 counts as seconds. */
+  /** How long the session's locks stay unavailable after it ends, giving the previous holder time to notice. Defaults to 15 seconds and is capped at 60. Numbers below 1000 are interpreted as seconds. */
   readonly LockDelay?: number | string;
   /** What happens to the locked keys when the session ends: `release` (the default) unlocks them, and `delete` deletes them. */
   readonly Behavior?: string;
-  /** The session ends unless it is renewed within this time, such as `30s`. The leader waits twice this time before it ends the session. It must be between `session_ttl_min` (10 seconds) and 24 hours. Default: no TTL. */
+  /** The session ends unless it is renewed within this time, such as `30s`. The leader waits twice this long before invalidating the session. Must be between `session_ttl_min` (10 seconds) and 24 hours. Default: no TTL. */
   readonly TTL?: string;
   /** The IDs of checks on the session's node. The session ends when one of them becomes critical or is removed. Default: `serfHealth`, which fails when the node's agent does. An empty list removes this default. */
   readonly NodeChecks?: readonly string[];
-  /** Checks of service instances on the session's node. The session ends when one of them becomes critical or is removed. */
+  /** Service checks on the session's node. The session ends when one of them becomes critical or is removed. */
   readonly ServiceChecks?: readonly ServiceCheckInput[];
-  /** An older form of `NodeChecks`: the IDs of further checks that the session depends on. An empty list also removes the default `serfHealth`. */
+  /** An older form of `NodeChecks`: the IDs of additional checks that the session depends on. An empty list also removes the default `serfHealth`. */
   readonly Checks?: readonly string[];
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex?: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex?: number;
 }
 
 export interface SidecarConnect {
-  /** Must be false, because a proxy cannot be a native service of the mesh. */
+  /** Must be false, because a proxy can't be a mesh-native service. */
   readonly Native?: boolean;
-  /** Must be absent, because a sidecar cannot have a sidecar of its own. */
+  /** Must be omitted, because a sidecar can't have its own sidecar. */
   readonly SidecarService?: unknown;
 }
 
 export interface SidecarService {
-  /** The role of the instance: empty for an ordinary service, `connect-proxy` for a proxy of the service mesh, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
+  /** The instance's role: empty for an ordinary service, `connect-proxy` for a mesh proxy, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
   readonly Kind?: string;
-  /** The ID of the service instance, which is unique on its node. Default: the name of the service. */
+  /** The ID of the service instance, which is unique on its node. Default: the service name. */
   readonly ID?: string;
-  /** The name of the service, which all its instances share and by which clients look it up. Required. Use only letters, digits and `-`, so that DNS can find it. */
+  /** The service name, shared by all of its instances and used for lookups. Required. Use only letters, digits and `-` so the name is valid in DNS. */
   readonly Name?: string;
-  /** Labels of the instance, such as `primary` or `v2`. Clients select instances by them, with the parameter `tag` or the DNS name `TAG.NAME.service.consul`. */
+  /** Labels for the instance, such as `primary` or `v2`. Clients can filter by tag with the `tag` parameter or by looking up `TAG.NAME.service.consul`. */
   readonly Tags?: readonly string[];
-  /** The IP address or host name at which clients reach the instance. If it is empty, clients use the address of the node. */
+  /** The instance's IP address or hostname. If empty, clients use the node's address. */
   readonly Address?: string;
-  /** Further addresses of the instance, by a tag such as `wan` or `lan_ipv6`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
+  /** Additional addresses for the instance, keyed by a tag such as `wan` or `lan_ipv6`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
   readonly TaggedAddresses?: Readonly<Record<string, ServiceAddressInput>>;
-  /** Pairs of keys and values that describe the instance, such as its version. There can be 64 pairs. A key has up to 128 letters, digits, `-` and `_`, and a value up to 512 bytes. */
+  /** Up to 64 key/value pairs describing the instance, such as its version. Keys can contain up to 128 letters, digits, hyphens and underscores, and values can be up to 512 bytes. */
   readonly Meta?: Readonly<Record<string, string>>;
-  /** The port on which the instance listens. If the instance has `Ports`, this is the number of its default port. */
+  /** The port that the instance listens on. If `Ports` is set, this is the default port. */
   readonly Port?: number;
-  /** The named ports of an instance that listens on several. Exactly one of them is the default port. */
+  /** Named ports for an instance that listens on more than one. Exactly one must be the default. */
   readonly Ports?: readonly ServicePortInput[];
-  /** The path of the Unix socket on which the instance listens, in place of an address and a port. */
+  /** The path of the Unix socket that the instance listens on, instead of an address and port. */
   readonly SocketPath?: string;
-  /** One health check of the instance, which the agent runs. */
+  /** A health check for the agent to run on the instance. */
   readonly Check?: CheckDefinition;
-  /** Several health checks of the instance, in addition to `Check`. The worst status among them is the health of the instance. */
+  /** A list of health checks to run in addition to `Check`. The worst status determines the instance's health. */
   readonly Checks?: readonly CheckDefinition[];
-  /** The weights that DNS SRV records give the instance, so that clients can send it a larger or smaller share of the requests. Default: 1 for both. */
+  /** The instance's weights in DNS SRV records, which clients can use for weighted load balancing. Default: 1 for both. */
   readonly Weights?: WeightsInput;
-  /** The ACL token with which the agent writes the instance to the catalog. It needs `service:write` for the name of the service. In a registration over HTTP, a token that the request sends takes precedence. */
+  /** The ACL token used to sync the instance to the catalog. It needs `service:write` on the service. When you register over HTTP, the request's token takes precedence. */
   readonly Token?: string;
-  /** If true, other programs may change the tags of the instance in the catalog, and its agent adopts them. If false (the default), the agent restores its own tags. */
+  /** If true, external tools can change the instance's tags in the catalog, and its agent adopts them. If false (the default), the agent restores its own tags. */
   readonly EnableTagOverride?: boolean;
-  /** The settings of a proxy or gateway of the service mesh. Ordinary services do not need them. */
+  /** Settings for a mesh proxy or gateway. Ordinary services don't need them. */
   readonly Proxy?: ConnectProxyConfigInput;
-  /** The region and zone in which the instance runs. They are only stored and returned. */
+  /** The region and zone where the instance runs. Informational only. */
   readonly Locality?: LocalityInput;
-  /** The role of the service among AI workloads, with its settings. It is only stored and returned. */
+  /** The service's AI workload role and settings. Informational only. */
   readonly AI?: Readonly<Record<string, unknown>>;
   /** A sidecar is a proxy, so it can neither be native nor have a sidecar. Leave this block out. */
   readonly Connect?: SidecarConnect;
@@ -6234,40 +6228,40 @@ export interface SidecarService {
 export interface SourceIntention {
   /** The name of the service that opens the connections, or `*` for all services. */
   readonly Name: string;
-  /** Decides about all connections from the source: `allow` or `deny`. Set either this field or `Permissions`. */
+  /** Whether to `allow` or `deny` all connections from the source. Set either this field or `Permissions`. */
   readonly Action?: string;
-  /** Rules for single HTTP requests, in place of `Action`. The first rule that matches a request decides. If none matches, the default policy for intentions decides. */
+  /** Per-request HTTP rules, used instead of `Action`. The first matching rule wins. If none match, the default intention policy applies. */
   readonly Permissions?: readonly IntentionPermission[] | null;
-  /** The rank of the intention, which the servers compute: exact names rank higher than `*`. If several intentions apply to a connection, the one with the highest number decides. */
+  /** The intention's precedence, computed by the servers. Exact names rank higher than `*`. If several intentions match a connection, the highest precedence wins. */
   readonly Precedence: number;
-  /** The UUID of an intention that was created through the older API with IDs. A write of the whole entry removes it. */
+  /** The UUID of an intention created through the legacy ID-based API. Writing the whole entry removes it. */
   readonly LegacyID?: string;
-  /** The kind of the source. It is always `consul`, which stands for a service in the catalog. */
+  /** The source type. Always `consul`, meaning a service in the catalog. */
   readonly Type: string;
-  /** A free text that tells people why the intention exists. */
+  /** A human-readable explanation of why the intention exists. */
   readonly Description?: string;
-  /** The metadata of an intention that was created through the older API with IDs. */
+  /** The metadata of an intention created through the legacy ID-based API. */
   readonly LegacyMeta?: Readonly<Record<string, string>> | null;
-  /** The time at which the intention was created through the older API with IDs. */
+  /** When the intention was created through the legacy ID-based API. */
   readonly LegacyCreateTime?: string | null;
-  /** The time at which the intention was last changed through the older API with IDs. */
+  /** When the intention was last changed through the legacy ID-based API. */
   readonly LegacyUpdateTime?: string | null;
-  /** The name of the peer (another cluster) in which the calling service runs. It is absent for a service of this cluster. */
+  /** The peer cluster where the calling service runs. Omitted for services in this cluster. */
   readonly Peer?: string;
   /** Rollcall has no sameness groups, so this field must be empty. */
   readonly SamenessGroup?: string;
 }
 
 export interface StateChange {
-  /** The Raft index of the request that made the change. All changes of one request have the same index. */
+  /** The Raft index of the request that made the change. All changes from a request share the same index. */
   readonly Index: number;
-  /** The time of the request, or null if the server does not know it. */
+  /** The time of the request, or null if unknown. */
   readonly Time: string | null;
-  /** What has changed: `node`, `service`, `check`, `key`, `session`, `leader`, `snapshot`, `config-entry`, `intention` or `acl`. */
+  /** What changed: `node`, `service`, `check`, `key`, `session`, `leader`, `snapshot`, `config-entry`, `intention` or `acl`. */
   readonly Kind: string;
   /** What happened: `created`, `changed` or `deleted`; `elected` for a leader, and `restored` for a snapshot. */
   readonly Action: string;
-  /** The name of the changed record, as `KIND/NAME` for config entries and ACL records. If the row stands for several changes, it is the common prefix of their names. */
+  /** The name of the changed record, as `KIND/NAME` for config entries and ACL records. If the row represents several changes, this is the common prefix of their names. */
   readonly Name: string;
   /** The ID of the changed policy, role or binding rule. */
   readonly ID?: string;
@@ -6277,65 +6271,65 @@ export interface StateChange {
   readonly Service?: string;
   /** The ID of the changed instance, or of the instance that the changed check tests. */
   readonly ServiceID?: string;
-  /** The ID of the check that has changed. */
+  /** The ID of the check that changed. */
   readonly CheckID?: string;
-  /** The status that a check had before the change, or that an instance had when it was deleted. */
+  /** A check's status before the change, or an instance's status when it was deleted. */
   readonly Before?: string;
-  /** The status of a check after the change, or of an instance when it was created. */
+  /** A check's status after the change, or an instance's status when it was created. */
   readonly Status?: string;
-  /** The start of the output or notes of a check. For intentions, it lists the sources that have changed. */
+  /** The beginning of a check's output or notes. For intentions, lists the sources that changed. */
   readonly Output?: string;
-  /** The number of changes that this row stands for. It is absent for a single change. */
+  /** The number of changes that this row represents. Omitted for a single change. */
   readonly Count?: number;
-  /** True if a recursive delete removed the key, or the keys, of this row. */
+  /** True if this row's keys were removed by a recursive delete. */
   readonly IsRecursive?: boolean;
-  /** The author of the change. The field is absent if the author is not known, or if the caller may not see the author. */
+  /** Who made the change. Omitted if the author is unknown or you don't have permission to see it. */
   readonly Author?: ChangeAuthor | null;
-  /** The value of the record before the change. It is present only with the parameter `values`. */
+  /** The record's value before the change. Included only with the `values` parameter. */
   readonly Previous?: PreviousValue | null;
-  /** Why `Previous` is absent: `permission` if the caller may not write the record, or `not-kept` if the history does not have the value. */
+  /** Why `Previous` is omitted: `permission` if you don't have write access to the record, or `not-kept` if the value isn't in the history. */
   readonly Withheld?: string;
 }
 
 export interface Status {
-  /** The results of the leader's checks of this entry, one for each aspect. */
+  /** The leader's validation results for this entry, one per condition type. */
   readonly Conditions: readonly Condition[] | null;
 }
 
 export interface StorageUsage {
-  /** The estimated memory that the data of the cluster takes on the leader, in bytes. */
+  /** The estimated in-memory size of the cluster's data on the leader, in bytes. */
   readonly SizeBytes: number;
-  /** The size of the data, in bytes, beyond which the leader refuses to add more. `limits.storage_max_bytes` sets it. */
+  /** The size at which the leader starts rejecting new data, in bytes. Set by `limits.storage_max_bytes`. */
   readonly QuotaBytes: number;
 }
 
 export interface TCPRouteConfigEntry {
-  /** The kind of the config entry, such as `service-defaults`. It decides which other fields the entry has. Required. */
+  /** The kind of config entry, such as `service-defaults`. It determines which other fields the entry has. Required. */
   readonly Kind: string;
-  /** The name of the entry, which is unique within its kind. An entry that configures a service or a gateway has the name of that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
+  /** The name of the entry, which is unique within its kind. An entry that configures a service or gateway is named after that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
   readonly Name: string;
-  /** The API gateways, or single listeners of them, to which the route attaches. */
+  /** The API gateways or individual listeners that the route attaches to. */
   readonly Parents: readonly ResourceReference[] | null;
-  /** The service that gets the connections. The list can have only one. */
+  /** The service that receives the connections. Only one is allowed. */
   readonly Services: readonly TCPService[] | null;
-  /** Says whether the entry was accepted and is in use, and why not. The leader sets it, and a write does not change it. */
+  /** Whether the entry is accepted and in use and, if not, why. Set by the leader and ignored in writes. */
   readonly Status: Status;
-  /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
+  /** Up to 64 arbitrary key/value pairs. In `service-defaults`, setting `fail-open` to `true` makes lookups return failing instances when none are healthy. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
+  /** A hash of the entry's content. The servers compute it on every write and ignore any value you provide. */
   readonly Hash?: number;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
 export interface TCPService {
-  /** The name of the service in the mesh that gets the traffic. */
+  /** The name of the mesh service that receives the traffic. */
   readonly Name: string;
-  /** Gives the gateway a certificate from an SDS server for the clients of this service. */
+  /** The SDS certificate that the gateway presents to this service's clients. */
   readonly TLS?: GatewayServiceTLSConfig | null;
-  /** Limits for the connections and requests that the gateway sends to this service. */
+  /** Limits on the connections and requests that the gateway sends to this service. */
   readonly Limits?: APIGatewayLimits | null;
 }
 
@@ -6344,24 +6338,24 @@ export interface TableSummary {
   readonly Name: string;
   /** The number of records in the table. */
   readonly Records: number;
-  /** A hash of all records of the table. Servers with equal data have equal hashes. */
+  /** A hash of all records in the table. Servers with identical data have identical hashes. */
   readonly Hash: string;
 }
 
 export interface TerminatingGatewayConfigEntry {
-  /** The kind of the config entry, such as `service-defaults`. It decides which other fields the entry has. Required. */
+  /** The kind of config entry, such as `service-defaults`. It determines which other fields the entry has. Required. */
   readonly Kind: string;
-  /** The name of the entry, which is unique within its kind. An entry that configures a service or a gateway has the name of that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
+  /** The name of the entry, which is unique within its kind. An entry that configures a service or gateway is named after that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
   readonly Name: string;
-  /** The services outside the mesh that the services of the mesh reach through this gateway. */
+  /** The external services that mesh services can reach through this gateway. */
   readonly Services: readonly LinkedService[] | null;
-  /** Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one. */
+  /** Up to 64 arbitrary key/value pairs. In `service-defaults`, setting `fail-open` to `true` makes lookups return failing instances when none are healthy. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** A hash of the entry's content. The servers compute it at each write, and ignore a given value. */
+  /** A hash of the entry's content. The servers compute it on every write and ignore any value you provide. */
   readonly Hash?: number;
-  /** The Raft index (the position in the cluster's log of writes) at which the record was created. The servers set it. */
+  /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
-  /** The Raft index of the last change of the record. The servers set it. A check-and-set write compares it, to detect that another client has changed the record. */
+  /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
 }
 
@@ -6370,145 +6364,145 @@ export interface TestDelivery {
   readonly Name: string;
   /** The HTTP status of the response, or 0 if there was none. */
   readonly StatusCode: number;
-  /** The reason why the delivery has failed. It is empty after a success. */
+  /** Why the delivery failed. Empty on success. */
   readonly Error: string;
 }
 
 export interface TimeoutFilter {
-  /** The longest time for a request and its whole response, including retries. A negative duration disables the limit. Default: `RequestTimeout` of the `service-resolver`, or Envoy's 15 seconds. */
+  /** The timeout for a request and its full response, including retries. A negative duration disables it. Default: `RequestTimeout` from the `service-resolver`, or 15 seconds (set by Envoy). */
   readonly RequestTimeout: number;
-  /** The longest time for which a request may transfer no data. A negative duration disables the limit. Default: Envoy's 5 minutes. */
+  /** How long a request can go without transferring data. A negative duration disables the limit. Default: 5 minutes (set by Envoy). */
   readonly IdleTimeout: number;
 }
 
 export interface Top {
-  /** The length of the recording, in milliseconds. All counts are sums for this time. */
+  /** The length of the recording, in milliseconds. All counts are totals over this period. */
   readonly DurationMs: number;
-  /** The 50 groups of calls that caused the most load, the heaviest first. One call weighs as much as 4,096 bytes of replies. */
+  /** The 50 groups of calls that caused the most load, heaviest first. Each call is weighted the same as 4,096 bytes of replies. */
   readonly Rows: readonly TopRow[] | null;
-  /** The sums of all recorded calls, including those that have no row, but not those of `BetweenServers`. */
+  /** Totals for all recorded calls, including those not shown in a row but excluding `BetweenServers`. */
   readonly Total: TopCounts;
-  /** The sums of the calls that servers made to each other, such as forwarded requests. They are in no row. */
+  /** Totals for server-to-server calls, such as forwarded requests. These don't appear in any row. */
   readonly BetweenServers: TopCounts;
-  /** The largest number of calls that a row can lack, because the recording tracks a limited number of groups. The totals are exact. */
+  /** The maximum number of calls that could be missing from a row, because the recording tracks a limited number of groups. The totals are exact. */
   readonly MaxMissedCalls: number;
   /** The names of the agents whose calls were recorded. */
   readonly Agents: readonly string[] | null;
-  /** The servers that did not record, by name, each with the reason. */
+  /** The servers that didn't record and why, keyed by name. */
   readonly Missing: Readonly<Record<string, string>> | null;
 }
 
 export interface TopCounts {
-  /** The number of replies during the recording, including errors and the events of streams. */
+  /** The number of replies during the recording, including errors and stream events. */
   readonly Calls: number;
-  /** How many of the `Calls` were replies to blocking queries, or events of streams. */
+  /** How many of the `Calls` were blocking query replies or stream events. */
   readonly Blocking: number;
   /** The total size of the replies, in bytes. */
   readonly Bytes: number;
-  /** The number of calls that failed. A read of a record that does not exist is not an error. */
+  /** The number of failed calls. Reading a nonexistent record isn't an error. */
   readonly Errors: number;
 }
 
 export interface TopRow {
-  /** What the calls of this row have in common: their source address, token, method or subject, as the parameter `by` selects. */
+  /** The source address, token, method or subject that this row groups calls by, depending on the `by` parameter. */
   readonly Name: string;
-  /** The node name of a source address, or the description of a token. It is empty if that is not known. */
+  /** The source address's node name or the token's description. Empty if unknown. */
   readonly Description: string;
-  /** The number of replies during the recording, including errors and the events of streams. */
+  /** The number of replies during the recording, including errors and stream events. */
   readonly Calls: number;
-  /** How many of the `Calls` were replies to blocking queries, or events of streams. */
+  /** How many of the `Calls` were blocking query replies or stream events. */
   readonly Blocking: number;
   /** The total size of the replies, in bytes. */
   readonly Bytes: number;
-  /** The number of calls that failed. A read of a record that does not exist is not an error. */
+  /** The number of failed calls. Reading a nonexistent record isn't an error. */
   readonly Errors: number;
 }
 
 export interface TransparentProxyConfig {
-  /** The port on which the proxy receives the redirected outgoing connections of its service. Default: 15001. */
+  /** The port on which the proxy receives its service's redirected outbound connections. Default: 15001. */
   readonly OutboundListenerPort?: number;
-  /** If true, transparent proxies can reach a single instance of this service at its own IP address, and not only at the virtual IP of the service. Default: false. */
+  /** If true, transparent proxies can dial individual instances by IP address, in addition to using the service's virtual IP. Default: false. */
   readonly DialedDirectly?: boolean;
 }
 
 export interface TransparentProxyConfigInput {
-  /** The port on which the proxy receives the redirected outgoing connections of its service. Default: 15001. */
+  /** The port on which the proxy receives its service's redirected outbound connections. Default: 15001. */
   readonly OutboundListenerPort?: number;
-  /** If true, transparent proxies can reach a single instance of this service at its own IP address, and not only at the virtual IP of the service. Default: false. */
+  /** If true, transparent proxies can dial individual instances by IP address, in addition to using the service's virtual IP. Default: false. */
   readonly DialedDirectly?: boolean;
 }
 
 export interface TransparentProxyMeshConfig {
-  /** If true, transparent proxies close connections to addresses outside the mesh. By default, they pass such connections on unchanged. */
+  /** If true, transparent proxies close connections to addresses outside the mesh. By default, they pass these connections through unchanged. */
   readonly MeshDestinationsOnly: boolean;
 }
 
 export interface Troubleshooting {
-  /** Says whether the source can reach the destination: `passed`, `failed`, `partial` (only some requests pass) or `unknown` (cannot be checked). */
+  /** Whether the source can reach the destination: `passed`, `failed`, `partial` (only some requests pass) or `unknown` (cannot be checked). */
   readonly Status: string;
-  /** The name of the first step that has this status. It is empty if all steps have passed. */
+  /** The name of the first step with this status. Empty if all steps passed. */
   readonly Step: string;
-  /** The answer for people, in one sentence. */
+  /** A one-sentence, human-readable conclusion. */
   readonly Summary: string;
-  /** The examined steps, in the order in which a request passes them. Outside the mesh, there are no `certificate`, `intention` and `route` steps. */
+  /** The steps checked, in the order a request passes through them. Outside the mesh, there are no `certificate`, `intention` or `route` steps. */
   readonly Steps: readonly TroubleshootingStep[] | null;
 }
 
 export interface TroubleshootingFinding {
   /** The result of this finding: `passed`, `failed`, `partial` (only some requests pass) or `unknown` (cannot be checked). */
   readonly Status: string;
-  /** A sentence for people that says what was found. */
+  /** A human-readable description of the finding. */
   readonly Text: string;
-  /** What to do about the finding. Commands and settings are between backticks. */
+  /** What to do about the finding. Commands and settings are wrapped in backticks. */
   readonly Advice: string;
 }
 
 export interface TroubleshootingStep {
-  /** The part of a request's way that this step examines: `registration`, `sidecar`, `certificate`, `intention`, `route` or `instances`. */
+  /** The part of the request path that this step examines: `registration`, `sidecar`, `certificate`, `intention`, `route` or `instances`. */
   readonly Name: string;
-  /** The worst status among the findings of this step, or `skipped` if an earlier step has failed. */
+  /** The worst status among this step's findings, or `skipped` if an earlier step failed. */
   readonly Status: string;
-  /** The facts that this step has found, each with its own status. */
+  /** This step's findings, each with its own status. */
   readonly Findings: readonly TroubleshootingFinding[] | null;
 }
 
 export interface TxnError {
-  /** The position of the failed operation in the request, counted from 0. */
+  /** The zero-based position of the failed operation in the request. */
   readonly OpIndex: number;
-  /** The reason why the operation failed. */
+  /** Why the operation failed. */
   readonly What: string;
 }
 
 export interface TxnReadResponse {
-  /** The records that the operations returned, in their order. Deletes return nothing, and `get-tree` returns one result for each key. It is null if the transaction failed. */
+  /** The records returned by the operations, in order. Deletes return nothing, and `get-tree` returns one result for each key. Null if the transaction failed. */
   readonly Results: readonly TxnResult[] | null;
-  /** The operations that failed. If there is one, the transaction has changed nothing. It is null after a success. */
+  /** The operations that failed. If there are any, nothing was changed. Null on success. */
   readonly Errors: readonly TxnError[] | null;
-  /** The Raft index of the result, like the header `X-Consul-Index`. */
+  /** The result's Raft index, as in the `X-Consul-Index` header. */
   readonly Index: number;
-  /** The time since the answering server last had contact with the leader, in nanoseconds. It is 0 on the leader. */
+  /** The time since the responding server's last contact with the leader, in nanoseconds. Always 0 on the leader. */
   readonly LastContact: number;
-  /** True if the answering server knows a leader. Otherwise the result can be outdated. */
+  /** True if the responding server has a known leader. If false, the result may be stale. */
   readonly KnownLeader: boolean;
-  /** The consistency mode of the read: `leader`, `stale` or `consistent`. It is empty if the endpoint does not report one. */
+  /** The consistency mode of the read: `leader`, `stale` or `consistent`. Empty if the endpoint doesn't report one. */
   readonly ConsistencyLevel: string;
-  /** Always false. The field exists for clients that expect it. */
+  /** Always false. Included for client compatibility. */
   readonly NotModified: boolean;
-  /** Always 0. The field exists for clients that expect it. */
+  /** Always 0. Included for client compatibility. */
   readonly Backend: number;
-  /** True if records were left out because the token may not read them. */
+  /** True if records were omitted because the token isn't allowed to read them. */
   readonly ResultsFilteredByACLs: boolean;
 }
 
 export interface TxnResponse {
-  /** The records that the operations returned, in their order. Deletes return nothing, and `get-tree` returns one result for each key. It is null if the transaction failed. */
+  /** The records returned by the operations, in order. Deletes return nothing, and `get-tree` returns one result for each key. Null if the transaction failed. */
   readonly Results: readonly TxnResult[] | null;
-  /** The operations that failed. If there is one, the transaction has changed nothing. It is null after a success. */
+  /** The operations that failed. If there are any, nothing was changed. Null on success. */
   readonly Errors: readonly TxnError[] | null;
 }
 
 export interface TxnResult {
-  /** The key that a KV operation read or wrote. The result of a write has no value. */
+  /** The key that a KV operation read or wrote. Write results don't include the value. */
   readonly KV?: DirEntry | null;
   /** The node that a node operation read or wrote. */
   readonly Node?: Node | null;
@@ -6519,7 +6513,7 @@ export interface TxnResult {
 }
 
 export interface URLRewrite {
-  /** The text that replaces the matched prefix of the path. */
+  /** The replacement for the matched path prefix. */
   readonly Path: string;
 }
 
@@ -6535,59 +6529,59 @@ export interface Upstream {
   readonly DestinationType: string;
   /** Rollcall has no namespaces, so this field must be empty or `default`. */
   readonly DestinationNamespace?: string;
-  /** The name of the service, or of the prepared query, to which the proxy forwards the connections. Required. */
+  /** The name of the service or prepared query to forward connections to. Required. */
   readonly DestinationName: string;
-  /** The datacenter in which the proxy looks for instances of the destination. Default: the proxy's own datacenter. */
+  /** The datacenter to look up the destination in. Default: the proxy's own datacenter. */
   readonly Datacenter: string;
   /** The IP address on which the proxy listens for connections to this upstream. Default: `127.0.0.1`. */
   readonly LocalBindAddress?: string;
-  /** The local port to which the service connects to reach this upstream. Either this field or `LocalBindSocketPath` is required. */
+  /** The local port that the service uses to reach this upstream. Either this field or `LocalBindSocketPath` is required. */
   readonly LocalBindPort?: number;
-  /** Further settings of the proxy for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. The reference of proxy settings explains each key. */
+  /** Additional proxy settings for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. The proxy settings reference explains each key. */
   readonly Config?: Readonly<Record<string, unknown>> | null;
-  /** Says whether connections to other datacenters and peers pass through mesh gateways. */
+  /** Whether connections to other datacenters and peers pass through mesh gateways. */
   readonly MeshGateway: MeshGatewayConfig;
-  /** The name of the peer (another cluster) that exports the destination. It cannot be combined with `Datacenter`. */
+  /** The name of the peer cluster that exports the destination. Can't be combined with `Datacenter`. */
   readonly DestinationPeer?: string;
-  /** Named ports are not supported in the mesh. The field is stored, but a proxy that has it gets no configuration. */
+  /** Named ports aren't supported in the mesh. The field is stored, but a proxy that sets it receives no configuration. */
   readonly DestinationPort?: string;
   /** Rollcall has no admin partitions, so this field must be empty or `default`. */
   readonly DestinationPartition?: string;
-  /** The path of a Unix socket on which the proxy listens for this upstream, in place of `LocalBindPort`. */
+  /** The path of a Unix socket on which the proxy listens for this upstream, instead of `LocalBindPort`. */
   readonly LocalBindSocketPath?: string;
-  /** The file mode of `LocalBindSocketPath` as an octal number, such as `0600`. */
+  /** The file mode for `LocalBindSocketPath`, in octal, such as `0600`. */
   readonly LocalBindSocketMode?: string;
-  /** True if the upstream comes from a config entry, and not from the registration of the proxy. Do not set it yourself. */
+  /** True if the upstream comes from a config entry rather than the proxy's registration. Don't set it yourself. */
   readonly CentrallyConfigured?: boolean;
 }
 
 export interface UpstreamConfig {
   /** The name of the upstream service to which these settings apply. Required in `Overrides`, and not allowed in `Defaults`. */
   readonly Name?: string;
-  /** The name of the peer that exports the upstream service. It is empty for a service of this cluster. */
+  /** The name of the peer that exports the upstream service. Empty for services in this cluster. */
   readonly Peer: string;
-  /** The protocol with which the proxy speaks to the upstream: `tcp`, `http`, `http2` or `grpc`. Default: the protocol of the upstream service. */
+  /** The protocol used to connect to the upstream: `tcp`, `http`, `http2` or `grpc`. Default: the upstream service's protocol. */
   readonly Protocol?: string;
-  /** The longest time to open a connection to an instance of the upstream, in milliseconds. Default: `ConnectTimeout` of its `service-resolver`, or 5000. */
+  /** The timeout for connecting to an upstream instance, in milliseconds. Default: `ConnectTimeout` from its `service-resolver`, or 5000. */
   readonly ConnectTimeoutMs?: number;
-  /** Says whether connections to other datacenters and peers pass through mesh gateways. */
+  /** Whether connections to other datacenters and peers pass through mesh gateways. */
   readonly MeshGateway: MeshGatewayConfig;
-  /** Limits for the connections and requests that each proxy sends to the upstream. */
+  /** Limits on the connections and requests that each proxy sends to the upstream. */
   readonly Limits?: UpstreamLimits | null;
-  /** Says when a proxy stops using an instance for a while, because requests to that instance have failed. */
+  /** Controls when a proxy temporarily ejects an instance after failed requests (outlier detection). */
   readonly PassiveHealthCheck?: PassiveHealthCheck | null;
-  /** With `exact_balance`, Envoy spreads the connections to this upstream evenly over its threads. Default: the operating system distributes them. */
+  /** Set to `exact_balance` to make Envoy spread the connections to this upstream evenly across its threads. By default, the operating system distributes them. */
   readonly BalanceOutboundConnections?: string;
-  /** A complete listener of Envoy, as JSON text, that replaces the generated listener for this upstream. Setting it needs `mesh:write`. */
+  /** A complete Envoy listener, as a JSON string, that replaces the generated listener for this upstream. Setting it requires `mesh:write`. */
   readonly EnvoyListenerJSON?: string;
-  /** A complete cluster of Envoy, as JSON text, that replaces the generated cluster for this upstream. Setting it needs `mesh:write`. */
+  /** A complete Envoy cluster, as a JSON string, that replaces the generated cluster for this upstream. Setting it requires `mesh:write`. */
   readonly EnvoyClusterJSON?: string;
 }
 
 export interface UpstreamConfiguration {
-  /** Settings for single upstreams, each selected by its `Name`. They take precedence over `Defaults`. */
+  /** Settings for individual upstreams, matched by `Name`. They take precedence over `Defaults`. */
   readonly Overrides?: readonly UpstreamConfig[] | null;
-  /** The settings for all upstreams of the service. */
+  /** Default settings for all of the service's upstreams. */
   readonly Defaults?: UpstreamConfig | null;
 }
 
@@ -6596,152 +6590,152 @@ export interface UpstreamInput {
   readonly DestinationType?: string;
   /** Rollcall has no namespaces, so this field must be empty or `default`. */
   readonly DestinationNamespace?: string;
-  /** The name of the service, or of the prepared query, to which the proxy forwards the connections. Required. */
+  /** The name of the service or prepared query to forward connections to. Required. */
   readonly DestinationName?: string;
-  /** The datacenter in which the proxy looks for instances of the destination. Default: the proxy's own datacenter. */
+  /** The datacenter to look up the destination in. Default: the proxy's own datacenter. */
   readonly Datacenter?: string;
   /** The IP address on which the proxy listens for connections to this upstream. Default: `127.0.0.1`. */
   readonly LocalBindAddress?: string;
-  /** The local port to which the service connects to reach this upstream. Either this field or `LocalBindSocketPath` is required. */
+  /** The local port that the service uses to reach this upstream. Either this field or `LocalBindSocketPath` is required. */
   readonly LocalBindPort?: number;
-  /** Further settings of the proxy for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. The reference of proxy settings explains each key. */
+  /** Additional proxy settings for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. The proxy settings reference explains each key. */
   readonly Config?: Readonly<Record<string, unknown>>;
-  /** Says whether connections to other datacenters and peers pass through mesh gateways. */
+  /** Whether connections to other datacenters and peers pass through mesh gateways. */
   readonly MeshGateway?: MeshGatewayConfigInput;
-  /** The name of the peer (another cluster) that exports the destination. It cannot be combined with `Datacenter`. */
+  /** The name of the peer cluster that exports the destination. Can't be combined with `Datacenter`. */
   readonly DestinationPeer?: string;
-  /** Named ports are not supported in the mesh. The field is stored, but a proxy that has it gets no configuration. */
+  /** Named ports aren't supported in the mesh. The field is stored, but a proxy that sets it receives no configuration. */
   readonly DestinationPort?: string;
   /** Rollcall has no admin partitions, so this field must be empty or `default`. */
   readonly DestinationPartition?: string;
-  /** The path of a Unix socket on which the proxy listens for this upstream, in place of `LocalBindPort`. */
+  /** The path of a Unix socket on which the proxy listens for this upstream, instead of `LocalBindPort`. */
   readonly LocalBindSocketPath?: string;
-  /** The file mode of `LocalBindSocketPath` as an octal number, such as `0600`. */
+  /** The file mode for `LocalBindSocketPath`, in octal, such as `0600`. */
   readonly LocalBindSocketMode?: string;
-  /** True if the upstream comes from a config entry, and not from the registration of the proxy. Do not set it yourself. */
+  /** True if the upstream comes from a config entry rather than the proxy's registration. Don't set it yourself. */
   readonly CentrallyConfigured?: boolean;
 }
 
 export interface UpstreamLimits {
-  /** The largest number of connections that one proxy opens to the instances of the destination. Default: Envoy's limit, 1024. */
+  /** The maximum number of connections that each proxy opens to the destination's instances. Default: 1024 (set by Envoy). */
   readonly MaxConnections?: number | null;
-  /** The largest number of HTTP requests that wait in one proxy for a connection to the destination. Further requests fail. Default: Envoy's limit, 1024. */
+  /** The maximum number of HTTP requests that each proxy queues while waiting for a connection to the destination. Additional requests fail. Default: 1024 (set by Envoy). */
   readonly MaxPendingRequests?: number | null;
-  /** The largest number of HTTP requests that one proxy has in progress at the destination. Further requests fail. Default: Envoy's limit, 1024. */
+  /** The maximum number of in-flight HTTP requests from each proxy to the destination. Additional requests fail. Default: 1024 (set by Envoy). */
   readonly MaxConcurrentRequests?: number | null;
 }
 
 export interface Usage {
-  /** The numbers of nodes, services and instances, by the name of the datacenter. */
+  /** Node, service and instance counts, keyed by datacenter. */
   readonly Usage: Readonly<Record<string, ServiceUsage>> | null;
-  /** The Raft index of the result, like the header `X-Consul-Index`. */
+  /** The result's Raft index, as in the `X-Consul-Index` header. */
   readonly Index: number;
-  /** The time since the answering server last had contact with the leader, in nanoseconds. It is 0 on the leader. */
+  /** The time since the responding server's last contact with the leader, in nanoseconds. Always 0 on the leader. */
   readonly LastContact: number;
-  /** True if the answering server knows a leader. Otherwise the result can be outdated. */
+  /** True if the responding server has a known leader. If false, the result may be stale. */
   readonly KnownLeader: boolean;
-  /** The consistency mode of the read: `leader`, `stale` or `consistent`. It is empty if the endpoint does not report one. */
+  /** The consistency mode of the read: `leader`, `stale` or `consistent`. Empty if the endpoint doesn't report one. */
   readonly ConsistencyLevel: string;
-  /** Always false. The field exists for clients that expect it. */
+  /** Always false. Included for client compatibility. */
   readonly NotModified: boolean;
-  /** Always 0. The field exists for clients that expect it. */
+  /** Always 0. Included for client compatibility. */
   readonly Backend: number;
-  /** True if records were left out because the token may not read them. */
+  /** True if records were omitted because the token isn't allowed to read them. */
   readonly ResultsFilteredByACLs: boolean;
 }
 
 export interface UsageEdge {
-  /** `service` if the servers can tell which service made the lookups, because their token has the identity of exactly one service, or their node runs exactly one service. It is `node` if the servers cannot tell, or if your token may not read these records. */
+  /** `service` if the servers can tell which service made the lookups, because their token has the identity of exactly one service, or their node runs exactly one service. `node` if the servers can't tell or your token can't read these records. */
   readonly FromKind: string;
-  /** The name of the service or node that made the lookups. A node has the form of the field `Node` of a use, so it can also be an IP address or `(hidden)`. */
+  /** The name of the service or node that made the lookups. Nodes use the same format as `Node` in `Uses`, so this can also be an IP address or `(hidden)`. */
   readonly From: string;
   /** The name of the service that was looked up. */
   readonly To: string;
   /** The time of the last lookup, to the minute. */
   readonly LastUse: string;
-  /** True if the caller waits for changes right now, with a blocking query or a subscription. */
+  /** True if the caller is currently watching for changes with a blocking query or a subscription. */
   readonly IsWatching: boolean;
-  /** On how many days (UTC) of the period there was at least one lookup. It is at most `PeriodDays`. */
+  /** The number of days (UTC) in the period with at least one lookup, up to `PeriodDays`. */
   readonly DaysUsed: number;
 }
 
 export interface UsageReport {
-  /** Says whether records are in use. A report on one service, key, token or policy has one verdict, `/v1/usage/list` has a verdict for each record, and `/v1/usage/graph` has none. */
+  /** Whether each record is in use. A report on one service, key, token or policy has one verdict, `/v1/usage/list` has a verdict for each record, and `/v1/usage/graph` has none. */
   readonly Verdicts: readonly UsageVerdict[] | null;
-  /** The nodes and tokens that have used the service, key, token or policy during the period, with the latest use first. One item sums up the calls with the same node, token and name. It is empty for `/v1/usage/list` and `/v1/usage/graph`. */
+  /** The nodes and tokens that used the service, key, token or policy during the period, most recent first. Each item aggregates calls with the same node, token and name. Empty for `/v1/usage/list` and `/v1/usage/graph`. */
   readonly Uses: readonly Use[] | null;
-  /** For `/v1/usage/graph`, one item for each pair of a caller and a service that it has looked up during the period. It is empty for the other endpoints. */
+  /** For `/v1/usage/graph`, one item per caller and service it looked up during the period. Empty for other endpoints. */
   readonly Edges: readonly UsageEdge[] | null;
-  /** The time of the report, by the clock of the server. The period that `since` selects ends at this time. */
+  /** When the report was generated, according to the server's clock. The `since` period ends at this time. */
   readonly Now: string;
-  /** The length of the period that `since` selects, in days, rounded up. */
+  /** The length of the `since` period, in days, rounded up. */
   readonly PeriodDays: number;
-  /** The time at which the first server began to record uses. Earlier uses are not known. */
+  /** When the first server started recording usage. Earlier usage is unknown. */
   readonly RecordedSince: string;
-  /** The names of the servers that have contributed their records to this report. A name is `(hidden)` if your token lacks `node:read` for it. */
+  /** The names of the servers that contributed to this report. A name appears as `(hidden)` unless you have `node:read` for it. */
   readonly Servers: readonly string[] | null;
-  /** The number of servers in the datacenter. If `Servers` has fewer names, the records of the other servers are missing. */
+  /** The number of servers in the datacenter. If `Servers` lists fewer, the remaining servers' records are missing. */
   readonly ServerCount: number;
-  /** Sentences that say why uses during the period may be missing, for example because a server did not answer. Unless this list is empty, no verdict is `unused`. */
+  /** Reasons that usage data may be incomplete for the period, such as an unresponsive server. A verdict can be `unused` only if this list is empty. */
   readonly Gaps: readonly string[] | null;
 }
 
 export interface UsageVerdict {
-  /** The kind of record that the verdict is about: `service`, `key`, `token` or `policy`. */
+  /** The kind of record that the verdict applies to: `service`, `key`, `token` or `policy`. */
   readonly Kind: string;
-  /** The name of a service, the accessor ID of a token, the ID of a policy, or the first two segments of keys, such as `app/config/`. The servers record the uses of all keys with the same first two segments together. */
+  /** A service name, token accessor ID, policy ID or two-segment key prefix, such as `app/config/`. Keys that share their first two segments are tracked together. */
   readonly Name: string;
-  /** The description of the token, or the name of the policy. It is empty for services and keys. */
+  /** The description of the token, or the name of the policy. Empty for services and keys. */
   readonly Description: string;
-  /** `used` if the servers have recorded a use during the period. Without such a use, it is `unused` if the servers cannot have missed one, and otherwise `unknown`. */
+  /** `used` if the servers recorded any use during the period, `unused` if they recorded none and couldn't have missed any, and `unknown` otherwise. */
   readonly Verdict: string;
-  /** A sentence that says why the verdict is `unknown`. It is empty for the other verdicts. */
+  /** An explanation of an `unknown` verdict. Empty for other verdicts. */
   readonly Reason: string;
-  /** The time of the last recorded use, to the minute. It can be before the period. It is null if the servers have recorded no use. */
+  /** The time of the last recorded use, to the minute, which may predate the period. Null if no use was recorded. */
   readonly LastUse: string | null;
-  /** The node from which the last use came, in the form of the field `Node` of a use. It is empty if the servers have recorded no use. */
+  /** The node that the last use came from, in the same format as `Node` in `Uses`. Empty if no use was recorded. */
   readonly LastNode: string;
 }
 
 export interface Use {
-  /** What the calls were about: a `service`, a `key` or a prepared `query`. It is empty for all other calls, and if `Name` is hidden. */
+  /** What the calls accessed: a `service`, a `key` or a prepared `query`. Empty for all other calls, or if `Name` is hidden. */
   readonly Kind: string;
-  /** The name of the service or prepared query, or the first two segments of the keys, such as `app/config/`. It is `(others)` if a server has merged several names to save memory, and `(hidden)` if your token may not read the record. */
+  /** The name of the service or prepared query, or the first two segments of the keys, such as `app/config/`. Shows `(others)` if a server merged several names to save memory, and `(hidden)` if your token can't read the record. */
   readonly Name: string;
-  /** True if the calls were about all keys that start with `Name`, as a read with `?recurse` is. */
+  /** True if the calls covered all keys starting with `Name`, as in a `?recurse` read. */
   readonly IsPrefix: boolean;
-  /** The node whose agent sent the calls, or the IP address of the sender if no single agent has that address. It is `(many)` if a server has merged several nodes to save memory, `(unknown)` if no server has recorded the node, and `(hidden)` if your token lacks `node:read` for it. */
+  /** The node whose agent sent the calls, or the sender's IP address if no single agent has that address. Shows `(many)` if a server merged several nodes to save memory, `(unknown)` if no server recorded the node, and `(hidden)` if your token doesn't have `node:read` for it. */
   readonly Node: string;
-  /** The accessor ID of the token with which the calls were made. It is empty if ACLs are disabled, `(many)` if a server has merged the uses of several deleted tokens, and `(hidden)` if your token lacks `acl:read`. */
+  /** The accessor ID of the token that made the calls. Empty if ACLs are disabled, `(many)` if a server merged usage from several deleted tokens, and `(hidden)` if your token doesn't have `acl:read`. */
   readonly AccessorID: string;
-  /** The description of the token in `AccessorID`, or `(deleted)` if that token no longer exists. It is empty if `AccessorID` names no single token. */
+  /** The description of the token in `AccessorID`, or `(deleted)` if that token no longer exists. Empty if `AccessorID` doesn't identify a single token. */
   readonly TokenDescription: string;
-  /** `DNS` if the server has recognized the last call as a DNS query, and otherwise `API`. */
+  /** `DNS` if the server recognized the last call as a DNS query, otherwise `API`. */
   readonly Via: string;
   /** The time of the last of these calls, to the minute. */
   readonly LastUse: string;
-  /** True if the caller waits for changes right now, with a blocking query or a subscription. */
+  /** True if the caller is currently watching for changes with a blocking query or a subscription. */
   readonly IsWatching: boolean;
-  /** On how many days (UTC) of the period there was at least one such call. It is at most `PeriodDays`. */
+  /** The number of days (UTC) in the period with at least one of these calls, up to `PeriodDays`. */
   readonly DaysUsed: number;
 }
 
 export interface UserEvent {
-  /** The UUID of the event, which the sending agent chooses. */
+  /** The event's UUID, generated by the sending agent. */
   readonly ID: string;
-  /** The name that the sender gave the event, such as `deploy`. Watches select events by it. */
+  /** The event name, such as `deploy`. Watches can filter on it. */
   readonly Name: string;
-  /** The data that the sender attached to the event, in Base64. It is null if there is none. */
+  /** The data that the sender attached to the event, in Base64. Null if there is none. */
   readonly Payload: string | null;
-  /** A regular expression. If it is set, only agents whose node name matches accept the event. */
+  /** A regular expression. If set, only agents whose node name matches accept the event. */
   readonly NodeFilter: string;
-  /** A regular expression. If it is set, only agents with a service whose name or ID matches accept the event. */
+  /** A regular expression. If set, only agents with a service whose name or ID matches accept the event. */
   readonly ServiceFilter: string;
-  /** A regular expression. If it is set, the service of `ServiceFilter` must also have a tag that matches. */
+  /** A regular expression. If set, the service matched by `ServiceFilter` must also have a matching tag. */
   readonly TagFilter: string;
   /** The version of the event's format, which is always 1. */
   readonly Version: number;
-  /** The Lamport time of the event: a counter that orders the events of the cluster. It is 0 in the response to the sender. */
+  /** The event's Lamport time, a counter that orders events across the cluster. Always 0 in the response to the sender. */
   readonly LTime: number;
 }
 
@@ -6750,31 +6744,31 @@ export interface Verification {
   readonly Index: number;
   /** A summary of each table of the cluster's data. */
   readonly Tables: readonly TableSummary[] | null;
-  /** The result of the comparison for each server. */
+  /** The comparison result for each server. */
   readonly Servers: readonly ReplicaResult[] | null;
 }
 
 export interface VersionInfo {
-  /** Always empty. In Consul, it is the commit from which the program was built. */
+  /** Always empty. In Consul, this is the commit that the binary was built from. */
   readonly SHA: string;
-  /** The build date that the agent reports to clients, in the format of RFC 3339. */
+  /** The build date that the agent reports to clients, in RFC 3339 format. */
   readonly BuildDate: string;
-  /** The release of Consul whose API the agent follows. This is not the version of Rollcall. */
+  /** The Consul release whose API the agent implements. This isn't the Rollcall version. */
   readonly HumanVersion: string;
-  /** Always empty, because Rollcall has no build for the FIPS 140 standard. */
+  /** Always empty, because Rollcall has no FIPS 140 build. */
   readonly FIPS: string;
 }
 
 export interface Weights {
-  /** The weight of the instance while all its checks pass, from 1 to 65535. */
+  /** The instance's weight while all its checks pass, from 1 to 65535. */
   readonly Passing: number;
-  /** The weight of the instance while one of its checks, or one of its node, has a warning, from 0 to 65535. */
+  /** The instance's weight while any of its service or node checks is in the warning state, from 0 to 65535. */
   readonly Warning: number;
 }
 
 export interface WeightsInput {
-  /** The weight of the instance while all its checks pass, from 1 to 65535. */
+  /** The instance's weight while all its checks pass, from 1 to 65535. */
   readonly Passing?: number;
-  /** The weight of the instance while one of its checks, or one of its node, has a warning, from 0 to 65535. */
+  /** The instance's weight while any of its service or node checks is in the warning state, from 0 to 65535. */
   readonly Warning?: number;
 }

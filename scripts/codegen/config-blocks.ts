@@ -81,7 +81,7 @@ export function meaningInBlock(shape: StructShape, key: string): string {
   const fields = API_FIELDS.get(shape);
   // The block `expose` has a port that the API lacks.
   if (key === "port" && fields?.has("paths") === true) {
-    return "Has no effect, as in Consul. Each exposed path has a `listener_port` of its own.";
+    return "Has no effect, as in Consul. Each exposed path has its own `listener_port`.";
   }
   return (fields?.get(key)?.description ?? "").replaceAll(/`(\w+)`/g, (code, name: string) =>
     FILE_NAMES.has(name) ? `\`${FILE_NAMES.get(name)}\`` : code,
@@ -137,13 +137,13 @@ export interface ConfigBlock {
 
 export const CONFIG_BLOCKS: readonly ConfigBlock[] = [
   {
-    title: "Fields of a service",
+    title: "Service fields",
     keys: ["service", "services"],
     fields: fieldsOfShape(serviceShape),
   },
-  { title: "Fields of a check", keys: ["check", "checks"], fields: fieldsOfShape(checkShape) },
+  { title: "Check fields", keys: ["check", "checks"], fields: fieldsOfShape(checkShape) },
   {
-    title: "Fields of a watch",
+    title: "Watch fields",
     keys: ["watches"],
     fields: [
       ...fieldsOfTable({ ...WATCH_FIELDS, ...WATCH_PARAMETERS }),
@@ -151,37 +151,37 @@ export const CONFIG_BLOCKS: readonly ConfigBlock[] = [
     ],
   },
   {
-    title: "Fields of a replication",
+    title: "Replication fields",
     keys: ["replicate"],
     fields: fieldsOfTable(REPLICATION_FIELDS),
   },
   {
-    title: "Fields of a receiver of notifications",
+    title: "Notification receiver fields",
     keys: ["notify.receiver"],
     fields: fieldsOfTable(RECEIVER_FIELDS),
   },
   {
-    title: "Fields of an audit sink",
+    title: "Audit sink fields",
     keys: ["audit.sink"],
     fields: fieldsOfTable(AUDIT_SINK_FIELDS),
   },
   {
-    title: "Fields of a header for the metrics proxy",
+    title: "Metrics proxy header fields",
     keys: ["ui_config.metrics_proxy.add_headers"],
     fields: fieldsOfTable(PROXY_HEADER_FIELDS),
   },
   {
-    title: "Settings of every certificate authority",
+    title: "Common CA settings",
     keys: ["connect.ca_config"],
     fields: fieldsOfTable(CA_FIELDS),
   },
   {
-    title: "Settings of the built-in certificate authority",
+    title: "Built-in CA settings",
     keys: ["connect.ca_config"],
     fields: fieldsOfTable(BUILT_IN_CA_FIELDS),
   },
   {
-    title: "Settings of Vault as the certificate authority",
+    title: "Vault CA settings",
     keys: ["connect.ca_config"],
     fields: fieldsOfTable(VAULT_CA_FIELDS),
   },

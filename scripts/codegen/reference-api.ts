@@ -49,7 +49,7 @@ const parameterRow = ([name, { type, description }]: NamedParameter): readonly s
   description,
 ];
 const parameterTable = (rows: readonly (readonly string[])[]): string =>
-  rows.length === 0 ? "" : markdownTable(["Parameter", "Type", "Meaning"], rows);
+  rows.length === 0 ? "" : markdownTable(["Parameter", "Type", "Description"], rows);
 const paragraphs = (...parts: readonly string[]): string =>
   parts.filter((part) => part !== "").join("\n\n");
 
@@ -90,7 +90,7 @@ export function apiPage(group: ApiGroup, records: ApiRecords): string {
   ]);
   return `${paragraphs(
     `# HTTP API: ${group.title}`,
-    `${group.intro} The [overview of the API](${OVERVIEW}) explains what all endpoints have in common.`,
+    `${group.intro} See the [API overview](${OVERVIEW}) for conventions shared by all endpoints.`,
     "<!-- generated: api-group -->",
     markdownTable(["Endpoint", "Purpose"], contents),
     "## Endpoints",
@@ -136,8 +136,8 @@ function recordText({ title, fields }: ApiRecord, typeOf: TypeText): string {
   const rows = Object.entries(fields).map(([name, field]) => {
     // The other aliases are the same names in snake_case.
     const other = field["x-alias"]?.find((alias) => /^[A-Z]/.test(alias));
-    const note = other === undefined ? "" : ` A request can also name this field \`${other}\`.`;
+    const note = other === undefined ? "" : ` Also accepted in requests as \`${other}\`.`;
     return [`\`${name}\``, typeOf(field), `${field.description ?? ""}${note}`];
   });
-  return paragraphs(`### ${title}`, markdownTable(["Field", "Type", "Meaning"], rows));
+  return paragraphs(`### ${title}`, markdownTable(["Field", "Type", "Description"], rows));
 }

@@ -22,7 +22,7 @@ const TYPE_NAMES: Readonly<Record<KeyType, string>> = {
   durations: "map of durations",
   counts: "map of numbers",
   replications: "list of blocks",
-  receivers: "blocks with names",
+  receivers: "named blocks",
   block: "block",
   blocks: "list of blocks",
   check: "block",
@@ -42,7 +42,7 @@ export function configurationReference(): string {
         `${meaning}${blockLinkOf(key)}${flagOf(key)}`,
       ];
     });
-    return `### ${title}\n\n${markdownTable(["Key", "Value", "Default", "Meaning"], rows)}`;
+    return `### ${title}\n\n${markdownTable(["Key", "Value", "Default", "Description"], rows)}`;
   });
   return [...sections, ...blockTables(), reloadableKeys(), refusedKeys(), keysWithoutEffect()].join(
     "\n\n",
@@ -68,7 +68,7 @@ const blockTables = (): readonly string[] =>
       meaning,
     ]);
     const where = keys.map((key) => `\`${key}\``).join(" and ");
-    return `### ${title}\n\nThese fields go inside ${where}.\n\n${markdownTable(["Field", "Value", "Meaning"], rows)}`;
+    return `### ${title}\n\nThese fields go inside ${where}.\n\n${markdownTable(["Field", "Value", "Description"], rows)}`;
   });
 
 function flagOf(key: string): string {
@@ -78,25 +78,25 @@ function flagOf(key: string): string {
 
 function reloadableKeys(): string {
   const keys = KEYS.filter((row) => row.reloads !== undefined);
-  return `### Keys that a reload changes
+  return `### Reloadable keys
 
-\`rollcall reload\` and SIGHUP apply these keys. All others need a restart, and the agent logs a warning that names the changed ones.
+\`rollcall reload\` and SIGHUP apply changes to these keys. All other keys require a restart; if you change any, the agent lists them in a warning.
 
 ${formatKeys(keys.toSorted((a, b) => (a.key < b.key ? -1 : 1)))}`;
 }
 
 function refusedKeys(): string {
-  return `### Keys with which the agent does not start
+  return `### Keys that prevent startup
 
-Rollcall cannot honor these keys, and [ignoring them is unsafe](../migrate/refusals.md) or Consul refuses them too. So the agent does not start with them, and \`rollcall validate\` fails. Consul's default value is accepted.
+Rollcall doesn't support these keys, and either [ignoring them would be unsafe](../migrate/refusals.md) or Consul rejects them too. If you set one to anything other than Consul's default, the agent won't start and \`rollcall validate\` fails.
 
 ${reasonTable("refused")}`;
 }
 
 function keysWithoutEffect(): string {
-  return `### Keys without effect
+  return `### Keys that have no effect
 
-The agent accepts these keys, so that existing Consul configurations work, and logs a warning for each one in use.
+The agent accepts these keys so that existing Consul configurations keep working, but logs a warning for each one you set.
 
 ${reasonTable("unsupported", "enterprise")}
 

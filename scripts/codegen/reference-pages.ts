@@ -23,7 +23,7 @@ import { refusalsReference } from "./refusals.ts";
 
 const metricsReference = (): string =>
   markdownTable(
-    ["Metric", "Kind", "Meaning"],
+    ["Metric", "Kind", "Description"],
     METRIC_DESCRIPTIONS.map(({ name, kind, description }) => [`\`${name}\``, kind, description]),
   );
 
@@ -38,7 +38,7 @@ function amountOf({ value, unit }: Pick<Limit, "value" | "unit">): string {
 
 const limitsReference = (): string =>
   markdownTable(
-    ["`limits.exceeded` with the label `limit`", "Value", "Status", "Applies to"],
+    ["Limit", "Value", "Status", "Applies to"],
     Object.entries<Limit>(LIMITS).map(([name, limit]) => [
       `\`${name}\``,
       amountOf(limit) + (limit.key === undefined ? "" : `; set by \`${limit.key}\``),

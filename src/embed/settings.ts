@@ -5,98 +5,98 @@
  */
 export interface Settings {
   readonly acl?: {
-    /** Decides about a request to which no rule of its token applies: `allow` or `deny`. Only `deny` protects a cluster. Default: "allow". */
+    /** Whether to `allow` or `deny` a request that matches none of its token's rules. Only `deny` protects a cluster. Default: "allow". */
     readonly default_policy?: string;
-    /** Permissions while a token cannot be resolved, because no server or primary datacenter responds: `extend-cache` (known tokens keep theirs, others have none), `deny` or `allow`. `async-cache` is like `extend-cache`, and always refreshes known tokens in the background. Default: "extend-cache". */
+    /** Policy to apply when a token can't be resolved because the servers or the primary datacenter are unreachable: `extend-cache` (cached tokens keep their permissions, and all others are denied), `deny` or `allow`. `async-cache` works like `extend-cache` but always refreshes cached tokens in the background. Default: "extend-cache". */
     readonly down_policy?: string;
-    /** Requires the access level `list` to read the keys under a prefix. Default: false. */
+    /** Requires `list` access to read the keys under a prefix. Default: false. */
     readonly enable_key_list_policy?: boolean;
-    /** Stores tokens that `/v1/agent/token` sets in `<data_dir>/acl-tokens.json`. They take precedence over the configuration. Default: false. */
+    /** Persists tokens set through `/v1/agent/token` to `<data_dir>/acl-tokens.json`. They take precedence over the configuration. Default: false. */
     readonly enable_token_persistence?: boolean;
-    /** Copies the global tokens of the primary datacenter to this one, and allows local tokens here. Otherwise servers ask the primary datacenter. Default: false. */
+    /** Replicates global tokens from the primary datacenter and allows local tokens in this one. If disabled, servers resolve tokens by querying the primary datacenter. Default: false. */
     readonly enable_token_replication?: boolean;
-    /** Enables access control: each request may then do only what its ACL token permits. Set it on all agents of a datacenter. Default: false. */
+    /** Enables access control, which limits each request to what its ACL token allows. Set this on every agent in the datacenter. Default: false. */
     readonly enabled?: boolean;
-    /** How long an agent uses the policies of a token before it asks a server again. The shortest of `token_ttl`, `policy_ttl` and `role_ttl` applies. Default: "30s". */
+    /** How long an agent caches a token's policies. The shortest of `token_ttl`, `policy_ttl` and `role_ttl` applies. Default: "30s". */
     readonly policy_ttl?: string;
-    /** How long an agent uses the roles of a token before it asks a server again. The shortest of `token_ttl`, `policy_ttl` and `role_ttl` applies. Default: "30s". */
+    /** How long an agent caches a token's roles. The shortest of `token_ttl`, `policy_ttl` and `role_ttl` applies. Default: "30s". */
     readonly role_ttl?: string;
-    /** How long an agent uses the permissions of a token before it asks a server, or the primary datacenter, again. A change of the token can take this long to apply. The shortest of `token_ttl`, `policy_ttl` and `role_ttl` applies. Default: "30s". */
+    /** How long an agent caches a token's permissions before refreshing them from a server or the primary datacenter. Token changes can take this long to apply. The shortest of `token_ttl`, `policy_ttl` and `role_ttl` applies. Default: "30s". */
     readonly token_ttl?: string;
     readonly tokens?: {
       /** Token for the agent's own requests, such as updating its node in the catalog. Default: `acl.tokens.default`. */
       readonly agent?: string;
-      /** Older name of `acl.tokens.agent_recovery`. */
+      /** Older name for `acl.tokens.agent_recovery`. */
       readonly agent_master?: string;
-      /** Secret that only this agent accepts, also while no server responds. Allows changes of this agent, and reading nodes. */
+      /** Secret that only this agent accepts, even when the servers are unreachable. Grants write access to this agent and read access to nodes. */
       readonly agent_recovery?: string;
-      /** Token with which the agent registers the services of containers, and those services and checks in its configuration files that have no `token`. Default: `acl.tokens.default`. */
+      /** Token used to register container services, as well as any services and checks in configuration files that don't set `token`. Default: `acl.tokens.default`. */
       readonly config_file_service_registration?: string;
-      /** Token for requests without one, and for services and checks that were registered without one. */
+      /** Token to use for requests, services and checks that don't provide their own. */
       readonly default?: string;
-      /** Token with which the agent answers DNS queries. DNS returns only the services and nodes that this token may read. Default: `acl.tokens.default`. */
+      /** Token used to answer DNS queries. DNS returns only the services and nodes that this token can read. Default: `acl.tokens.default`. */
       readonly dns?: string;
-      /** Secret of a token with all permissions, which the leader creates if it is missing. After this token was deleted, only a new secret gets a token. */
+      /** Secret for a token with full permissions, which the leader creates if it doesn't exist. If you delete the token, it isn't recreated unless you set a new secret. */
       readonly initial_management?: string;
-      /** Older name of `acl.tokens.initial_management`. */
+      /** Older name for `acl.tokens.initial_management`. */
       readonly master?: string;
-      /** Token for reads from other datacenters: keys (`replicate`) and, in a secondary datacenter, policies and roles (`acl = "read"`) and tokens (`acl = "write"`). Default: `acl.tokens.agent`. */
+      /** Token used to replicate data from other datacenters: keys (`replicate`) and, in a secondary datacenter, policies and roles (`acl = "read"`) and tokens (`acl = "write"`). Default: `acl.tokens.agent`. */
       readonly replication?: string;
     };
   };
-  /** Deprecated name of `acl.tokens.agent_recovery`. */
+  /** Deprecated alias for `acl.tokens.agent_recovery`. */
   readonly acl_agent_master_token?: string;
-  /** Deprecated name of `acl.tokens.agent`. */
+  /** Deprecated alias for `acl.tokens.agent`. */
   readonly acl_agent_token?: string;
-  /** Deprecated name of `primary_datacenter`. Enables access control, unless `acl.enabled = false`. */
+  /** Deprecated alias for `primary_datacenter`. Enables access control unless `acl.enabled = false`. */
   readonly acl_datacenter?: string;
-  /** Deprecated name of `acl.default_policy`. Default: "allow". */
+  /** Deprecated alias for `acl.default_policy`. Default: "allow". */
   readonly acl_default_policy?: string;
-  /** Deprecated name of `acl.down_policy`. Default: "extend-cache". */
+  /** Deprecated alias for `acl.down_policy`. Default: "extend-cache". */
   readonly acl_down_policy?: string;
-  /** Deprecated name of `acl.enable_key_list_policy`. Default: false. */
+  /** Deprecated alias for `acl.enable_key_list_policy`. Default: false. */
   readonly acl_enable_key_list_policy?: boolean;
   readonly acl_enforce_version_8?: boolean;
-  /** Deprecated name of `acl.tokens.initial_management`. */
+  /** Deprecated alias for `acl.tokens.initial_management`. */
   readonly acl_master_token?: string;
-  /** Deprecated name of `acl.tokens.replication`. Also enables `acl.enable_token_replication`. */
+  /** Deprecated alias for `acl.tokens.replication`. Also enables `acl.enable_token_replication`. */
   readonly acl_replication_token?: string;
-  /** Deprecated name of `acl.tokens.default`. */
+  /** Deprecated alias for `acl.tokens.default`. */
   readonly acl_token?: string;
-  /** Deprecated name of `acl.token_ttl`. */
+  /** Deprecated alias for `acl.token_ttl`. */
   readonly acl_ttl?: string;
   readonly addresses?: {
-    /** IP addresses on which the agent answers DNS queries, separated by spaces. Default: `client_addr`. */
+    /** Space-separated IP addresses to bind the DNS server to. Default: `client_addr`. */
     readonly dns?: string;
-    /** IP addresses on which the agent listens at `ports.grpc`, separated by spaces. `unix:///path` is a Unix socket. Default: `client_addr`. */
+    /** Space-separated IP addresses to bind `ports.grpc` to. Use `unix:///path` for a Unix socket. Default: `client_addr`. */
     readonly grpc?: string;
-    /** IP addresses on which the agent listens at `ports.grpc_tls`, separated by spaces. Default: `client_addr`. */
+    /** Space-separated IP addresses to bind `ports.grpc_tls` to. Default: `client_addr`. */
     readonly grpc_tls?: string;
-    /** IP addresses on which the agent serves the HTTP API, separated by spaces. `unix:///path` is a Unix socket. Default: `client_addr`. */
+    /** Space-separated IP addresses to bind the HTTP API to. Use `unix:///path` for a Unix socket. Default: `client_addr`. */
     readonly http?: string;
-    /** IP addresses on which the agent serves the HTTP API with TLS, separated by spaces. Default: `client_addr`. */
+    /** Space-separated IP addresses to bind the HTTPS API to. Default: `client_addr`. */
     readonly https?: string;
   };
-  /** Address that other agents use to reach this one. Default: `bind_addr`, or a private address of the machine. */
+  /** Address that other agents use to reach this one. Default: `bind_addr`, or one of the machine's private addresses. */
   readonly advertise_addr?: string;
-  /** IPv4 address that the catalog lists for this node as `lan_ipv4`, if the machine has both an IPv4 and an IPv6 address. */
+  /** IPv4 address to advertise on a dual-stack machine. The catalog lists it as `lan_ipv4`. */
   readonly advertise_addr_ipv4?: string;
-  /** IPv6 address that the catalog lists for this node as `lan_ipv6`, if the machine has both an IPv4 and an IPv6 address. */
+  /** IPv6 address to advertise on a dual-stack machine. The catalog lists it as `lan_ipv6`. */
   readonly advertise_addr_ipv6?: string;
-  /** Address that agents of other datacenters use to reach this one. */
+  /** Address that agents in other datacenters use to reach this one. */
   readonly advertise_addr_wan?: string;
-  /** IPv4 address at which other datacenters reach this node. The catalog lists it as `wan_ipv4`. */
+  /** IPv4 address that other datacenters use to reach this node. The catalog lists it as `wan_ipv4`. */
   readonly advertise_addr_wan_ipv4?: string;
-  /** IPv6 address at which other datacenters reach this node. The catalog lists it as `wan_ipv6`. */
+  /** IPv6 address that other datacenters use to reach this node. The catalog lists it as `wan_ipv6`. */
   readonly advertise_addr_wan_ipv6?: string;
-  /** Time after a failure of this client agent until the other agents remove it from their member lists. With `0s`, they use their own `reconnect_timeout`. Default: "0s". */
+  /** How long other agents keep this client agent in their member lists after it fails. If `0s`, they use their own `reconnect_timeout`. Default: "0s". */
   readonly advertise_reconnect_timeout?: string;
-  /** A second DNS domain under which the agent answers the same queries as under `domain`. */
+  /** A second DNS domain that serves the same records as `domain`. */
   readonly alt_domain?: string;
   readonly audit?: {
-    /** Writes a JSON line for each write and each denied request to the files of `audit.sink`. Default: false. */
+    /** Logs every write and denied request as a line of JSON to the `audit.sink` files. Default: false. */
     readonly enabled?: boolean;
-    /** The files to which the agent writes the audit log. Each is a block with a name of your choice. */
+    /** Files to write the audit log to. Each is a block with a name of your choice. */
     readonly sink?: Readonly<Record<string, unknown>>;
   };
   readonly auto_config?: {
@@ -104,358 +104,358 @@ export interface Settings {
       /** Makes the server send settings to client agents that use `auto_config` and have a valid intro token. The server needs a certificate. Set it on all servers. Default: false. */
       readonly enabled?: boolean;
       readonly static?: {
-        /** The claim `aud` of an intro token must contain one of these values. If the list is empty, the server accepts only intro tokens that name no audience, but with `oidc_discovery_url` it accepts any audience. */
+        /** An intro token's `aud` claim must contain one of these values. An empty list accepts only tokens without an audience, or any audience if `oidc_discovery_url` is set. */
         readonly bound_audiences?: readonly string[];
-        /** The value that the claim `iss` of an intro token must have. It has no effect with `oidc_discovery_url`, because `iss` must then equal that URL. Default: any issuer. */
+        /** Required value of an intro token's `iss` claim. Ignored with `oidc_discovery_url`, where `iss` must equal that URL. Default: any issuer. */
         readonly bound_issuer?: string;
-        /** Filter expressions that the claims of an intro token must all match. `${node}` stands for the name of the requesting node, as in `value.node == "${node}"`. */
+        /** Filter expressions that must all match the intro token's claims. `${node}` expands to the requesting node's name, as in `value.node == "${node}"`. */
         readonly claim_assertions?: readonly string[];
-        /** Gives names to the claims of an intro token, so that `claim_assertions` can use each as `value.<name>`. The key is the claim, and the value is the name. */
+        /** Maps intro token claims (the keys) to names (the values) that `claim_assertions` can reference as `value.<name>`. */
         readonly claim_mappings?: Readonly<Record<string, string>>;
-        /** The difference between clocks that the server tolerates when it checks the times in an intro token. With `oidc_discovery_url`, it does not apply to the expiration time. `0s` stands for 60 seconds. Default: "0s". */
+        /** Clock skew to tolerate when validating an intro token's timestamps. With `oidc_discovery_url`, this doesn't apply to the expiration time. `0s` means 60 seconds. Default: "0s". */
         readonly clock_skew_leeway?: string;
-        /** How long an intro token without an expiration time is valid. With `oidc_discovery_url`, the server refuses such a token. `0s` stands for 150 seconds. Default: "0s". */
+        /** How long an intro token without an expiration time is valid. With `oidc_discovery_url`, these tokens are rejected. `0s` means 150 seconds. Default: "0s". */
         readonly expiration_leeway?: string;
-        /** The certificate authority, as PEM text, with which the server verifies the host of `jwks_url`. */
+        /** PEM-encoded CA certificate used to verify the `jwks_url` host. */
         readonly jwks_ca_cert?: string;
-        /** URL of a JSON Web Key Set with the public keys that verify intro tokens. */
+        /** URL of the JSON Web Key Set used to verify intro tokens. */
         readonly jwks_url?: string;
-        /** The algorithms with which an intro token may be signed. Default: all, and with `oidc_discovery_url` only `RS256`. */
+        /** Allowed signing algorithms for intro tokens. Default: all algorithms, or only `RS256` with `oidc_discovery_url`. */
         readonly jwt_supported_algs?: readonly string[];
-        /** The public keys, as PEM texts, with which the server verifies the signature of an intro token. */
+        /** PEM-encoded public keys used to verify intro token signatures. */
         readonly jwt_validation_pub_keys?: readonly string[];
-        /** Gives names to those claims of an intro token that are lists, so that `claim_assertions` can use each as `list.<name>`. The key is the claim, and the value is the name. */
+        /** Maps list-valued intro token claims (the keys) to names (the values) that `claim_assertions` can reference as `list.<name>`. */
         readonly list_claim_mappings?: Readonly<Record<string, string>>;
-        /** How long before its expiration an intro token without a start time and without a time of issue becomes valid. `0s` stands for 150 seconds. Default: "0s". */
+        /** How long before its expiration an intro token becomes valid if it has no not-before or issued-at time. `0s` means 150 seconds. Default: "0s". */
         readonly not_before_leeway?: string;
-        /** The certificate authority, as PEM text, with which the server verifies the host of `oidc_discovery_url`. */
+        /** PEM-encoded CA certificate used to verify the `oidc_discovery_url` host. */
         readonly oidc_discovery_ca_cert?: string;
-        /** URL of an OpenID Connect issuer that publishes the public keys that verify intro tokens. */
+        /** URL of the OpenID Connect issuer whose public keys are used to verify intro tokens. */
         readonly oidc_discovery_url?: string;
       };
     };
-    /** DNS names to include, besides `localhost`, in the certificate that the agent gets with `auto_config`. */
+    /** DNS names to include in the `auto_config` certificate, in addition to `localhost`. */
     readonly dns_sans?: readonly string[];
-    /** The client agent gets its certificate, its token, the gossip key and further settings from the servers. Requires `verify_outgoing`. Default: false. */
+    /** Makes a client agent fetch its certificate, token, gossip key and other settings from the servers. Requires `verify_outgoing`. Default: false. */
     readonly enabled?: boolean;
-    /** The intro token: a JSON Web Token with which the agent proves the identity of its node to the servers. The environment variable `CONSUL_INTRO_TOKEN` overrides it. */
+    /** JSON Web Token that the agent uses to prove its node's identity to the servers. The `CONSUL_INTRO_TOKEN` environment variable overrides it. */
     readonly intro_token?: string;
-    /** Path of a file that contains the intro token, in place of `auto_config.intro_token`. */
+    /** Path to a file containing the intro token, as an alternative to `auto_config.intro_token`. */
     readonly intro_token_file?: string;
-    /** IP addresses to include, besides `127.0.0.1` and `::1`, in the certificate that the agent gets with `auto_config`. */
+    /** IP addresses to include in the `auto_config` certificate, in addition to `127.0.0.1` and `::1`. */
     readonly ip_sans?: readonly string[];
-    /** The servers that the agent asks for its settings with `auto_config`, each as `host` or `host:port`. */
+    /** Servers to request `auto_config` settings from, each as `host` or `host:port`. */
     readonly server_addresses?: readonly string[];
   };
   readonly auto_encrypt?: {
-    /** Makes the server issue certificates to client agents with `auto_encrypt.tls`, and accept those certificates on port 8300. Set it on all servers. Default: false. */
+    /** Makes the server issue certificates to client agents with `auto_encrypt.tls` and accept those certificates on port 8300. Set it on all servers. Default: false. */
     readonly allow_tls?: boolean;
-    /** DNS names to include, besides `localhost`, in the certificate that the agent gets with `auto_encrypt.tls`. */
+    /** DNS names to include in the `auto_encrypt.tls` certificate, in addition to `localhost`. */
     readonly dns_san?: readonly string[];
-    /** IP addresses to include, besides `127.0.0.1` and `::1`, in the certificate that the agent gets with `auto_encrypt.tls`. */
+    /** IP addresses to include in the `auto_encrypt.tls` certificate, in addition to `127.0.0.1` and `::1`. */
     readonly ip_san?: readonly string[];
-    /** The client agent gets its certificate from the servers, and renews it. It uses the configured certificate only on the HTTPS and gRPC ports. Default: false. */
+    /** Makes a client agent obtain and renew its certificate from the servers. A manually configured certificate is used only on the HTTPS and gRPC ports. Default: false. */
     readonly tls?: boolean;
   };
-  /** Reloads the configuration within 10 seconds after one of its files has changed. Default: false. */
+  /** Reloads the configuration within 10 seconds of a change to any configuration file. Default: false. */
   readonly auto_reload_config?: boolean;
   readonly autopilot?: {
     /** Removes failed servers when a new server joins. Default: true. */
     readonly cleanup_dead_servers?: boolean;
-    /** Maximum time by which the next heartbeat of the leader may be late at a healthy server. Default: "200ms". */
+    /** How late the leader's heartbeat can be before a server is considered unhealthy. Default: "200ms". */
     readonly last_contact_threshold?: string;
-    /** Maximum number of log entries that a healthy server is behind the leader. Default: 250. */
+    /** Number of log entries a server can lag behind the leader before it's considered unhealthy. Default: 250. */
     readonly max_trailing_logs?: number;
-    /** Failed voters are removed only while this many voters remain. 0 means 3, unless a server that leaves needs the removal. Default: 0. */
+    /** Minimum number of voters to keep when removing failed ones. If 0, the minimum is 3, unless the removal is needed for another server to leave. Default: 0. */
     readonly min_quorum?: number;
-    /** Time that a new server must be healthy before it becomes a voter. Default: "10s". */
+    /** How long a new server must be healthy before it becomes a voter. Default: "10s". */
     readonly server_stabilization_time?: string;
   };
   readonly backup?: {
-    /** Time between two backups by the leader (Backups). Default: "1h". */
+    /** How often the leader takes a backup. Default: "1h". */
     readonly interval?: string;
-    /** Directory for backups. Only the agent's user and group may have access to it. */
+    /** Directory for backups. It must be accessible only to the agent's user and group. */
     readonly path?: string;
-    /** Number of backups to keep from each server; `0` keeps all. Each backup stays for at least this many intervals. Default: 24. */
+    /** Number of backups to keep from each server; `0` keeps all. Each backup is kept for at least this many intervals. Default: 24. */
     readonly retain?: number;
     /** Bucket for backups instead of a directory: `s3://bucket/folder?region=…&endpoint=…`. */
     readonly s3?: string;
   };
   /** Address to bind to for communication between agents. Default: "0.0.0.0". */
   readonly bind_addr?: string;
-  /** Lets the server elect itself leader. Only for a datacenter with a single server. Default: false. */
+  /** Lets the server elect itself leader. Use this only in a single-server datacenter. Default: false. */
   readonly bootstrap?: boolean;
   /** Number of servers to wait for before a new cluster elects a leader. Use the same value on all servers. Default: 0. */
   readonly bootstrap_expect?: number;
-  /** Path of a PEM file with the certificate authorities that the agent trusts to sign the certificates of other agents and of clients. */
+  /** Path to a PEM file of CA certificates used to verify other agents and clients. */
   readonly ca_file?: string;
-  /** Path of a directory of PEM files with the certificate authorities that the agent trusts. It applies if `ca_file` is not set. */
+  /** Path to a directory of trusted PEM-encoded CA certificates. Used if `ca_file` isn't set. */
   readonly ca_path?: string;
   readonly cache?: {
-    /** Number of times that the agent may refresh a cached result in quick succession, before `cache.entry_fetch_rate` slows it down. Default: 2. */
+    /** Number of times a cached result can be refreshed in a burst before `cache.entry_fetch_rate` applies. Default: 2. */
     readonly entry_fetch_max_burst?: number;
-    /** Maximum refreshes per second of each result in the agent cache. Default: no limit. Default: -1. */
+    /** Maximum refreshes per second for each result in the agent cache. Default: no limit. Default: -1. */
     readonly entry_fetch_rate?: number;
-    /** A client agent saves the results of its cache, and uses them for this long if it starts without servers. At most `72h`. 0 saves nothing. Default: "0s". */
+    /** Makes a client agent save its cache and use it for this long if no servers are reachable at startup. The maximum is `72h`. Set to 0 to disable persistence. Default: "0s". */
     readonly persist?: string;
   };
-  /** Path of a PEM file with the agent's own certificate, followed by any intermediate certificates. */
+  /** Path to a PEM file containing the agent's own certificate, followed by any intermediate certificates. */
   readonly cert_file?: string;
-  /** Registers a health check of this node, or with `service_id` a check of one of its service instances. */
+  /** Registers a health check for this node or, with `service_id`, for one of its service instances. */
   readonly check?: {
-    /** The ID of the check, which is unique on its node. Default: the name of the check; within a service, `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
+    /** The ID of the check, which is unique on its node. Defaults to the check's name. Within a service, it defaults to `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
     readonly id?: string;
-    /** The name of the check, for people to read. A check outside a service definition needs one. Within a service, the default is `Service 'NAME' check`. */
+    /** A human-readable name for the check. Required for standalone checks. Within a service, the default is `Service 'NAME' check`. */
     readonly name?: string;
-    /** A free text for people, such as what the check tests. It is only stored and shown. */
+    /** Free-form notes, such as what the check tests. Informational only. */
     readonly notes?: string;
-    /** The ID of the instance on this agent that the check tests. If it is empty, the check tests the node, and counts for all its instances. A check within a service definition always tests that service. */
+    /** The ID of the local instance being checked. If empty, this is a node check, which affects every instance on the node. A check inside a service definition always belongs to that service. */
     readonly service_id?: string;
-    /** The ACL token with which the agent writes the check to the catalog. A check within a service uses the token of the service by default. In a registration over HTTP, a token that the request sends takes precedence. */
+    /** The ACL token used to sync the check to the catalog. A check inside a service defaults to the service's token. When you register over HTTP, the request's token takes precedence. */
     readonly token?: string;
-    /** The status of the check until its first result: `passing`, `warning` or `critical` (the default). */
+    /** The check's initial status: `passing`, `warning` or `critical` (the default). */
     readonly status?: string;
-    /** Makes this a script check, which runs this program with these arguments, without a shell. Exit code 0 is passing, 1 is a warning, and any other is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
+    /** Makes this a script check, which runs this command and its arguments without a shell. Exit code 0 is passing, 1 is a warning, and anything else is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
     readonly args?: readonly string[];
     /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
     readonly http?: string;
-    /** The headers that an HTTP check sends. Each name has a list of values. */
+    /** The headers that an HTTP check sends. Each name maps to a list of values. */
     readonly header?: Readonly<Record<string, readonly string[]>>;
-    /** The method of the requests of an HTTP check. Default: `GET`. */
+    /** The request method for an HTTP check. Default: `GET`. */
     readonly method?: string;
     /** The body that an HTTP check sends with each request. Default: none. */
     readonly body?: string;
-    /** The number of bytes of the check's output that are kept. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
+    /** The maximum check output to keep, in bytes. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
     readonly output_max_size?: number;
     /** If true, an HTTP check does not follow redirects, so a redirect is critical. Default: false. */
     readonly disable_redirects?: boolean;
     /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
     readonly tcp?: string;
-    /** If true, a TCP check also needs a successful TLS handshake. Default: false. */
+    /** If true, a TCP check also requires a successful TLS handshake. Default: false. */
     readonly tcp_use_tls?: boolean;
-    /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. It passes with any response, and also without one. */
+    /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. Otherwise it passes, whether or not there's a response. */
     readonly udp?: string;
     /** The time from the end of one run to the start of the next, such as `10s`. Required for all checks except TTL and alias checks. The minimum is 1 second. */
     readonly interval?: string;
-    /** Makes this a Docker check, which runs the program of `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST`, or at its default socket. */
+    /** Makes this a Docker check, which runs `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST` or its default socket. */
     readonly docker_container_id?: string;
-    /** Has no effect, because a Docker check runs `args` without a shell. It is accepted so that existing definitions work. */
+    /** Has no effect, because a Docker check runs `args` without a shell. Accepted for compatibility with existing definitions. */
     readonly shell?: string;
-    /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only the answer `SERVING` is passing. */
+    /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only a `SERVING` response passes. */
     readonly grpc?: string;
     /** If true, a gRPC check connects with TLS. Default: false. */
     readonly grpc_use_tls?: boolean;
-    /** Makes this an HTTP/2 ping check, which connects to this `host:port`, and passes if the server acknowledges a PING frame. */
+    /** Makes this an HTTP/2 ping check, which connects to this `host:port` and passes if the server acknowledges a PING frame. */
     readonly h2ping?: string;
     /** If false, an HTTP/2 ping check connects without TLS. Default: true. */
     readonly h2ping_use_tls?: boolean;
-    /** Makes this a check of the systemd unit or Windows service with this name. A running service is passing, one that starts or stops is a warning, and any other is critical. */
+    /** Checks the systemd unit or Windows service with this name. A running service is passing, one that's starting or stopping is a warning, and anything else is critical. */
     readonly os_service?: string;
-    /** The name that a check with TLS requests, and expects in the certificate of its target. Default: the host of the target. */
+    /** The server name that a TLS check sends and expects in the target's certificate. Default: the target's host. */
     readonly tls_server_name?: string;
-    /** If true, a check that uses TLS accepts any certificate of its target. Default: false. */
+    /** If true, a TLS check skips verification of the target's certificate. Default: false. */
     readonly tls_skip_verify?: boolean;
-    /** Makes this an alias check, which copies the worst status of the checks of this node in the catalog. With `alias_service`, the checks of that instance count too. */
+    /** Makes this an alias check, which mirrors the worst status among this node's checks in the catalog. With `alias_service`, that instance's checks are included too. */
     readonly alias_node?: string;
-    /** Makes this an alias check, which copies the worst status of the checks of the instance with this ID, and of its node. The instance is on this agent, unless `alias_node` is set. */
+    /** Makes this an alias check, which mirrors the worst check status of the instance with this ID and its node. The instance is on this agent unless `alias_node` is set. */
     readonly alias_service?: string;
-    /** The time after which a run is stopped and counts as failed. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
+    /** How long a run can take before it's stopped and treated as a failure. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
     readonly timeout?: string;
-    /** Makes this a TTL check, such as `30s`. The application itself reports its status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives for this long. It cannot be combined with `interval`. */
+    /** Makes this a TTL check with the given duration, such as `30s`. The app reports its own status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives in time. Can't be combined with `interval`. */
     readonly ttl?: string;
-    /** The number of successful runs in a row after which the check takes their status. A warning counts as a success. Default: 0, so the first success counts. It has no effect on TTL and alias checks. */
+    /** The number of consecutive successful runs required before the status changes. Warnings are treated as successes. Default: 0, so the first success takes effect. Doesn't apply to TTL or alias checks. */
     readonly success_before_passing?: number;
-    /** The number of failed runs in a row after which the check becomes a warning, until it becomes critical. It cannot exceed `failures_before_critical`. Default: the same number, so there is no warning. */
+    /** The number of consecutive failures before the check enters the warning state. Can't exceed `failures_before_critical`, and defaults to that value, which skips the warning state. */
     readonly failures_before_warning?: number;
-    /** The number of failed runs in a row after which the check becomes critical. Default: 0, so the first failure counts. It has no effect on TTL and alias checks. */
+    /** The number of consecutive failures before the check becomes critical. Default: 0, so the first failure takes effect. Doesn't apply to TTL or alias checks. */
     readonly failures_before_critical?: number;
-    /** The time after the start of the check in which failures are ignored, so that a slow service can start. The first success ends the period. A TTL check does not expire for the first time before its end. Default: none. */
+    /** A startup grace period during which failures are ignored, giving a slow service time to start. The first success ends the period. A TTL check's first expiry is deferred until the period is over. Default: none. */
     readonly start_period?: string;
-    /** The time before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks do not all run at once. */
+    /** The delay before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks don't all run at once. */
     readonly initial_delay?: string;
-    /** If the check stays critical for this long, the agent deregisters its service instance with all its checks. The minimum is 1 minute, and the agent looks for such checks every 30 seconds. Default: never. */
+    /** If the check stays critical for this long, the agent deregisters its service instance and all its checks. The minimum is 1 minute, and the agent looks for these checks every 30 seconds. Default: never. */
     readonly deregister_critical_service_after?: string;
   };
   /** Maximum size of a check's output, in bytes. Default: 4096. */
   readonly check_output_max_size?: number;
-  /** Interval for updating a check's output in the catalog while its status does not change. Default: "5m". */
+  /** How often to sync a check's output to the catalog while its status is unchanged. Default: "5m". */
   readonly check_update_interval?: string;
   /** Registers several health checks, as a list of `check` blocks. */
   readonly checks?: readonly {
-    /** The ID of the check, which is unique on its node. Default: the name of the check; within a service, `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
+    /** The ID of the check, which is unique on its node. Defaults to the check's name. Within a service, it defaults to `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
     readonly id?: string;
-    /** The name of the check, for people to read. A check outside a service definition needs one. Within a service, the default is `Service 'NAME' check`. */
+    /** A human-readable name for the check. Required for standalone checks. Within a service, the default is `Service 'NAME' check`. */
     readonly name?: string;
-    /** A free text for people, such as what the check tests. It is only stored and shown. */
+    /** Free-form notes, such as what the check tests. Informational only. */
     readonly notes?: string;
-    /** The ID of the instance on this agent that the check tests. If it is empty, the check tests the node, and counts for all its instances. A check within a service definition always tests that service. */
+    /** The ID of the local instance being checked. If empty, this is a node check, which affects every instance on the node. A check inside a service definition always belongs to that service. */
     readonly service_id?: string;
-    /** The ACL token with which the agent writes the check to the catalog. A check within a service uses the token of the service by default. In a registration over HTTP, a token that the request sends takes precedence. */
+    /** The ACL token used to sync the check to the catalog. A check inside a service defaults to the service's token. When you register over HTTP, the request's token takes precedence. */
     readonly token?: string;
-    /** The status of the check until its first result: `passing`, `warning` or `critical` (the default). */
+    /** The check's initial status: `passing`, `warning` or `critical` (the default). */
     readonly status?: string;
-    /** Makes this a script check, which runs this program with these arguments, without a shell. Exit code 0 is passing, 1 is a warning, and any other is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
+    /** Makes this a script check, which runs this command and its arguments without a shell. Exit code 0 is passing, 1 is a warning, and anything else is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
     readonly args?: readonly string[];
     /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
     readonly http?: string;
-    /** The headers that an HTTP check sends. Each name has a list of values. */
+    /** The headers that an HTTP check sends. Each name maps to a list of values. */
     readonly header?: Readonly<Record<string, readonly string[]>>;
-    /** The method of the requests of an HTTP check. Default: `GET`. */
+    /** The request method for an HTTP check. Default: `GET`. */
     readonly method?: string;
     /** The body that an HTTP check sends with each request. Default: none. */
     readonly body?: string;
-    /** The number of bytes of the check's output that are kept. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
+    /** The maximum check output to keep, in bytes. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
     readonly output_max_size?: number;
     /** If true, an HTTP check does not follow redirects, so a redirect is critical. Default: false. */
     readonly disable_redirects?: boolean;
     /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
     readonly tcp?: string;
-    /** If true, a TCP check also needs a successful TLS handshake. Default: false. */
+    /** If true, a TCP check also requires a successful TLS handshake. Default: false. */
     readonly tcp_use_tls?: boolean;
-    /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. It passes with any response, and also without one. */
+    /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. Otherwise it passes, whether or not there's a response. */
     readonly udp?: string;
     /** The time from the end of one run to the start of the next, such as `10s`. Required for all checks except TTL and alias checks. The minimum is 1 second. */
     readonly interval?: string;
-    /** Makes this a Docker check, which runs the program of `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST`, or at its default socket. */
+    /** Makes this a Docker check, which runs `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST` or its default socket. */
     readonly docker_container_id?: string;
-    /** Has no effect, because a Docker check runs `args` without a shell. It is accepted so that existing definitions work. */
+    /** Has no effect, because a Docker check runs `args` without a shell. Accepted for compatibility with existing definitions. */
     readonly shell?: string;
-    /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only the answer `SERVING` is passing. */
+    /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only a `SERVING` response passes. */
     readonly grpc?: string;
     /** If true, a gRPC check connects with TLS. Default: false. */
     readonly grpc_use_tls?: boolean;
-    /** Makes this an HTTP/2 ping check, which connects to this `host:port`, and passes if the server acknowledges a PING frame. */
+    /** Makes this an HTTP/2 ping check, which connects to this `host:port` and passes if the server acknowledges a PING frame. */
     readonly h2ping?: string;
     /** If false, an HTTP/2 ping check connects without TLS. Default: true. */
     readonly h2ping_use_tls?: boolean;
-    /** Makes this a check of the systemd unit or Windows service with this name. A running service is passing, one that starts or stops is a warning, and any other is critical. */
+    /** Checks the systemd unit or Windows service with this name. A running service is passing, one that's starting or stopping is a warning, and anything else is critical. */
     readonly os_service?: string;
-    /** The name that a check with TLS requests, and expects in the certificate of its target. Default: the host of the target. */
+    /** The server name that a TLS check sends and expects in the target's certificate. Default: the target's host. */
     readonly tls_server_name?: string;
-    /** If true, a check that uses TLS accepts any certificate of its target. Default: false. */
+    /** If true, a TLS check skips verification of the target's certificate. Default: false. */
     readonly tls_skip_verify?: boolean;
-    /** Makes this an alias check, which copies the worst status of the checks of this node in the catalog. With `alias_service`, the checks of that instance count too. */
+    /** Makes this an alias check, which mirrors the worst status among this node's checks in the catalog. With `alias_service`, that instance's checks are included too. */
     readonly alias_node?: string;
-    /** Makes this an alias check, which copies the worst status of the checks of the instance with this ID, and of its node. The instance is on this agent, unless `alias_node` is set. */
+    /** Makes this an alias check, which mirrors the worst check status of the instance with this ID and its node. The instance is on this agent unless `alias_node` is set. */
     readonly alias_service?: string;
-    /** The time after which a run is stopped and counts as failed. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
+    /** How long a run can take before it's stopped and treated as a failure. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
     readonly timeout?: string;
-    /** Makes this a TTL check, such as `30s`. The application itself reports its status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives for this long. It cannot be combined with `interval`. */
+    /** Makes this a TTL check with the given duration, such as `30s`. The app reports its own status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives in time. Can't be combined with `interval`. */
     readonly ttl?: string;
-    /** The number of successful runs in a row after which the check takes their status. A warning counts as a success. Default: 0, so the first success counts. It has no effect on TTL and alias checks. */
+    /** The number of consecutive successful runs required before the status changes. Warnings are treated as successes. Default: 0, so the first success takes effect. Doesn't apply to TTL or alias checks. */
     readonly success_before_passing?: number;
-    /** The number of failed runs in a row after which the check becomes a warning, until it becomes critical. It cannot exceed `failures_before_critical`. Default: the same number, so there is no warning. */
+    /** The number of consecutive failures before the check enters the warning state. Can't exceed `failures_before_critical`, and defaults to that value, which skips the warning state. */
     readonly failures_before_warning?: number;
-    /** The number of failed runs in a row after which the check becomes critical. Default: 0, so the first failure counts. It has no effect on TTL and alias checks. */
+    /** The number of consecutive failures before the check becomes critical. Default: 0, so the first failure takes effect. Doesn't apply to TTL or alias checks. */
     readonly failures_before_critical?: number;
-    /** The time after the start of the check in which failures are ignored, so that a slow service can start. The first success ends the period. A TTL check does not expire for the first time before its end. Default: none. */
+    /** A startup grace period during which failures are ignored, giving a slow service time to start. The first success ends the period. A TTL check's first expiry is deferred until the period is over. Default: none. */
     readonly start_period?: string;
-    /** The time before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks do not all run at once. */
+    /** The delay before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks don't all run at once. */
     readonly initial_delay?: string;
-    /** If the check stays critical for this long, the agent deregisters its service instance with all its checks. The minimum is 1 minute, and the agent looks for such checks every 30 seconds. Default: never. */
+    /** If the check stays critical for this long, the agent deregisters its service instance and all its checks. The minimum is 1 minute, and the agent looks for these checks every 30 seconds. Default: never. */
     readonly deregister_critical_service_after?: string;
   }[];
   /** Addresses to bind the HTTP and DNS servers to, separated by spaces. Default: "127.0.0.1". */
   readonly client_addr?: string;
   readonly config_entries?: {
-    /** Config entries that the leader of the primary datacenter creates if they do not exist, after its election and after a reload. */
+    /** Config entries that the primary datacenter's leader creates after an election or reload if they don't already exist. */
     readonly bootstrap?: readonly Readonly<Record<string, unknown>>[];
   };
   readonly connect?: {
-    /** Settings of the certificate authority of a new cluster, such as `leaf_cert_ttl`. Later changes need the API. */
+    /** CA settings for a new cluster, such as `leaf_cert_ttl`. Use the API to change them later. */
     readonly ca_config?: Readonly<Record<string, unknown>>;
-    /** The certificate authority of a new cluster: the built-in `consul`, or `vault` for Vault and OpenBao. Default: "consul". */
+    /** Certificate authority (CA) for a new cluster: the built-in `consul`, or `vault` for Vault and OpenBao. Default: "consul". */
     readonly ca_provider?: string;
-    /** Reaches the servers of other datacenters only through mesh gateways. Default: false. */
+    /** Routes all traffic to servers in other datacenters through mesh gateways. Default: false. */
     readonly enable_mesh_gateway_wan_federation?: boolean;
-    /** Enables the service mesh, for which the servers issue certificates to services. Set it on all servers. If the key is not set, the mesh is enabled in the primary datacenter. Default: false. */
+    /** Enables the service mesh, so the servers issue certificates to services. Set this on all servers. By default, the mesh is enabled in the primary datacenter. Default: false. */
     readonly enabled?: boolean;
   };
   readonly containers?: {
-    /** Registers the containers of the local Docker or Podman engine by their labels (Containers). Default: false. */
+    /** Registers containers from the local Docker or Podman engine based on their labels (see Containers). Default: false. */
     readonly enabled?: boolean;
-    /** Address of the Docker or Podman engine whose containers the agent registers: `unix:///path` or `tcp://host:port`. Default: the environment variable `DOCKER_HOST`, or Docker's socket. */
+    /** Address of the Docker or Podman engine whose containers the agent registers: `unix:///path` or `tcp://host:port`. Default: the `DOCKER_HOST` environment variable, or Docker's socket. */
     readonly host?: string;
   };
   /** Directory for data that survives a restart. Required, except with `-dev`. */
   readonly data_dir?: string;
-  /** Name of the datacenter that the agent belongs to: a group of agents in one network, with servers of its own. Default: "dc1". */
+  /** Name of the agent's datacenter. A datacenter is a group of agents on one network, with its own servers. Default: "dc1". */
   readonly datacenter?: string;
-  /** Decision about connections to which no intention applies: `allow` or `deny`. Default: `acl.default_policy`, which only Envoy follows without ACLs. Set it on all agents. */
+  /** Whether to `allow` or `deny` connections that match no intention. Defaults to `acl.default_policy`, which only Envoy follows when ACLs are disabled. Set this on all agents. */
   readonly default_intention_policy?: string;
-  /** How long a blocking query waits for a change if the request has no parameter `wait`. Default: "300s". */
+  /** How long a blocking query waits for a change if the request doesn't specify `wait`. Default: "300s". */
   readonly default_query_time?: string;
-  /** Disables network coordinates. `?near=` then has no effect. Default: false. */
+  /** Disables network coordinates, so `?near=` has no effect. Default: false. */
   readonly disable_coordinates?: boolean;
-  /** Keeps this server from running the checks and probes of external nodes. Default: false. */
+  /** Prevents this server from running checks and probes for external nodes. Default: false. */
   readonly disable_external_checks?: boolean;
-  /** If false, the first start derives the node ID from the ID of the machine (Linux only). Default: true. */
+  /** If false, the node ID is derived from the machine ID on first start (Linux only). Default: true. */
   readonly disable_host_node_id?: boolean;
   /** Accepts request paths with unprintable characters. Default: false. */
   readonly disable_http_unprintable_char_filter?: boolean;
   /** Keeps gossip keys in memory instead of a file. Default: false. */
   readonly disable_keyring_file?: boolean;
-  /** Ignores the commands of `rollcall exec` and `consul exec`. If false, every client of the API can run programs. Default: true. */
+  /** Ignores commands sent by `rollcall exec` and `consul exec`. If false, any API client can run commands. Default: true. */
   readonly disable_remote_exec?: boolean;
-  /** Keeps only the status of health checks, and not their output, so that a changing output causes no writes to the catalog. Default: false. */
+  /** Discards health check output and keeps only the status, so output changes don't cause catalog writes. Default: false. */
   readonly discard_check_output?: boolean;
-  /** If it is above 0, any server may answer reads of `/v1/catalog` and `/v1/health` from its own data, unless that server is further behind the leader than this. Default: "0s". */
+  /** If greater than 0, any server can serve `/v1/catalog` and `/v1/health` reads from its own data, as long as it lags the leader by no more than this. Default: "0s". */
   readonly discovery_max_stale?: string;
   readonly dns_config?: {
-    /** Maximum number of A and AAAA records in a response. 0: no limit. Default: 0. */
+    /** Maximum number of A and AAAA records in a response, or 0 for no limit. Default: 0. */
     readonly a_record_limit?: number;
-    /** Lets any server answer DNS queries, not only the leader. Default: true. */
+    /** Lets any server answer DNS queries, not just the leader. Default: true. */
     readonly allow_stale?: boolean;
-    /** With `dns_config.use_cache`, the age at which the agent refreshes a cached result before it answers. With 0, there is no limit. Default: "0s". */
+    /** With `dns_config.use_cache`, the age at which the agent refreshes a cached result before answering. Set to 0 for no limit. Default: "0s". */
     readonly cache_max_age?: string;
-    /** Disables compression of names in responses. Default: false. */
+    /** Disables name compression in responses. Default: false. */
     readonly disable_compression?: boolean;
-    /** Adds the metadata of nodes to DNS responses, as TXT records in the additional section. Default: true. */
+    /** Adds node metadata to DNS responses as TXT records in the additional section. Default: true. */
     readonly enable_additional_node_meta_txt?: boolean;
     /** Sets the truncated flag on shortened UDP responses, so that clients retry over TCP. Default: false. */
     readonly enable_truncate?: boolean;
-    /** With `dns_config.allow_stale`, how far the answering server may be behind the leader. If it is further behind, the agent asks the leader. Default: "87600h". */
+    /** With `dns_config.allow_stale`, how far a server can lag behind before the agent queries the leader instead. Default: "87600h". */
     readonly max_stale?: string;
-    /** How long resolvers may cache the answer for the name of a node (the TTL of its records). Default: "0s". */
+    /** TTL for node lookups, which controls how long resolvers can cache them. Default: "0s". */
     readonly node_ttl?: string;
-    /** Leaves instances with a warning out of DNS answers. Instances with a critical check are always left out. Default: false. */
+    /** Excludes instances in the warning state from DNS responses. Critical instances are always excluded. Default: false. */
     readonly only_passing?: boolean;
     /** Order in which upstream DNS servers are queried: `sequential` or `random`. Default: "sequential". */
     readonly recursor_strategy?: string;
-    /** Timeout of a query to one upstream DNS server. Default: "2s". */
+    /** Timeout for each query to an upstream DNS server. Default: "2s". */
     readonly recursor_timeout?: string;
-    /** How long resolvers may cache the answer for a service (the TTL of its records), by the name of the service. `*` matches all services, and `web*` all that start with `web`. Default: 0 seconds. */
+    /** TTL for service lookups, keyed by service name. `*` matches all services, and `web*` matches those that start with `web`. Default: 0 seconds. */
     readonly service_ttl?: Readonly<Record<string, string>>;
     readonly soa?: {
-      /** The value `expire` in the SOA record of the domain: how long secondary DNS servers answer without a refresh, in seconds. Default: 86400. */
+      /** The SOA record's `expire` value: how long secondary DNS servers keep answering without a refresh, in seconds. Default: 86400. */
       readonly expire?: number;
-      /** Minimum TTL in the SOA record, in seconds. Resolvers cache negative responses for this time. Default: 0. */
+      /** Minimum TTL in the SOA record, in seconds. Resolvers cache negative responses for this long. Default: 0. */
       readonly min_ttl?: number;
-      /** The value `refresh` in the SOA record of the domain: how often secondary DNS servers check for changes, in seconds. Default: 3600. */
+      /** The SOA record's `refresh` value: how often secondary DNS servers check for changes, in seconds. Default: 3600. */
       readonly refresh?: number;
-      /** The value `retry` in the SOA record of the domain: how long secondary DNS servers wait after a failed refresh, in seconds. Default: 600. */
+      /** The SOA record's `retry` value: how long secondary DNS servers wait after a failed refresh, in seconds. Default: 600. */
       readonly retry?: number;
     };
     /** Maximum number of records in a UDP response. Default: 3. */
     readonly udp_answer_limit?: number;
-    /** Answers from the agent cache, also while no server responds. Default: false. */
+    /** Answers queries from the agent cache, even when the servers are unreachable. Default: false. */
     readonly use_cache?: boolean;
   };
-  /** DNS domain for which the agent answers from the catalog, as in `web.service.consul`. Default: "consul.". */
+  /** DNS domain that the agent serves from the catalog, as in `web.service.consul`. Default: "consul.". */
   readonly domain?: string;
-  /** Deprecated name of `acl.enable_token_replication`. Default: false. */
+  /** Deprecated alias for `acl.enable_token_replication`. Default: false. */
   readonly enable_acl_replication?: boolean;
-  /** Makes health checks with TLS trust the authorities of `ca_file`, show the agent's certificate, and expect the name in `server_name`. Default: false. */
+  /** Makes TLS health checks trust the CAs in `ca_file`, present the agent's certificate and expect the name in `server_name`. Default: false. */
   readonly enable_agent_tls_for_checks?: boolean;
-  /** Adds the settings of config entries to the registrations of this agent's proxies. Default: true. */
+  /** Merges config entry settings into this agent's proxy registrations. Default: true. */
   readonly enable_central_service_config?: boolean;
-  /** Serves profiles at `/debug/pprof` also without ACLs. With ACLs, they need `operator:read`. Default: false. */
+  /** Serves profiles at `/debug/pprof` even when ACLs are disabled. With ACLs enabled, profiles require `operator:read`. Default: false. */
   readonly enable_debug?: boolean;
-  /** Enables script checks that are defined in configuration files. */
+  /** Enables script checks defined in configuration files. */
   readonly enable_local_script_checks?: boolean;
-  /** Enables all script checks, also from the HTTP API. Every client of the API can then run programs. Default: false. */
+  /** Enables all script checks, including those registered through the HTTP API. This lets any API client run commands. Default: false. */
   readonly enable_script_checks?: boolean;
-  /** Also sends the log to syslog, with the program `logger`. Default: false. */
+  /** Also sends logs to syslog, using the `logger` command. Default: false. */
   readonly enable_syslog?: boolean;
   /** Gossip encryption key: 16, 24 or 32 bytes in Base64, from `rollcall keygen`. */
   readonly encrypt?: string;
@@ -463,865 +463,865 @@ export interface Settings {
   readonly encrypt_verify_incoming?: boolean;
   /** Encrypts outgoing gossip. Set to false only while you roll out encryption. Default: true. */
   readonly encrypt_verify_outgoing?: boolean;
-  /** Networks, addresses and names (also `*.example.com`) that this server calls for external nodes. Loopback and link-local addresses need an entry of their own. */
+  /** Networks, addresses and hostnames (including wildcards like `*.example.com`) that this server can contact to check external nodes. Loopback and link-local addresses must be listed explicitly. */
   readonly external_check_targets?: readonly string[];
   readonly gossip_lan?: {
-    /** Time between two rounds in which the agent sends news about members to other members. A shorter time spreads news faster, and uses more bandwidth. Default: "200ms". */
+    /** Time between gossip rounds. A shorter interval spreads membership updates faster but uses more bandwidth. Default: "200ms". */
     readonly gossip_interval?: string;
     /** Number of members that each gossip message is sent to. Default: 3. */
     readonly gossip_nodes?: number;
-    /** Time between two probes, each of which tests whether one other member is alive. A shorter time detects failures sooner. Default: "1s". */
+    /** Time between probes, each of which checks that one other member is alive. A shorter interval detects failures sooner. Default: "1s". */
     readonly probe_interval?: string;
-    /** Time to wait for a response to a probe before other members probe too. Default: "500ms". */
+    /** How long to wait for a probe response before asking other members to probe as well. Default: "500ms". */
     readonly probe_timeout?: string;
-    /** Multiplier for the number of retransmissions of a message, which grows with log10 of the pool's size. Default: 4. */
+    /** Multiplier for how many times a message is retransmitted. The count scales with log10 of the pool size. Default: 4. */
     readonly retransmit_mult?: number;
-    /** Multiplier for the time until a suspect member is marked as failed, which grows with log10 of the pool's size. Default: 4. */
+    /** Multiplier for how long a member stays suspect before it's marked as failed. The timeout scales with log10 of the pool size. Default: 4. */
     readonly suspicion_mult?: number;
   };
   readonly gossip_wan?: {
-    /** Time between two rounds in which the agent sends news about members to other members. A shorter time spreads news faster, and uses more bandwidth. Default: "500ms". */
+    /** Time between gossip rounds. A shorter interval spreads membership updates faster but uses more bandwidth. Default: "500ms". */
     readonly gossip_interval?: string;
     /** Number of members that each gossip message is sent to. Default: 3. */
     readonly gossip_nodes?: number;
-    /** Time between two probes, each of which tests whether one other member is alive. A shorter time detects failures sooner. Default: "5s". */
+    /** Time between probes, each of which checks that one other member is alive. A shorter interval detects failures sooner. Default: "5s". */
     readonly probe_interval?: string;
-    /** Time to wait for a response to a probe before other members probe too. Default: "3s". */
+    /** How long to wait for a probe response before asking other members to probe as well. Default: "3s". */
     readonly probe_timeout?: string;
-    /** Multiplier for the number of retransmissions of a message, which grows with log10 of the pool's size. Default: 4. */
+    /** Multiplier for how many times a message is retransmitted. The count scales with log10 of the pool size. Default: 4. */
     readonly retransmit_mult?: number;
-    /** Multiplier for the time until a suspect member is marked as failed, which grows with log10 of the pool's size. Default: 6. */
+    /** Multiplier for how long a member stays suspect before it's marked as failed. The timeout scales with log10 of the pool size. Default: 6. */
     readonly suspicion_mult?: number;
   };
   readonly history?: {
-    /** Prefixes of keys whose changes a server neither records nor shows. */
+    /** Key prefixes to exclude from the history. Their changes are neither recorded nor shown. */
     readonly exclude_prefixes?: readonly string[];
-    /** Time for which a server keeps the history in its data directory. `0s` deletes the files, and keeps recent changes in memory. Default: "168h". */
+    /** How long a server keeps the history in its data directory. `0s` deletes the files and keeps recent changes in memory. Default: "168h". */
     readonly retention?: string;
   };
   readonly http_config?: {
-    /** Networks that may send HTTP requests that write. Empty: all networks. */
+    /** Networks allowed to send HTTP write requests. If empty, all networks are allowed. */
     readonly allow_write_http_from?: readonly string[];
-    /** Host names that are accepted in addition to `localhost` and the node's name: in writes from web pages without a secret token, and in requests to a loopback address. */
+    /** Hostnames to accept in addition to `localhost` and the node name. Applies to requests to a loopback address and to writes from web pages that don't send a secret token. */
     readonly allowed_hosts?: readonly string[];
-    /** Prefixes of paths, such as `/v1/kv`, for which the agent refuses all HTTP requests with status 403. */
+    /** Path prefixes to block, such as `/v1/kv`. Matching HTTP requests return 403. */
     readonly block_endpoints?: readonly string[];
     /** Maximum size of a request's headers, in bytes. Default: 1048576. */
     readonly max_header_bytes?: number;
     /** Headers to add to all HTTP responses. */
     readonly response_headers?: Readonly<Record<string, string>>;
-    /** Lets HTTP requests with the parameter `cached` be answered from the agent's cache. If false, the agent ignores that parameter. Default: true. */
+    /** Serves HTTP requests with the `cached` parameter from the agent's cache. If false, the agent ignores that parameter. Default: true. */
     readonly use_cache?: boolean;
   };
-  /** Path of a PEM file with the private key of `cert_file`. The key must not be encrypted. */
+  /** Path to the PEM-encoded private key for `cert_file`. The key must not be encrypted. */
   readonly key_file?: string;
   /** Leaves the cluster on SIGTERM. Default: true for clients, false for servers. */
   readonly leave_on_terminate?: boolean;
   readonly limits?: {
     /** Maximum number of HTTP connections per IP address. Default: 200. */
     readonly http_max_conns_per_client?: number;
-    /** Time for the TLS handshake of a connection to the HTTPS port. Default: "5s". */
+    /** TLS handshake timeout for connections to the HTTPS port. Default: "5s". */
     readonly https_handshake_timeout?: string;
     /** Maximum size of a KV value, in bytes. Default: 524288. */
     readonly kv_max_value_size?: number;
-    /** Versions of a key that `?versions` returns from the history. With 0, servers neither record nor show earlier values of any kind. Default: 20. */
+    /** Number of key versions that `?versions` returns from the history. If 0, servers neither record nor show earlier values of any kind. Default: 20. */
     readonly kv_versions?: number;
-    /** Memory for requests, replies, caches, proxies and local registrations, in bytes. 0: a quarter of the memory limit of the process. Default: 0. */
+    /** Memory budget for requests, replies, caches, proxies and local registrations, in bytes. If 0, the budget is a quarter of the process's memory limit. Default: 0. */
     readonly memory_max_bytes?: number;
     readonly request_limits?: {
-      /** What a server does above `read_rate` and `write_rate`: `enforcing` refuses the requests of the heaviest callers, `permissive` only counts those requests, and `disabled` ignores the rates. The log level `debug` shows each such request. Default: "disabled". */
+      /** How a server handles traffic above `read_rate` and `write_rate`: `enforcing` rejects requests from the heaviest callers, `permissive` only counts those requests, and `disabled` turns rate limiting off. Each affected request is logged at the `debug` level. Default: "disabled". */
       readonly mode?: string;
-      /** Number of reads that this server accepts in a second, including those that it forwards. A burst can use the allowance of ten seconds. With -1, there is no limit. Default: -1. */
+      /** Number of reads this server accepts per second, including those it forwards. Bursts can use up to ten seconds' allowance. Set to -1 for no limit. Default: -1. */
       readonly read_rate?: number;
-      /** Number of writes that this server accepts in a second, including those that it forwards. A burst can use the allowance of ten seconds. With -1, there is no limit. Default: -1. */
+      /** Number of writes this server accepts per second, including those it forwards. Bursts can use up to ten seconds' allowance. Set to -1 for no limit. Default: -1. */
       readonly write_rate?: number;
     };
-    /** Time for a server to respond to this agent, except for blocking queries. 0s: no limit while the connection works. Default: "0s". */
+    /** How long this agent waits for a server to respond, excluding blocking queries. If `0s`, it waits as long as the connection stays up. Default: "0s". */
     readonly rpc_client_timeout?: string;
-    /** How long a server waits for a new connection to port 8300 to say which protocol it speaks, before it closes the connection. Default: "5s". */
+    /** How long a server waits for a new connection on port 8300 to identify its protocol before closing it. Default: "5s". */
     readonly rpc_handshake_timeout?: string;
-    /** Number of calls that this agent may make to the servers in a burst, before `limits.rpc_rate` applies. Default: 1000. */
+    /** Number of calls that this agent can make to the servers in a burst before `limits.rpc_rate` applies. Default: 1000. */
     readonly rpc_max_burst?: number;
     /** Maximum number of connections to port 8300 per IP address. Default: 100. */
     readonly rpc_max_conns_per_client?: number;
-    /** The largest number of calls that this agent makes to the servers in a second. Further requests fail with status 429. With -1, there is no limit. Default: -1. */
+    /** Rate limit for this agent's calls to the servers, per second. Requests over the limit return 429. Set to -1 for no limit. Default: -1. */
     readonly rpc_rate?: number;
-    /** The storage quota, in bytes: the leader refuses to add data while the estimated memory of all data is above it. With 0, it is a quarter of the memory limit of the process. Default: 0. */
+    /** Storage quota, in bytes. The leader rejects new data while the estimated in-memory size of all data exceeds it. If 0, the quota is a quarter of the process's memory limit. Default: 0. */
     readonly storage_max_bytes?: number;
-    /** Maximum number of services that intentions may permit a transparent proxy to reach. Default: 10000. */
+    /** Maximum number of services that intentions can allow a transparent proxy to reach. Default: 10000. */
     readonly transparent_proxy_max_services?: number;
     /** Maximum size of a transaction, in bytes. Default: 524288. */
     readonly txn_max_req_len?: number;
   };
   readonly locality?: {
-    /** Region of the node, which its record in the catalog shows. */
+    /** The node's region, as shown in the catalog. */
     readonly region?: string;
-    /** Zone of the node within its region, which its record in the catalog shows. */
+    /** The node's zone within its region, as shown in the catalog. */
     readonly zone?: string;
   };
-  /** File to log to. A path that ends with `/` is a directory. */
+  /** File to log to. A path that ends with `/` is treated as a directory. */
   readonly log_file?: string;
   /** Writes each log line as a JSON object. Default: false. */
   readonly log_json?: boolean;
-  /** The lowest level of the messages that the agent logs: `TRACE`, `DEBUG`, `INFO`, `WARN` or `ERR`. Default: "INFO". */
+  /** Minimum log level: `TRACE`, `DEBUG`, `INFO`, `WARN` or `ERR`. Default: "INFO". */
   readonly log_level?: string;
-  /** Size, in bytes, at which the agent starts a new log file. With 0, there is no limit. Default: 0. */
+  /** Size at which the log file is rotated, in bytes, or 0 for no limit. Default: 0. */
   readonly log_rotate_bytes?: number;
   /** Age at which the log file is rotated. Default: "24h". */
   readonly log_rotate_duration?: string;
-  /** Number of older log files to keep. With 0, all are kept, and with -1, none. Default: 0. */
+  /** Number of rotated log files to keep. Use 0 to keep all of them, or -1 to keep none. Default: 0. */
   readonly log_rotate_max_files?: number;
-  /** The longest time that a blocking query waits for a change, whatever its parameter `wait` asks for. Default: "600s". */
+  /** Maximum time a blocking query waits for a change, regardless of its `wait` parameter. Default: "600s". */
   readonly max_query_time?: string;
-  /** UUID of the node. Default: the one in `<data_dir>/node-id`, created at the first start. */
+  /** UUID of the node. Default: the ID in `<data_dir>/node-id`, generated on first start. */
   readonly node_id?: string;
-  /** Metadata of the node, as key/value pairs. Select nodes by it with `?node-meta=`. */
+  /** Node metadata, as key/value pairs. You can filter nodes by metadata with `?node-meta=`. */
   readonly node_meta?: Readonly<Record<string, string>>;
   /** Name of the node, unique in its datacenter. Default: the hostname. */
   readonly node_name?: string;
-  /** Earlier name of `read_replica`. Default: false. */
+  /** Older name for `read_replica`. Default: false. */
   readonly non_voting_server?: boolean;
   readonly notify?: {
-    /** The least number of healthy instances, by the name of the service, such as `{ shop = 2 }`. Fewer instances are a critical problem. */
+    /** Minimum number of healthy instances per service, such as `{ shop = 2 }`. Falling below the minimum is reported as critical. */
     readonly expect?: Readonly<Record<string, number>>;
-    /** A URL that gets a GET request each minute while all receivers accept their messages, so that an outside monitor can notice when the requests stop. */
+    /** URL that receives a GET request every minute as long as all receivers are accepting messages, so an external monitor can alert you when the requests stop. */
     readonly heartbeat_url?: string;
-    /** The webhooks to which the servers send a message when something fails. Each is a block with a name of your choice. Only for servers. */
+    /** Webhooks that the servers use to send a message when something fails. Each is a block with a name of your choice. Applies only to servers. */
     readonly receiver?: readonly Readonly<Record<string, {
-      /** The URL to which the server posts each message. Logs and reports show only its host. Required. */
+      /** The webhook URL to post messages to. Logs and reports show only its host. Required. */
       readonly url?: string;
-      /** The form of the messages: `json` (the default), `slack`, `dingtalk`, `wecom` or `feishu`. */
+      /** The message format: `json` (the default), `slack`, `dingtalk`, `wecom` or `feishu`. */
       readonly format?: string;
-      /** Further HTTP headers, each with a list of values, such as `{ Authorization = ["Bearer …"] }`. */
+      /** Additional HTTP headers, each with a list of values, such as `{ Authorization = ["Bearer …"] }`. */
       readonly header?: Readonly<Record<string, readonly string[]>>;
-      /** With `critical` (the default), the receiver gets critical problems and unknown topics. With `warning`, it also gets warnings. */
+      /** The minimum severity to send. `critical` (the default) sends critical problems and topics whose status is unknown; `warning` adds warnings. */
       readonly level?: string;
-      /** Topics of `rollcall status` about which the receiver gets no messages, such as `backups`. */
+      /** The `rollcall status` topics to mute for this receiver, such as `backups`. */
       readonly ignore?: readonly string[];
-      /** Prefixes of the names of the services about which the receiver gets messages. They do not limit the other topics. Default: all services. */
+      /** Limits service notifications to services whose names start with one of these prefixes. Other topics aren't affected. Default: all services. */
       readonly services?: readonly string[];
       /** How long a problem must last before it is reported. Default: `15s`. */
       readonly after?: string;
-      /** Adds the output of a failing check to the message. An output can contain a password. Default: false. */
+      /** Includes the failing check's output in the message. Check output can contain passwords. Default: false. */
       readonly include_output?: boolean;
     }>>[];
-    /** The ACL token with which a server looks for problems. It needs the policy of `rollcall status`. Default: the agent's default token. */
+    /** ACL token that servers use to check for problems. It needs the `rollcall status` policy. Default: the agent's default token. */
     readonly token?: string;
-    /** The address at which your team opens the web UI, such as `https://rollcall.example/ui/`. Messages then link to the service and its runbook. */
+    /** URL that your team uses to open the web UI, such as `https://rollcall.example/ui/`. If set, messages link to the service and its runbook. */
     readonly ui_url?: string;
   };
   readonly peering?: {
-    /** Allows peerings with other clusters. If false, the servers keep their stored peerings, but do not connect to the peers. Default: true. */
+    /** Allows peerings with other clusters. If false, the servers keep their stored peerings but don't connect to the peers. Default: true. */
     readonly enabled?: boolean;
   };
   readonly performance?: {
-    /** How long a server continues to answer requests after it has left the cluster, so that other agents can switch to another server. Default: "5s". */
+    /** How long a server keeps serving requests after leaving the cluster, giving agents time to switch to another server. Default: "5s". */
     readonly leave_drain_time?: string;
-    /** Multiplies Raft's timeouts. 1 detects a failed leader fastest, 5 suits small machines, 10 is the maximum. Default: 5. */
+    /** Scales Raft's timeouts. Use 1 to detect leader failure fastest, or 5 for small machines. The maximum is 10. Default: 5. */
     readonly raft_multiplier?: number;
-    /** How long a request waits and is retried while the servers have no leader, before it fails. Default: "7s". */
+    /** How long to retry a request while there's no leader before returning an error. Default: "7s". */
     readonly rpc_hold_timeout?: string;
   };
   /** File to write the process ID to. */
   readonly pid_file?: string;
   readonly ports?: {
-    /** Port on which the agent answers DNS queries, over TCP and UDP. -1 disables DNS. Default: 8600. */
+    /** TCP and UDP port for DNS queries. Set to -1 to disable DNS. Default: 8600. */
     readonly dns?: number;
-    /** Highest port that the agent assigns to a health check that it runs through a proxy with `expose { checks = true }`. Default: 21755. */
+    /** Highest port to assign to health checks exposed through a proxy with `expose { checks = true }`. Default: 21755. */
     readonly expose_max_port?: number;
-    /** Lowest port that the agent assigns to a health check that it runs through a proxy with `expose { checks = true }`. Default: 21500. */
+    /** Lowest port to assign to health checks exposed through a proxy with `expose { checks = true }`. Default: 21500. */
     readonly expose_min_port?: number;
-    /** Port from which Envoy proxies get their configuration without TLS, usually 8502. -1 disables the port. An agent that has a certificate can use it only if `ports.grpc_tls` is set too. With `-dev`, the default is 8502 where that is allowed. Default: -1. */
+    /** Plaintext port that Envoy proxies fetch their configuration from, usually 8502. Set to -1 to disable it. An agent with a certificate can use this port only if `ports.grpc_tls` is also set. With `-dev`, it defaults to 8502 where allowed. Default: -1. */
     readonly grpc?: number;
-    /** Port from which Envoy proxies get their configuration with TLS. The servers of peers connect to it too. -1 disables the port. If the key is not set, a server that has a certificate or accepts peers uses 8503. Default: -1. */
+    /** TLS port that Envoy proxies fetch their configuration from. Servers in peered clusters also connect to it. Set to -1 to disable it. Defaults to 8503 on servers that have a certificate or accept peers. Default: -1. */
     readonly grpc_tls?: number;
-    /** Port on which the agent serves the HTTP API and the web UI without TLS. -1 disables the port. Default: 8500. */
+    /** Port for the HTTP API and web UI, without TLS. Set to -1 to disable it. Default: 8500. */
     readonly http?: number;
-    /** Port on which the agent serves the HTTP API and the web UI with TLS, usually 8501. -1 disables the port. Default: -1. */
+    /** Port for the HTTP API and web UI over TLS, usually 8501. Set to -1 to disable it. Default: -1. */
     readonly https?: number;
-    /** Port, TCP and UDP, on which the agents of a datacenter exchange gossip: the messages by which they find each other and detect failures. Default: 8301. */
+    /** TCP and UDP port for LAN gossip, which agents in a datacenter use to discover each other and detect failures. Default: 8301. */
     readonly serf_lan?: number;
-    /** Port, TCP and UDP, on which a server exchanges gossip with the servers of other datacenters. -1 disables it. Default: 8302. */
+    /** TCP and UDP port for WAN gossip between servers in different datacenters. Set to -1 to disable it. Default: 8302. */
     readonly serf_wan?: number;
-    /** TCP port on which a server receives the requests of other agents, and replicates data with the other servers. Default: 8300. */
+    /** TCP port that servers use for requests from other agents and for Raft replication. Default: 8300. */
     readonly server?: number;
-    /** Highest port that the agent assigns to a sidecar proxy whose definition has no port. Default: 21255. */
+    /** Highest port to assign to sidecar proxies that don't specify one. Default: 21255. */
     readonly sidecar_max_port?: number;
-    /** Lowest port that the agent assigns to a sidecar proxy whose definition has no port. With 0, each sidecar must define its port. Default: 21000. */
+    /** Lowest port to assign to sidecar proxies that don't specify one. If 0, every sidecar must specify its port. Default: 21000. */
     readonly sidecar_min_port?: number;
   };
-  /** Datacenter that manages the policies, roles and global tokens of all datacenters. Set it in every datacenter. Default: `datacenter`. */
+  /** Datacenter that manages policies, roles and global tokens for all datacenters. Set it in every datacenter. Default: `datacenter`. */
   readonly primary_datacenter?: string;
-  /** Mesh gateways of the primary datacenter, through which the servers of a secondary datacenter first reach it. Each is `host:port`, or a search in a cloud that starts with `provider=`. */
+  /** Mesh gateways that a secondary datacenter's servers use to make first contact with the primary datacenter. Each is a `host:port` or a cloud auto-join expression starting with `provider=`. */
   readonly primary_gateways?: readonly string[];
-  /** Time between two attempts to find the addresses of `primary_gateways` at a cloud provider. Default: "30s". */
+  /** Time between attempts to discover `primary_gateways` addresses from a cloud provider. Default: "30s". */
   readonly primary_gateways_interval?: string;
   /** How often a server checks whether its Raft log has enough new entries for a snapshot (`raft_snapshot_threshold`). Default: "30s". */
   readonly raft_snapshot_interval?: string;
-  /** Number of new entries in the Raft log after which a server writes a snapshot of its data, so that it can delete older entries. Default: 16384. */
+  /** Number of new Raft log entries that triggers a snapshot, which lets the server delete older entries. Default: 16384. */
   readonly raft_snapshot_threshold?: number;
   /** Number of log entries to keep after a snapshot, so that followers can catch up without it. Default: 10240. */
   readonly raft_trailing_logs?: number;
-  /** Makes the server a read replica: it answers reads, and never votes. Default: false. */
+  /** Makes the server a read replica, which serves reads but never votes. Default: false. */
   readonly read_replica?: boolean;
-  /** Time until a failed member is removed from the member list. Default: "72h". */
+  /** How long a failed member stays in the member list. Default: "72h". */
   readonly reconnect_timeout?: string;
-  /** Time until a failed server of another datacenter is removed. Default: "72h". */
+  /** How long a failed server from another datacenter stays in the member list. Default: "72h". */
   readonly reconnect_timeout_wan?: string;
-  /** DNS servers to which the agent forwards the queries for names outside its own `domain`. */
+  /** Upstream DNS servers for queries outside the agent's `domain`. */
   readonly recursors?: readonly string[];
-  /** Rejoins the cluster at a restart even if the agent left it before. Default: false. */
+  /** Rejoins the cluster on restart, even if the agent previously left it. Default: false. */
   readonly rejoin_after_leave?: boolean;
-  /** Makes the leader copy keys from other datacenters, with one block for each prefix. */
+  /** Replicates keys from other datacenters. Add one block per prefix. */
   readonly replicate?: readonly {
-    /** The prefix of the keys to copy, such as `global/`. Required, and it must not overlap with the prefix of another block. */
+    /** The key prefix to replicate, such as `global/`. Must not overlap with another block's prefix. Required. */
     readonly prefix?: string;
-    /** The name of the datacenter from which the keys are copied. Required. */
+    /** The datacenter to replicate keys from. Required. */
     readonly from?: string;
-    /** Allows clients to write to the copied keys. The next change in the source, or the next full comparison, overwrites what they wrote. Default: false. */
+    /** Allows clients to write to replicated keys. Their writes are overwritten by the next change at the source or the next full sync. Default: false. */
     readonly writable?: boolean;
   }[];
-  /** Time between two attempts to join the agents of `retry_join`. Default: "30s". */
+  /** Time between `retry_join` attempts. Default: "30s". */
   readonly retry_interval?: string;
   /** Time between attempts to join other datacenters. Default: "30s". */
   readonly retry_interval_wan?: string;
-  /** Agents to join, retried until one responds: addresses, names, or machines of a cloud. Clients join them again after all servers were lost. */
+  /** Agents to join, retrying until one responds. Accepts addresses, hostnames and cloud auto-join expressions. Clients also use this list to rejoin if they lose all servers. */
   readonly retry_join?: readonly string[];
-  /** Servers of other datacenters to join, retried until one responds, and again after all of them are lost. */
+  /** Servers in other datacenters to join, retrying until one responds. The server rejoins if it loses all of them. */
   readonly retry_join_wan?: readonly string[];
-  /** Number of failed attempts to join the agents of `retry_join` after which the agent exits. With 0, it tries forever. Default: 0. */
+  /** Number of failed `retry_join` attempts before the agent exits. Set to 0 to retry forever. Default: 0. */
   readonly retry_max?: number;
-  /** Number of failed attempts to join the servers of `retry_join_wan` after which the agent exits. With 0, it tries forever. Default: 0. */
+  /** Number of failed `retry_join_wan` attempts before the agent exits. Set to 0 to retry forever. Default: 0. */
   readonly retry_max_wan?: number;
   readonly rpc?: {
-    /** Lets agents of Consul subscribe to the changes of services at this server. Since version 1.10 they need that, unless they have `use_streaming_backend = false`. Default: true. */
+    /** Lets Consul agents subscribe to service changes on this server. Consul 1.10 and later require this unless they set `use_streaming_backend = false`. Default: true. */
     readonly enable_streaming?: boolean;
   };
   readonly segment?: string;
   readonly segments?: readonly Readonly<Record<string, unknown>>[];
   /** Address to bind LAN gossip to. Default: `bind_addr`. */
   readonly serf_lan?: string;
-  /** Networks that LAN members must be in. Empty: all networks. */
+  /** Networks that LAN members must be in. If empty, all networks are allowed. */
   readonly serf_lan_allowed_cidrs?: readonly string[];
   /** Address to bind WAN gossip to. Default: `bind_addr`. */
   readonly serf_wan?: string;
-  /** Networks that WAN members must be in. Empty: all networks. */
+  /** Networks that WAN members must be in. If empty, all networks are allowed. */
   readonly serf_wan_allowed_cidrs?: readonly string[];
   /** Runs the agent as a server, which stores the catalog and the KV store. Default: false. */
   readonly server?: boolean;
-  /** With `enable_agent_tls_for_checks`, the name that health checks expect in the certificates of their targets. Default: `node_name`. */
+  /** With `enable_agent_tls_for_checks`, the name that health checks expect in their targets' certificates. Default: `node_name`. */
   readonly server_name?: string;
-  /** A server that was stopped for longer does not start, since its cluster may have been replaced. The only server of a cluster starts anyway if it has no addresses to join other than its own. At least `6h`. Default: "168h". */
+  /** A server that has been offline for longer than this refuses to start, since its cluster may have been replaced. A cluster's only server still starts if it has no join addresses other than its own. The minimum is `6h`. Default: "168h". */
   readonly server_rejoin_age_max?: string;
-  /** Registers a service instance that runs on this node. The block may occur more than once. */
+  /** Registers a service instance that runs on this node. You can repeat this block. */
   readonly service?: {
-    /** The role of the instance: empty for an ordinary service, `connect-proxy` for a proxy of the service mesh, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
+    /** The instance's role: empty for an ordinary service, `connect-proxy` for a mesh proxy, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
     readonly kind?: string;
-    /** The ID of the service instance, which is unique on its node. Default: the name of the service. */
+    /** The ID of the service instance, which is unique on its node. Default: the service name. */
     readonly id?: string;
-    /** The name of the service, which all its instances share and by which clients look it up. Required. Use only letters, digits and `-`, so that DNS can find it. */
+    /** The service name, shared by all of its instances and used for lookups. Required. Use only letters, digits and `-` so the name is valid in DNS. */
     readonly name?: string;
-    /** Labels of the instance, such as `primary` or `v2`. Clients select instances by them, with the parameter `tag` or the DNS name `TAG.NAME.service.consul`. */
+    /** Labels for the instance, such as `primary` or `v2`. Clients can filter by tag with the `tag` parameter or by looking up `TAG.NAME.service.consul`. */
     readonly tags?: readonly string[];
-    /** The IP address or host name at which clients reach the instance. If it is empty, clients use the address of the node. */
+    /** The instance's IP address or hostname. If empty, clients use the node's address. */
     readonly address?: string;
-    /** Further addresses of the instance, by a tag such as `wan` or `lan_ipv6`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
+    /** Additional addresses for the instance, keyed by a tag such as `wan` or `lan_ipv6`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
     readonly tagged_addresses?: Readonly<Record<string, {
-      /** The IP address or host name at which the instance is reached from the network that the tag names. */
+      /** The instance's IP address or hostname on the network identified by the tag. */
       readonly address?: string;
-      /** The port on which the instance is reached at this tagged address. */
+      /** The instance's port at this tagged address. */
       readonly port?: number;
     }>>;
-    /** Pairs of keys and values that describe the instance, such as its version. There can be 64 pairs. A key has up to 128 letters, digits, `-` and `_`, and a value up to 512 bytes. */
+    /** Up to 64 key/value pairs describing the instance, such as its version. Keys can contain up to 128 letters, digits, hyphens and underscores, and values can be up to 512 bytes. */
     readonly meta?: Readonly<Record<string, string>>;
-    /** The port on which the instance listens. If the instance has `ports`, this is the number of its default port. */
+    /** The port that the instance listens on. If `ports` is set, this is the default port. */
     readonly port?: number;
-    /** The named ports of an instance that listens on several. Exactly one of them is the default port. */
+    /** Named ports for an instance that listens on more than one. Exactly one must be the default. */
     readonly ports?: readonly {
       /** The name of the port, such as `http` or `metrics`. It must be unique within the instance. */
       readonly name?: string;
-      /** The number of the port, which must be greater than 0. */
+      /** The port number, which must be greater than 0. */
       readonly port?: number;
-      /** If true, clients that ask for no named port get this one. Exactly one port must have it. */
+      /** If true, this port is used when a client doesn't request one by name. Exactly one port must be the default. */
       readonly default?: boolean;
     }[];
-    /** The path of the Unix socket on which the instance listens, in place of an address and a port. */
+    /** The path of the Unix socket that the instance listens on, instead of an address and port. */
     readonly socket_path?: string;
-    /** One health check of the instance, which the agent runs. */
+    /** A health check for the agent to run on the instance. */
     readonly check?: {
-      /** The ID of the check, which is unique on its node. Default: the name of the check; within a service, `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
+      /** The ID of the check, which is unique on its node. Defaults to the check's name. Within a service, it defaults to `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
       readonly id?: string;
-      /** The name of the check, for people to read. A check outside a service definition needs one. Within a service, the default is `Service 'NAME' check`. */
+      /** A human-readable name for the check. Required for standalone checks. Within a service, the default is `Service 'NAME' check`. */
       readonly name?: string;
-      /** A free text for people, such as what the check tests. It is only stored and shown. */
+      /** Free-form notes, such as what the check tests. Informational only. */
       readonly notes?: string;
-      /** The ID of the instance on this agent that the check tests. If it is empty, the check tests the node, and counts for all its instances. A check within a service definition always tests that service. */
+      /** The ID of the local instance being checked. If empty, this is a node check, which affects every instance on the node. A check inside a service definition always belongs to that service. */
       readonly service_id?: string;
-      /** The ACL token with which the agent writes the check to the catalog. A check within a service uses the token of the service by default. In a registration over HTTP, a token that the request sends takes precedence. */
+      /** The ACL token used to sync the check to the catalog. A check inside a service defaults to the service's token. When you register over HTTP, the request's token takes precedence. */
       readonly token?: string;
-      /** The status of the check until its first result: `passing`, `warning` or `critical` (the default). */
+      /** The check's initial status: `passing`, `warning` or `critical` (the default). */
       readonly status?: string;
-      /** Makes this a script check, which runs this program with these arguments, without a shell. Exit code 0 is passing, 1 is a warning, and any other is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
+      /** Makes this a script check, which runs this command and its arguments without a shell. Exit code 0 is passing, 1 is a warning, and anything else is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
       readonly args?: readonly string[];
       /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
       readonly http?: string;
-      /** The headers that an HTTP check sends. Each name has a list of values. */
+      /** The headers that an HTTP check sends. Each name maps to a list of values. */
       readonly header?: Readonly<Record<string, readonly string[]>>;
-      /** The method of the requests of an HTTP check. Default: `GET`. */
+      /** The request method for an HTTP check. Default: `GET`. */
       readonly method?: string;
       /** The body that an HTTP check sends with each request. Default: none. */
       readonly body?: string;
-      /** The number of bytes of the check's output that are kept. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
+      /** The maximum check output to keep, in bytes. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
       readonly output_max_size?: number;
       /** If true, an HTTP check does not follow redirects, so a redirect is critical. Default: false. */
       readonly disable_redirects?: boolean;
       /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
       readonly tcp?: string;
-      /** If true, a TCP check also needs a successful TLS handshake. Default: false. */
+      /** If true, a TCP check also requires a successful TLS handshake. Default: false. */
       readonly tcp_use_tls?: boolean;
-      /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. It passes with any response, and also without one. */
+      /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. Otherwise it passes, whether or not there's a response. */
       readonly udp?: string;
       /** The time from the end of one run to the start of the next, such as `10s`. Required for all checks except TTL and alias checks. The minimum is 1 second. */
       readonly interval?: string;
-      /** Makes this a Docker check, which runs the program of `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST`, or at its default socket. */
+      /** Makes this a Docker check, which runs `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST` or its default socket. */
       readonly docker_container_id?: string;
-      /** Has no effect, because a Docker check runs `args` without a shell. It is accepted so that existing definitions work. */
+      /** Has no effect, because a Docker check runs `args` without a shell. Accepted for compatibility with existing definitions. */
       readonly shell?: string;
-      /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only the answer `SERVING` is passing. */
+      /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only a `SERVING` response passes. */
       readonly grpc?: string;
       /** If true, a gRPC check connects with TLS. Default: false. */
       readonly grpc_use_tls?: boolean;
-      /** Makes this an HTTP/2 ping check, which connects to this `host:port`, and passes if the server acknowledges a PING frame. */
+      /** Makes this an HTTP/2 ping check, which connects to this `host:port` and passes if the server acknowledges a PING frame. */
       readonly h2ping?: string;
       /** If false, an HTTP/2 ping check connects without TLS. Default: true. */
       readonly h2ping_use_tls?: boolean;
-      /** Makes this a check of the systemd unit or Windows service with this name. A running service is passing, one that starts or stops is a warning, and any other is critical. */
+      /** Checks the systemd unit or Windows service with this name. A running service is passing, one that's starting or stopping is a warning, and anything else is critical. */
       readonly os_service?: string;
-      /** The name that a check with TLS requests, and expects in the certificate of its target. Default: the host of the target. */
+      /** The server name that a TLS check sends and expects in the target's certificate. Default: the target's host. */
       readonly tls_server_name?: string;
-      /** If true, a check that uses TLS accepts any certificate of its target. Default: false. */
+      /** If true, a TLS check skips verification of the target's certificate. Default: false. */
       readonly tls_skip_verify?: boolean;
-      /** Makes this an alias check, which copies the worst status of the checks of this node in the catalog. With `alias_service`, the checks of that instance count too. */
+      /** Makes this an alias check, which mirrors the worst status among this node's checks in the catalog. With `alias_service`, that instance's checks are included too. */
       readonly alias_node?: string;
-      /** Makes this an alias check, which copies the worst status of the checks of the instance with this ID, and of its node. The instance is on this agent, unless `alias_node` is set. */
+      /** Makes this an alias check, which mirrors the worst check status of the instance with this ID and its node. The instance is on this agent unless `alias_node` is set. */
       readonly alias_service?: string;
-      /** The time after which a run is stopped and counts as failed. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
+      /** How long a run can take before it's stopped and treated as a failure. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
       readonly timeout?: string;
-      /** Makes this a TTL check, such as `30s`. The application itself reports its status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives for this long. It cannot be combined with `interval`. */
+      /** Makes this a TTL check with the given duration, such as `30s`. The app reports its own status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives in time. Can't be combined with `interval`. */
       readonly ttl?: string;
-      /** The number of successful runs in a row after which the check takes their status. A warning counts as a success. Default: 0, so the first success counts. It has no effect on TTL and alias checks. */
+      /** The number of consecutive successful runs required before the status changes. Warnings are treated as successes. Default: 0, so the first success takes effect. Doesn't apply to TTL or alias checks. */
       readonly success_before_passing?: number;
-      /** The number of failed runs in a row after which the check becomes a warning, until it becomes critical. It cannot exceed `failures_before_critical`. Default: the same number, so there is no warning. */
+      /** The number of consecutive failures before the check enters the warning state. Can't exceed `failures_before_critical`, and defaults to that value, which skips the warning state. */
       readonly failures_before_warning?: number;
-      /** The number of failed runs in a row after which the check becomes critical. Default: 0, so the first failure counts. It has no effect on TTL and alias checks. */
+      /** The number of consecutive failures before the check becomes critical. Default: 0, so the first failure takes effect. Doesn't apply to TTL or alias checks. */
       readonly failures_before_critical?: number;
-      /** The time after the start of the check in which failures are ignored, so that a slow service can start. The first success ends the period. A TTL check does not expire for the first time before its end. Default: none. */
+      /** A startup grace period during which failures are ignored, giving a slow service time to start. The first success ends the period. A TTL check's first expiry is deferred until the period is over. Default: none. */
       readonly start_period?: string;
-      /** The time before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks do not all run at once. */
+      /** The delay before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks don't all run at once. */
       readonly initial_delay?: string;
-      /** If the check stays critical for this long, the agent deregisters its service instance with all its checks. The minimum is 1 minute, and the agent looks for such checks every 30 seconds. Default: never. */
+      /** If the check stays critical for this long, the agent deregisters its service instance and all its checks. The minimum is 1 minute, and the agent looks for these checks every 30 seconds. Default: never. */
       readonly deregister_critical_service_after?: string;
     };
-    /** Several health checks of the instance, in addition to `check`. The worst status among them is the health of the instance. */
+    /** A list of health checks to run in addition to `check`. The worst status determines the instance's health. */
     readonly checks?: readonly {
-      /** The ID of the check, which is unique on its node. Default: the name of the check; within a service, `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
+      /** The ID of the check, which is unique on its node. Defaults to the check's name. Within a service, it defaults to `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
       readonly id?: string;
-      /** The name of the check, for people to read. A check outside a service definition needs one. Within a service, the default is `Service 'NAME' check`. */
+      /** A human-readable name for the check. Required for standalone checks. Within a service, the default is `Service 'NAME' check`. */
       readonly name?: string;
-      /** A free text for people, such as what the check tests. It is only stored and shown. */
+      /** Free-form notes, such as what the check tests. Informational only. */
       readonly notes?: string;
-      /** The ID of the instance on this agent that the check tests. If it is empty, the check tests the node, and counts for all its instances. A check within a service definition always tests that service. */
+      /** The ID of the local instance being checked. If empty, this is a node check, which affects every instance on the node. A check inside a service definition always belongs to that service. */
       readonly service_id?: string;
-      /** The ACL token with which the agent writes the check to the catalog. A check within a service uses the token of the service by default. In a registration over HTTP, a token that the request sends takes precedence. */
+      /** The ACL token used to sync the check to the catalog. A check inside a service defaults to the service's token. When you register over HTTP, the request's token takes precedence. */
       readonly token?: string;
-      /** The status of the check until its first result: `passing`, `warning` or `critical` (the default). */
+      /** The check's initial status: `passing`, `warning` or `critical` (the default). */
       readonly status?: string;
-      /** Makes this a script check, which runs this program with these arguments, without a shell. Exit code 0 is passing, 1 is a warning, and any other is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
+      /** Makes this a script check, which runs this command and its arguments without a shell. Exit code 0 is passing, 1 is a warning, and anything else is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
       readonly args?: readonly string[];
       /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
       readonly http?: string;
-      /** The headers that an HTTP check sends. Each name has a list of values. */
+      /** The headers that an HTTP check sends. Each name maps to a list of values. */
       readonly header?: Readonly<Record<string, readonly string[]>>;
-      /** The method of the requests of an HTTP check. Default: `GET`. */
+      /** The request method for an HTTP check. Default: `GET`. */
       readonly method?: string;
       /** The body that an HTTP check sends with each request. Default: none. */
       readonly body?: string;
-      /** The number of bytes of the check's output that are kept. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
+      /** The maximum check output to keep, in bytes. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
       readonly output_max_size?: number;
       /** If true, an HTTP check does not follow redirects, so a redirect is critical. Default: false. */
       readonly disable_redirects?: boolean;
       /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
       readonly tcp?: string;
-      /** If true, a TCP check also needs a successful TLS handshake. Default: false. */
+      /** If true, a TCP check also requires a successful TLS handshake. Default: false. */
       readonly tcp_use_tls?: boolean;
-      /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. It passes with any response, and also without one. */
+      /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. Otherwise it passes, whether or not there's a response. */
       readonly udp?: string;
       /** The time from the end of one run to the start of the next, such as `10s`. Required for all checks except TTL and alias checks. The minimum is 1 second. */
       readonly interval?: string;
-      /** Makes this a Docker check, which runs the program of `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST`, or at its default socket. */
+      /** Makes this a Docker check, which runs `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST` or its default socket. */
       readonly docker_container_id?: string;
-      /** Has no effect, because a Docker check runs `args` without a shell. It is accepted so that existing definitions work. */
+      /** Has no effect, because a Docker check runs `args` without a shell. Accepted for compatibility with existing definitions. */
       readonly shell?: string;
-      /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only the answer `SERVING` is passing. */
+      /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only a `SERVING` response passes. */
       readonly grpc?: string;
       /** If true, a gRPC check connects with TLS. Default: false. */
       readonly grpc_use_tls?: boolean;
-      /** Makes this an HTTP/2 ping check, which connects to this `host:port`, and passes if the server acknowledges a PING frame. */
+      /** Makes this an HTTP/2 ping check, which connects to this `host:port` and passes if the server acknowledges a PING frame. */
       readonly h2ping?: string;
       /** If false, an HTTP/2 ping check connects without TLS. Default: true. */
       readonly h2ping_use_tls?: boolean;
-      /** Makes this a check of the systemd unit or Windows service with this name. A running service is passing, one that starts or stops is a warning, and any other is critical. */
+      /** Checks the systemd unit or Windows service with this name. A running service is passing, one that's starting or stopping is a warning, and anything else is critical. */
       readonly os_service?: string;
-      /** The name that a check with TLS requests, and expects in the certificate of its target. Default: the host of the target. */
+      /** The server name that a TLS check sends and expects in the target's certificate. Default: the target's host. */
       readonly tls_server_name?: string;
-      /** If true, a check that uses TLS accepts any certificate of its target. Default: false. */
+      /** If true, a TLS check skips verification of the target's certificate. Default: false. */
       readonly tls_skip_verify?: boolean;
-      /** Makes this an alias check, which copies the worst status of the checks of this node in the catalog. With `alias_service`, the checks of that instance count too. */
+      /** Makes this an alias check, which mirrors the worst status among this node's checks in the catalog. With `alias_service`, that instance's checks are included too. */
       readonly alias_node?: string;
-      /** Makes this an alias check, which copies the worst status of the checks of the instance with this ID, and of its node. The instance is on this agent, unless `alias_node` is set. */
+      /** Makes this an alias check, which mirrors the worst check status of the instance with this ID and its node. The instance is on this agent unless `alias_node` is set. */
       readonly alias_service?: string;
-      /** The time after which a run is stopped and counts as failed. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
+      /** How long a run can take before it's stopped and treated as a failure. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
       readonly timeout?: string;
-      /** Makes this a TTL check, such as `30s`. The application itself reports its status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives for this long. It cannot be combined with `interval`. */
+      /** Makes this a TTL check with the given duration, such as `30s`. The app reports its own status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives in time. Can't be combined with `interval`. */
       readonly ttl?: string;
-      /** The number of successful runs in a row after which the check takes their status. A warning counts as a success. Default: 0, so the first success counts. It has no effect on TTL and alias checks. */
+      /** The number of consecutive successful runs required before the status changes. Warnings are treated as successes. Default: 0, so the first success takes effect. Doesn't apply to TTL or alias checks. */
       readonly success_before_passing?: number;
-      /** The number of failed runs in a row after which the check becomes a warning, until it becomes critical. It cannot exceed `failures_before_critical`. Default: the same number, so there is no warning. */
+      /** The number of consecutive failures before the check enters the warning state. Can't exceed `failures_before_critical`, and defaults to that value, which skips the warning state. */
       readonly failures_before_warning?: number;
-      /** The number of failed runs in a row after which the check becomes critical. Default: 0, so the first failure counts. It has no effect on TTL and alias checks. */
+      /** The number of consecutive failures before the check becomes critical. Default: 0, so the first failure takes effect. Doesn't apply to TTL or alias checks. */
       readonly failures_before_critical?: number;
-      /** The time after the start of the check in which failures are ignored, so that a slow service can start. The first success ends the period. A TTL check does not expire for the first time before its end. Default: none. */
+      /** A startup grace period during which failures are ignored, giving a slow service time to start. The first success ends the period. A TTL check's first expiry is deferred until the period is over. Default: none. */
       readonly start_period?: string;
-      /** The time before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks do not all run at once. */
+      /** The delay before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks don't all run at once. */
       readonly initial_delay?: string;
-      /** If the check stays critical for this long, the agent deregisters its service instance with all its checks. The minimum is 1 minute, and the agent looks for such checks every 30 seconds. Default: never. */
+      /** If the check stays critical for this long, the agent deregisters its service instance and all its checks. The minimum is 1 minute, and the agent looks for these checks every 30 seconds. Default: never. */
       readonly deregister_critical_service_after?: string;
     }[];
-    /** The ACL token with which the agent writes the instance to the catalog. It needs `service:write` for the name of the service. In a registration over HTTP, a token that the request sends takes precedence. */
+    /** The ACL token used to sync the instance to the catalog. It needs `service:write` on the service. When you register over HTTP, the request's token takes precedence. */
     readonly token?: string;
-    /** The weights that DNS SRV records give the instance, so that clients can send it a larger or smaller share of the requests. Default: 1 for both. */
+    /** The instance's weights in DNS SRV records, which clients can use for weighted load balancing. Default: 1 for both. */
     readonly weights?: {
-      /** The weight of the instance while all its checks pass, from 1 to 65535. */
+      /** The instance's weight while all its checks pass, from 1 to 65535. */
       readonly passing?: number;
-      /** The weight of the instance while one of its checks, or one of its node, has a warning, from 0 to 65535. */
+      /** The instance's weight while any of its service or node checks is in the warning state, from 0 to 65535. */
       readonly warning?: number;
     };
-    /** If true, other programs may change the tags of the instance in the catalog, and its agent adopts them. If false (the default), the agent restores its own tags. */
+    /** If true, external tools can change the instance's tags in the catalog, and its agent adopts them. If false (the default), the agent restores its own tags. */
     readonly enable_tag_override?: boolean;
-    /** The settings of a proxy or gateway of the service mesh. Ordinary services do not need them. */
+    /** Settings for a mesh proxy or gateway. Ordinary services don't need them. */
     readonly proxy?: {
-      /** The name of the service that this proxy represents in the mesh. Required for a `connect-proxy`; a sidecar gets the name of its service by default. */
+      /** The name of the service that this proxy represents in the mesh. Required for a `connect-proxy`. For a sidecar, defaults to its service's name. */
       readonly destination_service_name?: string;
-      /** The ID of the instance, on the same node, that this proxy represents. A sidecar gets the ID of its service by default. */
+      /** The ID of the local instance that this proxy represents. For a sidecar, defaults to its service's ID. */
       readonly destination_service_id?: string;
-      /** The address to which the proxy forwards incoming connections. Default: `127.0.0.1`. */
+      /** The address to forward incoming connections to. Default: `127.0.0.1`. */
       readonly local_service_address?: string;
-      /** The port to which the proxy forwards incoming connections. A sidecar gets the port of its service by default. */
+      /** The port to forward incoming connections to. For a sidecar, defaults to its service's port. */
       readonly local_service_port?: number;
-      /** The path of the Unix socket to which the proxy forwards incoming connections, in place of an address and a port. */
+      /** The path of a Unix socket to forward incoming connections to, instead of an address and port. */
       readonly local_service_socket_path?: string;
       /** How the service reaches other services. With `direct` (the default), it connects to the local ports of its upstreams. With `transparent`, firewall rules redirect all its connections to the proxy. */
       readonly mode?: string;
-      /** The settings that apply if the proxy has the mode `transparent`. */
+      /** Settings that apply when the proxy is in `transparent` mode. */
       readonly transparent_proxy?: {
-        /** The port on which the proxy receives the redirected outgoing connections of its service. Default: 15001. */
+        /** The port on which the proxy receives its service's redirected outbound connections. Default: 15001. */
         readonly outbound_listener_port?: number;
-        /** If true, transparent proxies can reach a single instance of this service at its own IP address, and not only at the virtual IP of the service. Default: false. */
+        /** If true, transparent proxies can dial individual instances by IP address, in addition to using the service's virtual IP. Default: false. */
         readonly dialed_directly?: boolean;
       };
-      /** With `strict` (the default), the proxy accepts only clients with a certificate of the mesh. With `permissive`, a transparent proxy also passes on connections without TLS and without intentions, if the `mesh` entry allows that. */
+      /** With `strict` (the default), the proxy accepts only clients with a mesh certificate. With `permissive`, a transparent proxy also forwards plaintext connections without enforcing intentions, if the `mesh` entry allows it. */
       readonly mutual_tls_mode?: string;
       /** Makes Envoy log each connection or request. */
       readonly access_logs?: {
         /** If true, the proxy writes a line for each request or connection. Default: false. */
         readonly enabled?: boolean;
-        /** If true, the proxy does not log the connections that it rejects because they match none of its destinations. Default: false. */
+        /** If true, the proxy doesn't log connections it rejects because they match none of its destinations. Default: false. */
         readonly disable_listener_logs?: boolean;
         /** Where the proxy writes the log: `stdout` (the default), `stderr` or `file`. */
         readonly type?: string;
-        /** The path of the log file on the proxy's machine. Required with the `type` `file`, and not allowed otherwise. */
+        /** The path of the log file on the proxy's machine. Required when `type` is `file`, and not allowed otherwise. */
         readonly path?: string;
-        /** A JSON object, as text, that defines the fields of each line with Envoy's variables, such as `%START_TIME%`. Default: a JSON line with 24 common fields. */
+        /** A JSON object, as a string, that defines each line's fields using Envoy variables, such as `%START_TIME%`. Default: a JSON line with 24 common fields. */
         readonly json_format?: string;
-        /** The format of each line as plain text with Envoy's variables. It cannot be combined with `json_format`. */
+        /** A plain text format for each line, using Envoy variables. Can't be combined with `json_format`. */
         readonly text_format?: string;
       };
-      /** Extensions that change the configuration of Envoy sidecars, in the order of this list. Setting them needs the permission `mesh:write`. */
+      /** Extensions that modify the Envoy sidecar configuration, applied in order. Setting them requires `mesh:write`. */
       readonly envoy_extensions?: readonly Readonly<Record<string, unknown>>[];
-      /** Further settings that the proxy reads, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override those of config entries. The reference of proxy settings explains each key. */
+      /** Additional proxy settings, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override config entries. The proxy settings reference explains each key. */
       readonly config?: Readonly<Record<string, unknown>>;
-      /** The services that this service calls. For each one, the proxy listens on a local port, and forwards the connections to a healthy instance. */
+      /** The services that this service calls. For each one, the proxy listens on a local port and forwards connections to a healthy instance. */
       readonly upstreams?: readonly {
         /** What `destination_name` refers to: `service` (the default) or `prepared_query`. */
         readonly destination_type?: string;
         /** Rollcall has no namespaces, so this field must be empty or `default`. */
         readonly destination_namespace?: string;
-        /** The name of the service, or of the prepared query, to which the proxy forwards the connections. Required. */
+        /** The name of the service or prepared query to forward connections to. Required. */
         readonly destination_name?: string;
-        /** The datacenter in which the proxy looks for instances of the destination. Default: the proxy's own datacenter. */
+        /** The datacenter to look up the destination in. Default: the proxy's own datacenter. */
         readonly datacenter?: string;
         /** The IP address on which the proxy listens for connections to this upstream. Default: `127.0.0.1`. */
         readonly local_bind_address?: string;
-        /** The local port to which the service connects to reach this upstream. Either this field or `local_bind_socket_path` is required. */
+        /** The local port that the service uses to reach this upstream. Either this field or `local_bind_socket_path` is required. */
         readonly local_bind_port?: number;
-        /** Further settings of the proxy for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. The reference of proxy settings explains each key. */
+        /** Additional proxy settings for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. The proxy settings reference explains each key. */
         readonly config?: Readonly<Record<string, unknown>>;
-        /** Says whether connections to other datacenters and peers pass through mesh gateways. */
+        /** Whether connections to other datacenters and peers pass through mesh gateways. */
         readonly mesh_gateway?: {
-          /** With `local`, connections pass a mesh gateway of the caller's datacenter first. With `remote`, they go straight to a mesh gateway of the destination's datacenter. With `none`, they go straight to the instance. If it is empty, a more general setting applies, and finally `none`. */
+          /** With `local`, connections go through a mesh gateway in the caller's datacenter first. With `remote`, they go straight to a mesh gateway in the destination's datacenter. With `none`, they go straight to the instance. If empty, the mode is inherited from a broader setting, falling back to `none`. */
           readonly mode?: string;
         };
-        /** The name of the peer (another cluster) that exports the destination. It cannot be combined with `datacenter`. */
+        /** The name of the peer cluster that exports the destination. Can't be combined with `datacenter`. */
         readonly destination_peer?: string;
         /** Rollcall has no admin partitions, so this field must be empty or `default`. */
         readonly destination_partition?: string;
-        /** The path of a Unix socket on which the proxy listens for this upstream, in place of `local_bind_port`. */
+        /** The path of a Unix socket on which the proxy listens for this upstream, instead of `local_bind_port`. */
         readonly local_bind_socket_path?: string;
-        /** The file mode of `local_bind_socket_path` as an octal number, such as `0600`. */
+        /** The file mode for `local_bind_socket_path`, in octal, such as `0600`. */
         readonly local_bind_socket_mode?: string;
-        /** Named ports are not supported in the mesh. The field is stored, but a proxy that has it gets no configuration. */
+        /** Named ports aren't supported in the mesh. The field is stored, but a proxy that sets it receives no configuration. */
         readonly destination_port?: string;
       }[];
-      /** Says whether connections to other datacenters and peers pass through mesh gateways. */
+      /** Whether connections to other datacenters and peers pass through mesh gateways. */
       readonly mesh_gateway?: {
-        /** With `local`, connections pass a mesh gateway of the caller's datacenter first. With `remote`, they go straight to a mesh gateway of the destination's datacenter. With `none`, they go straight to the instance. If it is empty, a more general setting applies, and finally `none`. */
+        /** With `local`, connections go through a mesh gateway in the caller's datacenter first. With `remote`, they go straight to a mesh gateway in the destination's datacenter. With `none`, they go straight to the instance. If empty, the mode is inherited from a broader setting, falling back to `none`. */
         readonly mode?: string;
       };
-      /** Makes single HTTP paths of the service, such as those of health checks and metrics, reachable for clients outside the service mesh. */
+      /** Exposes individual HTTP paths, such as health check and metrics endpoints, to clients outside the mesh. */
       readonly expose?: {
-        /** If true, the agent runs the HTTP and gRPC checks of the service through the proxy, on ports from `ports.expose_min_port` on. Checks with TLS still run directly. Default: false. */
+        /** If true, the agent runs the service's HTTP and gRPC checks through the proxy, on ports starting at `ports.expose_min_port`. TLS checks still run directly. Default: false. */
         readonly checks?: boolean;
-        /** Has no effect, as in Consul. Each exposed path has a `listener_port` of its own. */
+        /** Has no effect, as in Consul. Each exposed path has its own `listener_port`. */
         readonly port?: number;
-        /** The HTTP paths of the service that the proxy serves without TLS and without intentions, each on a port of its own. */
+        /** The HTTP paths that the proxy serves without TLS or intentions, each on its own port. */
         readonly paths?: readonly {
           /** The exact HTTP path to expose, such as `/metrics`. Required. */
           readonly path?: string;
           /** The port on which the service itself serves this path. */
           readonly local_path_port?: number;
-          /** The port on which the proxy serves this path. Required, and each exposed path needs another port. */
+          /** The port on which the proxy serves this path. Each exposed path needs its own port. Required. */
           readonly listener_port?: number;
           /** The protocol of the exposed path: `http` (the default) or `http2`. */
           readonly protocol?: string;
         }[];
       };
     };
-    /** The region and zone in which the instance runs. They are only stored and returned. */
+    /** The region and zone where the instance runs. Informational only. */
     readonly locality?: {
-      /** The name of the region, such as `eu-west-1`. It is only stored, and does not influence routing. */
+      /** The name of the region, such as `eu-west-1`. Informational only; it doesn't affect routing. */
       readonly region?: string;
-      /** The name of the zone within the region, such as `eu-west-1a`. It is only stored, and does not influence routing. */
+      /** The name of the zone within the region, such as `eu-west-1a`. Informational only; it doesn't affect routing. */
       readonly zone?: string;
     };
-    /** Says how the service takes part in the service mesh, which encrypts and authorizes the connections between services. */
+    /** How the service participates in the service mesh, which encrypts and authorizes connections between services. */
     readonly connect?: {
-      /** If true, the service itself uses the certificates of the service mesh, and needs no proxy. Default: false. */
+      /** If true, the service handles mesh certificates itself and doesn't need a proxy. Default: false. */
       readonly native?: boolean;
-      /** Registers a sidecar proxy together with the service. An empty block is enough: the proxy gets the name `NAME-sidecar-proxy`, a port from `ports.sidecar_min_port` on, the address, tags and metadata of the service, and two checks. The block has the fields of a service, except `id`. */
+      /** Registers a sidecar proxy along with the service. An empty block is enough: the proxy is named `NAME-sidecar-proxy`, inherits the service's address, tags and metadata, and gets two checks and a port starting at `ports.sidecar_min_port`. The block accepts all service fields except `id`. */
       readonly sidecar_service?: {
-        /** The role of the instance: empty for an ordinary service, `connect-proxy` for a proxy of the service mesh, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
+        /** The instance's role: empty for an ordinary service, `connect-proxy` for a mesh proxy, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
         readonly kind?: string;
-        /** The ID of the service instance, which is unique on its node. Default: the name of the service. */
+        /** The ID of the service instance, which is unique on its node. Default: the service name. */
         readonly id?: string;
-        /** The name of the service, which all its instances share and by which clients look it up. Required. Use only letters, digits and `-`, so that DNS can find it. */
+        /** The service name, shared by all of its instances and used for lookups. Required. Use only letters, digits and `-` so the name is valid in DNS. */
         readonly name?: string;
-        /** Labels of the instance, such as `primary` or `v2`. Clients select instances by them, with the parameter `tag` or the DNS name `TAG.NAME.service.consul`. */
+        /** Labels for the instance, such as `primary` or `v2`. Clients can filter by tag with the `tag` parameter or by looking up `TAG.NAME.service.consul`. */
         readonly tags?: readonly string[];
-        /** The IP address or host name at which clients reach the instance. If it is empty, clients use the address of the node. */
+        /** The instance's IP address or hostname. If empty, clients use the node's address. */
         readonly address?: string;
-        /** Further addresses of the instance, by a tag such as `wan` or `lan_ipv6`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
+        /** Additional addresses for the instance, keyed by a tag such as `wan` or `lan_ipv6`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
         readonly tagged_addresses?: Readonly<Record<string, {
-          /** The IP address or host name at which the instance is reached from the network that the tag names. */
+          /** The instance's IP address or hostname on the network identified by the tag. */
           readonly address?: string;
-          /** The port on which the instance is reached at this tagged address. */
+          /** The instance's port at this tagged address. */
           readonly port?: number;
         }>>;
-        /** Pairs of keys and values that describe the instance, such as its version. There can be 64 pairs. A key has up to 128 letters, digits, `-` and `_`, and a value up to 512 bytes. */
+        /** Up to 64 key/value pairs describing the instance, such as its version. Keys can contain up to 128 letters, digits, hyphens and underscores, and values can be up to 512 bytes. */
         readonly meta?: Readonly<Record<string, string>>;
-        /** The port on which the instance listens. If the instance has `ports`, this is the number of its default port. */
+        /** The port that the instance listens on. If `ports` is set, this is the default port. */
         readonly port?: number;
-        /** The named ports of an instance that listens on several. Exactly one of them is the default port. */
+        /** Named ports for an instance that listens on more than one. Exactly one must be the default. */
         readonly ports?: readonly {
           /** The name of the port, such as `http` or `metrics`. It must be unique within the instance. */
           readonly name?: string;
-          /** The number of the port, which must be greater than 0. */
+          /** The port number, which must be greater than 0. */
           readonly port?: number;
-          /** If true, clients that ask for no named port get this one. Exactly one port must have it. */
+          /** If true, this port is used when a client doesn't request one by name. Exactly one port must be the default. */
           readonly default?: boolean;
         }[];
-        /** The path of the Unix socket on which the instance listens, in place of an address and a port. */
+        /** The path of the Unix socket that the instance listens on, instead of an address and port. */
         readonly socket_path?: string;
-        /** One health check of the instance, which the agent runs. */
+        /** A health check for the agent to run on the instance. */
         readonly check?: {
-          /** The ID of the check, which is unique on its node. Default: the name of the check; within a service, `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
+          /** The ID of the check, which is unique on its node. Defaults to the check's name. Within a service, it defaults to `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
           readonly id?: string;
-          /** The name of the check, for people to read. A check outside a service definition needs one. Within a service, the default is `Service 'NAME' check`. */
+          /** A human-readable name for the check. Required for standalone checks. Within a service, the default is `Service 'NAME' check`. */
           readonly name?: string;
-          /** A free text for people, such as what the check tests. It is only stored and shown. */
+          /** Free-form notes, such as what the check tests. Informational only. */
           readonly notes?: string;
-          /** The ID of the instance on this agent that the check tests. If it is empty, the check tests the node, and counts for all its instances. A check within a service definition always tests that service. */
+          /** The ID of the local instance being checked. If empty, this is a node check, which affects every instance on the node. A check inside a service definition always belongs to that service. */
           readonly service_id?: string;
-          /** The ACL token with which the agent writes the check to the catalog. A check within a service uses the token of the service by default. In a registration over HTTP, a token that the request sends takes precedence. */
+          /** The ACL token used to sync the check to the catalog. A check inside a service defaults to the service's token. When you register over HTTP, the request's token takes precedence. */
           readonly token?: string;
-          /** The status of the check until its first result: `passing`, `warning` or `critical` (the default). */
+          /** The check's initial status: `passing`, `warning` or `critical` (the default). */
           readonly status?: string;
-          /** Makes this a script check, which runs this program with these arguments, without a shell. Exit code 0 is passing, 1 is a warning, and any other is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
+          /** Makes this a script check, which runs this command and its arguments without a shell. Exit code 0 is passing, 1 is a warning, and anything else is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
           readonly args?: readonly string[];
           /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
           readonly http?: string;
-          /** The headers that an HTTP check sends. Each name has a list of values. */
+          /** The headers that an HTTP check sends. Each name maps to a list of values. */
           readonly header?: Readonly<Record<string, readonly string[]>>;
-          /** The method of the requests of an HTTP check. Default: `GET`. */
+          /** The request method for an HTTP check. Default: `GET`. */
           readonly method?: string;
           /** The body that an HTTP check sends with each request. Default: none. */
           readonly body?: string;
-          /** The number of bytes of the check's output that are kept. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
+          /** The maximum check output to keep, in bytes. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
           readonly output_max_size?: number;
           /** If true, an HTTP check does not follow redirects, so a redirect is critical. Default: false. */
           readonly disable_redirects?: boolean;
           /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
           readonly tcp?: string;
-          /** If true, a TCP check also needs a successful TLS handshake. Default: false. */
+          /** If true, a TCP check also requires a successful TLS handshake. Default: false. */
           readonly tcp_use_tls?: boolean;
-          /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. It passes with any response, and also without one. */
+          /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. Otherwise it passes, whether or not there's a response. */
           readonly udp?: string;
           /** The time from the end of one run to the start of the next, such as `10s`. Required for all checks except TTL and alias checks. The minimum is 1 second. */
           readonly interval?: string;
-          /** Makes this a Docker check, which runs the program of `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST`, or at its default socket. */
+          /** Makes this a Docker check, which runs `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST` or its default socket. */
           readonly docker_container_id?: string;
-          /** Has no effect, because a Docker check runs `args` without a shell. It is accepted so that existing definitions work. */
+          /** Has no effect, because a Docker check runs `args` without a shell. Accepted for compatibility with existing definitions. */
           readonly shell?: string;
-          /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only the answer `SERVING` is passing. */
+          /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only a `SERVING` response passes. */
           readonly grpc?: string;
           /** If true, a gRPC check connects with TLS. Default: false. */
           readonly grpc_use_tls?: boolean;
-          /** Makes this an HTTP/2 ping check, which connects to this `host:port`, and passes if the server acknowledges a PING frame. */
+          /** Makes this an HTTP/2 ping check, which connects to this `host:port` and passes if the server acknowledges a PING frame. */
           readonly h2ping?: string;
           /** If false, an HTTP/2 ping check connects without TLS. Default: true. */
           readonly h2ping_use_tls?: boolean;
-          /** Makes this a check of the systemd unit or Windows service with this name. A running service is passing, one that starts or stops is a warning, and any other is critical. */
+          /** Checks the systemd unit or Windows service with this name. A running service is passing, one that's starting or stopping is a warning, and anything else is critical. */
           readonly os_service?: string;
-          /** The name that a check with TLS requests, and expects in the certificate of its target. Default: the host of the target. */
+          /** The server name that a TLS check sends and expects in the target's certificate. Default: the target's host. */
           readonly tls_server_name?: string;
-          /** If true, a check that uses TLS accepts any certificate of its target. Default: false. */
+          /** If true, a TLS check skips verification of the target's certificate. Default: false. */
           readonly tls_skip_verify?: boolean;
-          /** Makes this an alias check, which copies the worst status of the checks of this node in the catalog. With `alias_service`, the checks of that instance count too. */
+          /** Makes this an alias check, which mirrors the worst status among this node's checks in the catalog. With `alias_service`, that instance's checks are included too. */
           readonly alias_node?: string;
-          /** Makes this an alias check, which copies the worst status of the checks of the instance with this ID, and of its node. The instance is on this agent, unless `alias_node` is set. */
+          /** Makes this an alias check, which mirrors the worst check status of the instance with this ID and its node. The instance is on this agent unless `alias_node` is set. */
           readonly alias_service?: string;
-          /** The time after which a run is stopped and counts as failed. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
+          /** How long a run can take before it's stopped and treated as a failure. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
           readonly timeout?: string;
-          /** Makes this a TTL check, such as `30s`. The application itself reports its status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives for this long. It cannot be combined with `interval`. */
+          /** Makes this a TTL check with the given duration, such as `30s`. The app reports its own status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives in time. Can't be combined with `interval`. */
           readonly ttl?: string;
-          /** The number of successful runs in a row after which the check takes their status. A warning counts as a success. Default: 0, so the first success counts. It has no effect on TTL and alias checks. */
+          /** The number of consecutive successful runs required before the status changes. Warnings are treated as successes. Default: 0, so the first success takes effect. Doesn't apply to TTL or alias checks. */
           readonly success_before_passing?: number;
-          /** The number of failed runs in a row after which the check becomes a warning, until it becomes critical. It cannot exceed `failures_before_critical`. Default: the same number, so there is no warning. */
+          /** The number of consecutive failures before the check enters the warning state. Can't exceed `failures_before_critical`, and defaults to that value, which skips the warning state. */
           readonly failures_before_warning?: number;
-          /** The number of failed runs in a row after which the check becomes critical. Default: 0, so the first failure counts. It has no effect on TTL and alias checks. */
+          /** The number of consecutive failures before the check becomes critical. Default: 0, so the first failure takes effect. Doesn't apply to TTL or alias checks. */
           readonly failures_before_critical?: number;
-          /** The time after the start of the check in which failures are ignored, so that a slow service can start. The first success ends the period. A TTL check does not expire for the first time before its end. Default: none. */
+          /** A startup grace period during which failures are ignored, giving a slow service time to start. The first success ends the period. A TTL check's first expiry is deferred until the period is over. Default: none. */
           readonly start_period?: string;
-          /** The time before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks do not all run at once. */
+          /** The delay before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks don't all run at once. */
           readonly initial_delay?: string;
-          /** If the check stays critical for this long, the agent deregisters its service instance with all its checks. The minimum is 1 minute, and the agent looks for such checks every 30 seconds. Default: never. */
+          /** If the check stays critical for this long, the agent deregisters its service instance and all its checks. The minimum is 1 minute, and the agent looks for these checks every 30 seconds. Default: never. */
           readonly deregister_critical_service_after?: string;
         };
-        /** Several health checks of the instance, in addition to `check`. The worst status among them is the health of the instance. */
+        /** A list of health checks to run in addition to `check`. The worst status determines the instance's health. */
         readonly checks?: readonly {
-          /** The ID of the check, which is unique on its node. Default: the name of the check; within a service, `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
+          /** The ID of the check, which is unique on its node. Defaults to the check's name. Within a service, it defaults to `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
           readonly id?: string;
-          /** The name of the check, for people to read. A check outside a service definition needs one. Within a service, the default is `Service 'NAME' check`. */
+          /** A human-readable name for the check. Required for standalone checks. Within a service, the default is `Service 'NAME' check`. */
           readonly name?: string;
-          /** A free text for people, such as what the check tests. It is only stored and shown. */
+          /** Free-form notes, such as what the check tests. Informational only. */
           readonly notes?: string;
-          /** The ID of the instance on this agent that the check tests. If it is empty, the check tests the node, and counts for all its instances. A check within a service definition always tests that service. */
+          /** The ID of the local instance being checked. If empty, this is a node check, which affects every instance on the node. A check inside a service definition always belongs to that service. */
           readonly service_id?: string;
-          /** The ACL token with which the agent writes the check to the catalog. A check within a service uses the token of the service by default. In a registration over HTTP, a token that the request sends takes precedence. */
+          /** The ACL token used to sync the check to the catalog. A check inside a service defaults to the service's token. When you register over HTTP, the request's token takes precedence. */
           readonly token?: string;
-          /** The status of the check until its first result: `passing`, `warning` or `critical` (the default). */
+          /** The check's initial status: `passing`, `warning` or `critical` (the default). */
           readonly status?: string;
-          /** Makes this a script check, which runs this program with these arguments, without a shell. Exit code 0 is passing, 1 is a warning, and any other is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
+          /** Makes this a script check, which runs this command and its arguments without a shell. Exit code 0 is passing, 1 is a warning, and anything else is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
           readonly args?: readonly string[];
           /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
           readonly http?: string;
-          /** The headers that an HTTP check sends. Each name has a list of values. */
+          /** The headers that an HTTP check sends. Each name maps to a list of values. */
           readonly header?: Readonly<Record<string, readonly string[]>>;
-          /** The method of the requests of an HTTP check. Default: `GET`. */
+          /** The request method for an HTTP check. Default: `GET`. */
           readonly method?: string;
           /** The body that an HTTP check sends with each request. Default: none. */
           readonly body?: string;
-          /** The number of bytes of the check's output that are kept. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
+          /** The maximum check output to keep, in bytes. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
           readonly output_max_size?: number;
           /** If true, an HTTP check does not follow redirects, so a redirect is critical. Default: false. */
           readonly disable_redirects?: boolean;
           /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
           readonly tcp?: string;
-          /** If true, a TCP check also needs a successful TLS handshake. Default: false. */
+          /** If true, a TCP check also requires a successful TLS handshake. Default: false. */
           readonly tcp_use_tls?: boolean;
-          /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. It passes with any response, and also without one. */
+          /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. Otherwise it passes, whether or not there's a response. */
           readonly udp?: string;
           /** The time from the end of one run to the start of the next, such as `10s`. Required for all checks except TTL and alias checks. The minimum is 1 second. */
           readonly interval?: string;
-          /** Makes this a Docker check, which runs the program of `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST`, or at its default socket. */
+          /** Makes this a Docker check, which runs `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST` or its default socket. */
           readonly docker_container_id?: string;
-          /** Has no effect, because a Docker check runs `args` without a shell. It is accepted so that existing definitions work. */
+          /** Has no effect, because a Docker check runs `args` without a shell. Accepted for compatibility with existing definitions. */
           readonly shell?: string;
-          /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only the answer `SERVING` is passing. */
+          /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only a `SERVING` response passes. */
           readonly grpc?: string;
           /** If true, a gRPC check connects with TLS. Default: false. */
           readonly grpc_use_tls?: boolean;
-          /** Makes this an HTTP/2 ping check, which connects to this `host:port`, and passes if the server acknowledges a PING frame. */
+          /** Makes this an HTTP/2 ping check, which connects to this `host:port` and passes if the server acknowledges a PING frame. */
           readonly h2ping?: string;
           /** If false, an HTTP/2 ping check connects without TLS. Default: true. */
           readonly h2ping_use_tls?: boolean;
-          /** Makes this a check of the systemd unit or Windows service with this name. A running service is passing, one that starts or stops is a warning, and any other is critical. */
+          /** Checks the systemd unit or Windows service with this name. A running service is passing, one that's starting or stopping is a warning, and anything else is critical. */
           readonly os_service?: string;
-          /** The name that a check with TLS requests, and expects in the certificate of its target. Default: the host of the target. */
+          /** The server name that a TLS check sends and expects in the target's certificate. Default: the target's host. */
           readonly tls_server_name?: string;
-          /** If true, a check that uses TLS accepts any certificate of its target. Default: false. */
+          /** If true, a TLS check skips verification of the target's certificate. Default: false. */
           readonly tls_skip_verify?: boolean;
-          /** Makes this an alias check, which copies the worst status of the checks of this node in the catalog. With `alias_service`, the checks of that instance count too. */
+          /** Makes this an alias check, which mirrors the worst status among this node's checks in the catalog. With `alias_service`, that instance's checks are included too. */
           readonly alias_node?: string;
-          /** Makes this an alias check, which copies the worst status of the checks of the instance with this ID, and of its node. The instance is on this agent, unless `alias_node` is set. */
+          /** Makes this an alias check, which mirrors the worst check status of the instance with this ID and its node. The instance is on this agent unless `alias_node` is set. */
           readonly alias_service?: string;
-          /** The time after which a run is stopped and counts as failed. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
+          /** How long a run can take before it's stopped and treated as a failure. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
           readonly timeout?: string;
-          /** Makes this a TTL check, such as `30s`. The application itself reports its status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives for this long. It cannot be combined with `interval`. */
+          /** Makes this a TTL check with the given duration, such as `30s`. The app reports its own status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives in time. Can't be combined with `interval`. */
           readonly ttl?: string;
-          /** The number of successful runs in a row after which the check takes their status. A warning counts as a success. Default: 0, so the first success counts. It has no effect on TTL and alias checks. */
+          /** The number of consecutive successful runs required before the status changes. Warnings are treated as successes. Default: 0, so the first success takes effect. Doesn't apply to TTL or alias checks. */
           readonly success_before_passing?: number;
-          /** The number of failed runs in a row after which the check becomes a warning, until it becomes critical. It cannot exceed `failures_before_critical`. Default: the same number, so there is no warning. */
+          /** The number of consecutive failures before the check enters the warning state. Can't exceed `failures_before_critical`, and defaults to that value, which skips the warning state. */
           readonly failures_before_warning?: number;
-          /** The number of failed runs in a row after which the check becomes critical. Default: 0, so the first failure counts. It has no effect on TTL and alias checks. */
+          /** The number of consecutive failures before the check becomes critical. Default: 0, so the first failure takes effect. Doesn't apply to TTL or alias checks. */
           readonly failures_before_critical?: number;
-          /** The time after the start of the check in which failures are ignored, so that a slow service can start. The first success ends the period. A TTL check does not expire for the first time before its end. Default: none. */
+          /** A startup grace period during which failures are ignored, giving a slow service time to start. The first success ends the period. A TTL check's first expiry is deferred until the period is over. Default: none. */
           readonly start_period?: string;
-          /** The time before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks do not all run at once. */
+          /** The delay before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks don't all run at once. */
           readonly initial_delay?: string;
-          /** If the check stays critical for this long, the agent deregisters its service instance with all its checks. The minimum is 1 minute, and the agent looks for such checks every 30 seconds. Default: never. */
+          /** If the check stays critical for this long, the agent deregisters its service instance and all its checks. The minimum is 1 minute, and the agent looks for these checks every 30 seconds. Default: never. */
           readonly deregister_critical_service_after?: string;
         }[];
-        /** The ACL token with which the agent writes the instance to the catalog. It needs `service:write` for the name of the service. In a registration over HTTP, a token that the request sends takes precedence. */
+        /** The ACL token used to sync the instance to the catalog. It needs `service:write` on the service. When you register over HTTP, the request's token takes precedence. */
         readonly token?: string;
-        /** The weights that DNS SRV records give the instance, so that clients can send it a larger or smaller share of the requests. Default: 1 for both. */
+        /** The instance's weights in DNS SRV records, which clients can use for weighted load balancing. Default: 1 for both. */
         readonly weights?: {
-          /** The weight of the instance while all its checks pass, from 1 to 65535. */
+          /** The instance's weight while all its checks pass, from 1 to 65535. */
           readonly passing?: number;
-          /** The weight of the instance while one of its checks, or one of its node, has a warning, from 0 to 65535. */
+          /** The instance's weight while any of its service or node checks is in the warning state, from 0 to 65535. */
           readonly warning?: number;
         };
-        /** If true, other programs may change the tags of the instance in the catalog, and its agent adopts them. If false (the default), the agent restores its own tags. */
+        /** If true, external tools can change the instance's tags in the catalog, and its agent adopts them. If false (the default), the agent restores its own tags. */
         readonly enable_tag_override?: boolean;
-        /** The settings of a proxy or gateway of the service mesh. Ordinary services do not need them. */
+        /** Settings for a mesh proxy or gateway. Ordinary services don't need them. */
         readonly proxy?: {
-          /** The name of the service that this proxy represents in the mesh. Required for a `connect-proxy`; a sidecar gets the name of its service by default. */
+          /** The name of the service that this proxy represents in the mesh. Required for a `connect-proxy`. For a sidecar, defaults to its service's name. */
           readonly destination_service_name?: string;
-          /** The ID of the instance, on the same node, that this proxy represents. A sidecar gets the ID of its service by default. */
+          /** The ID of the local instance that this proxy represents. For a sidecar, defaults to its service's ID. */
           readonly destination_service_id?: string;
-          /** The address to which the proxy forwards incoming connections. Default: `127.0.0.1`. */
+          /** The address to forward incoming connections to. Default: `127.0.0.1`. */
           readonly local_service_address?: string;
-          /** The port to which the proxy forwards incoming connections. A sidecar gets the port of its service by default. */
+          /** The port to forward incoming connections to. For a sidecar, defaults to its service's port. */
           readonly local_service_port?: number;
-          /** The path of the Unix socket to which the proxy forwards incoming connections, in place of an address and a port. */
+          /** The path of a Unix socket to forward incoming connections to, instead of an address and port. */
           readonly local_service_socket_path?: string;
           /** How the service reaches other services. With `direct` (the default), it connects to the local ports of its upstreams. With `transparent`, firewall rules redirect all its connections to the proxy. */
           readonly mode?: string;
-          /** The settings that apply if the proxy has the mode `transparent`. */
+          /** Settings that apply when the proxy is in `transparent` mode. */
           readonly transparent_proxy?: {
-            /** The port on which the proxy receives the redirected outgoing connections of its service. Default: 15001. */
+            /** The port on which the proxy receives its service's redirected outbound connections. Default: 15001. */
             readonly outbound_listener_port?: number;
-            /** If true, transparent proxies can reach a single instance of this service at its own IP address, and not only at the virtual IP of the service. Default: false. */
+            /** If true, transparent proxies can dial individual instances by IP address, in addition to using the service's virtual IP. Default: false. */
             readonly dialed_directly?: boolean;
           };
-          /** With `strict` (the default), the proxy accepts only clients with a certificate of the mesh. With `permissive`, a transparent proxy also passes on connections without TLS and without intentions, if the `mesh` entry allows that. */
+          /** With `strict` (the default), the proxy accepts only clients with a mesh certificate. With `permissive`, a transparent proxy also forwards plaintext connections without enforcing intentions, if the `mesh` entry allows it. */
           readonly mutual_tls_mode?: string;
           /** Makes Envoy log each connection or request. */
           readonly access_logs?: {
             /** If true, the proxy writes a line for each request or connection. Default: false. */
             readonly enabled?: boolean;
-            /** If true, the proxy does not log the connections that it rejects because they match none of its destinations. Default: false. */
+            /** If true, the proxy doesn't log connections it rejects because they match none of its destinations. Default: false. */
             readonly disable_listener_logs?: boolean;
             /** Where the proxy writes the log: `stdout` (the default), `stderr` or `file`. */
             readonly type?: string;
-            /** The path of the log file on the proxy's machine. Required with the `type` `file`, and not allowed otherwise. */
+            /** The path of the log file on the proxy's machine. Required when `type` is `file`, and not allowed otherwise. */
             readonly path?: string;
-            /** A JSON object, as text, that defines the fields of each line with Envoy's variables, such as `%START_TIME%`. Default: a JSON line with 24 common fields. */
+            /** A JSON object, as a string, that defines each line's fields using Envoy variables, such as `%START_TIME%`. Default: a JSON line with 24 common fields. */
             readonly json_format?: string;
-            /** The format of each line as plain text with Envoy's variables. It cannot be combined with `json_format`. */
+            /** A plain text format for each line, using Envoy variables. Can't be combined with `json_format`. */
             readonly text_format?: string;
           };
-          /** Extensions that change the configuration of Envoy sidecars, in the order of this list. Setting them needs the permission `mesh:write`. */
+          /** Extensions that modify the Envoy sidecar configuration, applied in order. Setting them requires `mesh:write`. */
           readonly envoy_extensions?: readonly Readonly<Record<string, unknown>>[];
-          /** Further settings that the proxy reads, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override those of config entries. The reference of proxy settings explains each key. */
+          /** Additional proxy settings, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override config entries. The proxy settings reference explains each key. */
           readonly config?: Readonly<Record<string, unknown>>;
-          /** The services that this service calls. For each one, the proxy listens on a local port, and forwards the connections to a healthy instance. */
+          /** The services that this service calls. For each one, the proxy listens on a local port and forwards connections to a healthy instance. */
           readonly upstreams?: readonly {
             /** What `destination_name` refers to: `service` (the default) or `prepared_query`. */
             readonly destination_type?: string;
             /** Rollcall has no namespaces, so this field must be empty or `default`. */
             readonly destination_namespace?: string;
-            /** The name of the service, or of the prepared query, to which the proxy forwards the connections. Required. */
+            /** The name of the service or prepared query to forward connections to. Required. */
             readonly destination_name?: string;
-            /** The datacenter in which the proxy looks for instances of the destination. Default: the proxy's own datacenter. */
+            /** The datacenter to look up the destination in. Default: the proxy's own datacenter. */
             readonly datacenter?: string;
             /** The IP address on which the proxy listens for connections to this upstream. Default: `127.0.0.1`. */
             readonly local_bind_address?: string;
-            /** The local port to which the service connects to reach this upstream. Either this field or `local_bind_socket_path` is required. */
+            /** The local port that the service uses to reach this upstream. Either this field or `local_bind_socket_path` is required. */
             readonly local_bind_port?: number;
-            /** Further settings of the proxy for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. The reference of proxy settings explains each key. */
+            /** Additional proxy settings for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. The proxy settings reference explains each key. */
             readonly config?: Readonly<Record<string, unknown>>;
-            /** Says whether connections to other datacenters and peers pass through mesh gateways. */
+            /** Whether connections to other datacenters and peers pass through mesh gateways. */
             readonly mesh_gateway?: {
-              /** With `local`, connections pass a mesh gateway of the caller's datacenter first. With `remote`, they go straight to a mesh gateway of the destination's datacenter. With `none`, they go straight to the instance. If it is empty, a more general setting applies, and finally `none`. */
+              /** With `local`, connections go through a mesh gateway in the caller's datacenter first. With `remote`, they go straight to a mesh gateway in the destination's datacenter. With `none`, they go straight to the instance. If empty, the mode is inherited from a broader setting, falling back to `none`. */
               readonly mode?: string;
             };
-            /** The name of the peer (another cluster) that exports the destination. It cannot be combined with `datacenter`. */
+            /** The name of the peer cluster that exports the destination. Can't be combined with `datacenter`. */
             readonly destination_peer?: string;
             /** Rollcall has no admin partitions, so this field must be empty or `default`. */
             readonly destination_partition?: string;
-            /** The path of a Unix socket on which the proxy listens for this upstream, in place of `local_bind_port`. */
+            /** The path of a Unix socket on which the proxy listens for this upstream, instead of `local_bind_port`. */
             readonly local_bind_socket_path?: string;
-            /** The file mode of `local_bind_socket_path` as an octal number, such as `0600`. */
+            /** The file mode for `local_bind_socket_path`, in octal, such as `0600`. */
             readonly local_bind_socket_mode?: string;
-            /** Named ports are not supported in the mesh. The field is stored, but a proxy that has it gets no configuration. */
+            /** Named ports aren't supported in the mesh. The field is stored, but a proxy that sets it receives no configuration. */
             readonly destination_port?: string;
           }[];
-          /** Says whether connections to other datacenters and peers pass through mesh gateways. */
+          /** Whether connections to other datacenters and peers pass through mesh gateways. */
           readonly mesh_gateway?: {
-            /** With `local`, connections pass a mesh gateway of the caller's datacenter first. With `remote`, they go straight to a mesh gateway of the destination's datacenter. With `none`, they go straight to the instance. If it is empty, a more general setting applies, and finally `none`. */
+            /** With `local`, connections go through a mesh gateway in the caller's datacenter first. With `remote`, they go straight to a mesh gateway in the destination's datacenter. With `none`, they go straight to the instance. If empty, the mode is inherited from a broader setting, falling back to `none`. */
             readonly mode?: string;
           };
-          /** Makes single HTTP paths of the service, such as those of health checks and metrics, reachable for clients outside the service mesh. */
+          /** Exposes individual HTTP paths, such as health check and metrics endpoints, to clients outside the mesh. */
           readonly expose?: {
-            /** If true, the agent runs the HTTP and gRPC checks of the service through the proxy, on ports from `ports.expose_min_port` on. Checks with TLS still run directly. Default: false. */
+            /** If true, the agent runs the service's HTTP and gRPC checks through the proxy, on ports starting at `ports.expose_min_port`. TLS checks still run directly. Default: false. */
             readonly checks?: boolean;
-            /** Has no effect, as in Consul. Each exposed path has a `listener_port` of its own. */
+            /** Has no effect, as in Consul. Each exposed path has its own `listener_port`. */
             readonly port?: number;
-            /** The HTTP paths of the service that the proxy serves without TLS and without intentions, each on a port of its own. */
+            /** The HTTP paths that the proxy serves without TLS or intentions, each on its own port. */
             readonly paths?: readonly {
               /** The exact HTTP path to expose, such as `/metrics`. Required. */
               readonly path?: string;
               /** The port on which the service itself serves this path. */
               readonly local_path_port?: number;
-              /** The port on which the proxy serves this path. Required, and each exposed path needs another port. */
+              /** The port on which the proxy serves this path. Each exposed path needs its own port. Required. */
               readonly listener_port?: number;
               /** The protocol of the exposed path: `http` (the default) or `http2`. */
               readonly protocol?: string;
             }[];
           };
         };
-        /** The region and zone in which the instance runs. They are only stored and returned. */
+        /** The region and zone where the instance runs. Informational only. */
         readonly locality?: {
-          /** The name of the region, such as `eu-west-1`. It is only stored, and does not influence routing. */
+          /** The name of the region, such as `eu-west-1`. Informational only; it doesn't affect routing. */
           readonly region?: string;
-          /** The name of the zone within the region, such as `eu-west-1a`. It is only stored, and does not influence routing. */
+          /** The name of the zone within the region, such as `eu-west-1a`. Informational only; it doesn't affect routing. */
           readonly zone?: string;
         };
         /** A sidecar is a proxy, so it can neither be native nor have a sidecar. Leave this block out. */
         readonly connect?: {
-          /** Must be false, because a proxy cannot be a native service of the mesh. */
+          /** Must be false, because a proxy can't be a mesh-native service. */
           readonly native?: boolean;
-          /** Must be absent, because a sidecar cannot have a sidecar of its own. */
+          /** Must be omitted, because a sidecar can't have its own sidecar. */
           readonly sidecar_service?: Readonly<Record<string, unknown>>;
         };
       };
@@ -1329,631 +1329,631 @@ export interface Settings {
   };
   /** Registers several service instances that run on this node, as a list of `service` blocks. */
   readonly services?: readonly {
-    /** The role of the instance: empty for an ordinary service, `connect-proxy` for a proxy of the service mesh, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
+    /** The instance's role: empty for an ordinary service, `connect-proxy` for a mesh proxy, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
     readonly kind?: string;
-    /** The ID of the service instance, which is unique on its node. Default: the name of the service. */
+    /** The ID of the service instance, which is unique on its node. Default: the service name. */
     readonly id?: string;
-    /** The name of the service, which all its instances share and by which clients look it up. Required. Use only letters, digits and `-`, so that DNS can find it. */
+    /** The service name, shared by all of its instances and used for lookups. Required. Use only letters, digits and `-` so the name is valid in DNS. */
     readonly name?: string;
-    /** Labels of the instance, such as `primary` or `v2`. Clients select instances by them, with the parameter `tag` or the DNS name `TAG.NAME.service.consul`. */
+    /** Labels for the instance, such as `primary` or `v2`. Clients can filter by tag with the `tag` parameter or by looking up `TAG.NAME.service.consul`. */
     readonly tags?: readonly string[];
-    /** The IP address or host name at which clients reach the instance. If it is empty, clients use the address of the node. */
+    /** The instance's IP address or hostname. If empty, clients use the node's address. */
     readonly address?: string;
-    /** Further addresses of the instance, by a tag such as `wan` or `lan_ipv6`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
+    /** Additional addresses for the instance, keyed by a tag such as `wan` or `lan_ipv6`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
     readonly tagged_addresses?: Readonly<Record<string, {
-      /** The IP address or host name at which the instance is reached from the network that the tag names. */
+      /** The instance's IP address or hostname on the network identified by the tag. */
       readonly address?: string;
-      /** The port on which the instance is reached at this tagged address. */
+      /** The instance's port at this tagged address. */
       readonly port?: number;
     }>>;
-    /** Pairs of keys and values that describe the instance, such as its version. There can be 64 pairs. A key has up to 128 letters, digits, `-` and `_`, and a value up to 512 bytes. */
+    /** Up to 64 key/value pairs describing the instance, such as its version. Keys can contain up to 128 letters, digits, hyphens and underscores, and values can be up to 512 bytes. */
     readonly meta?: Readonly<Record<string, string>>;
-    /** The port on which the instance listens. If the instance has `ports`, this is the number of its default port. */
+    /** The port that the instance listens on. If `ports` is set, this is the default port. */
     readonly port?: number;
-    /** The named ports of an instance that listens on several. Exactly one of them is the default port. */
+    /** Named ports for an instance that listens on more than one. Exactly one must be the default. */
     readonly ports?: readonly {
       /** The name of the port, such as `http` or `metrics`. It must be unique within the instance. */
       readonly name?: string;
-      /** The number of the port, which must be greater than 0. */
+      /** The port number, which must be greater than 0. */
       readonly port?: number;
-      /** If true, clients that ask for no named port get this one. Exactly one port must have it. */
+      /** If true, this port is used when a client doesn't request one by name. Exactly one port must be the default. */
       readonly default?: boolean;
     }[];
-    /** The path of the Unix socket on which the instance listens, in place of an address and a port. */
+    /** The path of the Unix socket that the instance listens on, instead of an address and port. */
     readonly socket_path?: string;
-    /** One health check of the instance, which the agent runs. */
+    /** A health check for the agent to run on the instance. */
     readonly check?: {
-      /** The ID of the check, which is unique on its node. Default: the name of the check; within a service, `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
+      /** The ID of the check, which is unique on its node. Defaults to the check's name. Within a service, it defaults to `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
       readonly id?: string;
-      /** The name of the check, for people to read. A check outside a service definition needs one. Within a service, the default is `Service 'NAME' check`. */
+      /** A human-readable name for the check. Required for standalone checks. Within a service, the default is `Service 'NAME' check`. */
       readonly name?: string;
-      /** A free text for people, such as what the check tests. It is only stored and shown. */
+      /** Free-form notes, such as what the check tests. Informational only. */
       readonly notes?: string;
-      /** The ID of the instance on this agent that the check tests. If it is empty, the check tests the node, and counts for all its instances. A check within a service definition always tests that service. */
+      /** The ID of the local instance being checked. If empty, this is a node check, which affects every instance on the node. A check inside a service definition always belongs to that service. */
       readonly service_id?: string;
-      /** The ACL token with which the agent writes the check to the catalog. A check within a service uses the token of the service by default. In a registration over HTTP, a token that the request sends takes precedence. */
+      /** The ACL token used to sync the check to the catalog. A check inside a service defaults to the service's token. When you register over HTTP, the request's token takes precedence. */
       readonly token?: string;
-      /** The status of the check until its first result: `passing`, `warning` or `critical` (the default). */
+      /** The check's initial status: `passing`, `warning` or `critical` (the default). */
       readonly status?: string;
-      /** Makes this a script check, which runs this program with these arguments, without a shell. Exit code 0 is passing, 1 is a warning, and any other is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
+      /** Makes this a script check, which runs this command and its arguments without a shell. Exit code 0 is passing, 1 is a warning, and anything else is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
       readonly args?: readonly string[];
       /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
       readonly http?: string;
-      /** The headers that an HTTP check sends. Each name has a list of values. */
+      /** The headers that an HTTP check sends. Each name maps to a list of values. */
       readonly header?: Readonly<Record<string, readonly string[]>>;
-      /** The method of the requests of an HTTP check. Default: `GET`. */
+      /** The request method for an HTTP check. Default: `GET`. */
       readonly method?: string;
       /** The body that an HTTP check sends with each request. Default: none. */
       readonly body?: string;
-      /** The number of bytes of the check's output that are kept. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
+      /** The maximum check output to keep, in bytes. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
       readonly output_max_size?: number;
       /** If true, an HTTP check does not follow redirects, so a redirect is critical. Default: false. */
       readonly disable_redirects?: boolean;
       /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
       readonly tcp?: string;
-      /** If true, a TCP check also needs a successful TLS handshake. Default: false. */
+      /** If true, a TCP check also requires a successful TLS handshake. Default: false. */
       readonly tcp_use_tls?: boolean;
-      /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. It passes with any response, and also without one. */
+      /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. Otherwise it passes, whether or not there's a response. */
       readonly udp?: string;
       /** The time from the end of one run to the start of the next, such as `10s`. Required for all checks except TTL and alias checks. The minimum is 1 second. */
       readonly interval?: string;
-      /** Makes this a Docker check, which runs the program of `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST`, or at its default socket. */
+      /** Makes this a Docker check, which runs `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST` or its default socket. */
       readonly docker_container_id?: string;
-      /** Has no effect, because a Docker check runs `args` without a shell. It is accepted so that existing definitions work. */
+      /** Has no effect, because a Docker check runs `args` without a shell. Accepted for compatibility with existing definitions. */
       readonly shell?: string;
-      /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only the answer `SERVING` is passing. */
+      /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only a `SERVING` response passes. */
       readonly grpc?: string;
       /** If true, a gRPC check connects with TLS. Default: false. */
       readonly grpc_use_tls?: boolean;
-      /** Makes this an HTTP/2 ping check, which connects to this `host:port`, and passes if the server acknowledges a PING frame. */
+      /** Makes this an HTTP/2 ping check, which connects to this `host:port` and passes if the server acknowledges a PING frame. */
       readonly h2ping?: string;
       /** If false, an HTTP/2 ping check connects without TLS. Default: true. */
       readonly h2ping_use_tls?: boolean;
-      /** Makes this a check of the systemd unit or Windows service with this name. A running service is passing, one that starts or stops is a warning, and any other is critical. */
+      /** Checks the systemd unit or Windows service with this name. A running service is passing, one that's starting or stopping is a warning, and anything else is critical. */
       readonly os_service?: string;
-      /** The name that a check with TLS requests, and expects in the certificate of its target. Default: the host of the target. */
+      /** The server name that a TLS check sends and expects in the target's certificate. Default: the target's host. */
       readonly tls_server_name?: string;
-      /** If true, a check that uses TLS accepts any certificate of its target. Default: false. */
+      /** If true, a TLS check skips verification of the target's certificate. Default: false. */
       readonly tls_skip_verify?: boolean;
-      /** Makes this an alias check, which copies the worst status of the checks of this node in the catalog. With `alias_service`, the checks of that instance count too. */
+      /** Makes this an alias check, which mirrors the worst status among this node's checks in the catalog. With `alias_service`, that instance's checks are included too. */
       readonly alias_node?: string;
-      /** Makes this an alias check, which copies the worst status of the checks of the instance with this ID, and of its node. The instance is on this agent, unless `alias_node` is set. */
+      /** Makes this an alias check, which mirrors the worst check status of the instance with this ID and its node. The instance is on this agent unless `alias_node` is set. */
       readonly alias_service?: string;
-      /** The time after which a run is stopped and counts as failed. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
+      /** How long a run can take before it's stopped and treated as a failure. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
       readonly timeout?: string;
-      /** Makes this a TTL check, such as `30s`. The application itself reports its status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives for this long. It cannot be combined with `interval`. */
+      /** Makes this a TTL check with the given duration, such as `30s`. The app reports its own status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives in time. Can't be combined with `interval`. */
       readonly ttl?: string;
-      /** The number of successful runs in a row after which the check takes their status. A warning counts as a success. Default: 0, so the first success counts. It has no effect on TTL and alias checks. */
+      /** The number of consecutive successful runs required before the status changes. Warnings are treated as successes. Default: 0, so the first success takes effect. Doesn't apply to TTL or alias checks. */
       readonly success_before_passing?: number;
-      /** The number of failed runs in a row after which the check becomes a warning, until it becomes critical. It cannot exceed `failures_before_critical`. Default: the same number, so there is no warning. */
+      /** The number of consecutive failures before the check enters the warning state. Can't exceed `failures_before_critical`, and defaults to that value, which skips the warning state. */
       readonly failures_before_warning?: number;
-      /** The number of failed runs in a row after which the check becomes critical. Default: 0, so the first failure counts. It has no effect on TTL and alias checks. */
+      /** The number of consecutive failures before the check becomes critical. Default: 0, so the first failure takes effect. Doesn't apply to TTL or alias checks. */
       readonly failures_before_critical?: number;
-      /** The time after the start of the check in which failures are ignored, so that a slow service can start. The first success ends the period. A TTL check does not expire for the first time before its end. Default: none. */
+      /** A startup grace period during which failures are ignored, giving a slow service time to start. The first success ends the period. A TTL check's first expiry is deferred until the period is over. Default: none. */
       readonly start_period?: string;
-      /** The time before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks do not all run at once. */
+      /** The delay before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks don't all run at once. */
       readonly initial_delay?: string;
-      /** If the check stays critical for this long, the agent deregisters its service instance with all its checks. The minimum is 1 minute, and the agent looks for such checks every 30 seconds. Default: never. */
+      /** If the check stays critical for this long, the agent deregisters its service instance and all its checks. The minimum is 1 minute, and the agent looks for these checks every 30 seconds. Default: never. */
       readonly deregister_critical_service_after?: string;
     };
-    /** Several health checks of the instance, in addition to `check`. The worst status among them is the health of the instance. */
+    /** A list of health checks to run in addition to `check`. The worst status determines the instance's health. */
     readonly checks?: readonly {
-      /** The ID of the check, which is unique on its node. Default: the name of the check; within a service, `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
+      /** The ID of the check, which is unique on its node. Defaults to the check's name. Within a service, it defaults to `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
       readonly id?: string;
-      /** The name of the check, for people to read. A check outside a service definition needs one. Within a service, the default is `Service 'NAME' check`. */
+      /** A human-readable name for the check. Required for standalone checks. Within a service, the default is `Service 'NAME' check`. */
       readonly name?: string;
-      /** A free text for people, such as what the check tests. It is only stored and shown. */
+      /** Free-form notes, such as what the check tests. Informational only. */
       readonly notes?: string;
-      /** The ID of the instance on this agent that the check tests. If it is empty, the check tests the node, and counts for all its instances. A check within a service definition always tests that service. */
+      /** The ID of the local instance being checked. If empty, this is a node check, which affects every instance on the node. A check inside a service definition always belongs to that service. */
       readonly service_id?: string;
-      /** The ACL token with which the agent writes the check to the catalog. A check within a service uses the token of the service by default. In a registration over HTTP, a token that the request sends takes precedence. */
+      /** The ACL token used to sync the check to the catalog. A check inside a service defaults to the service's token. When you register over HTTP, the request's token takes precedence. */
       readonly token?: string;
-      /** The status of the check until its first result: `passing`, `warning` or `critical` (the default). */
+      /** The check's initial status: `passing`, `warning` or `critical` (the default). */
       readonly status?: string;
-      /** Makes this a script check, which runs this program with these arguments, without a shell. Exit code 0 is passing, 1 is a warning, and any other is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
+      /** Makes this a script check, which runs this command and its arguments without a shell. Exit code 0 is passing, 1 is a warning, and anything else is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
       readonly args?: readonly string[];
       /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
       readonly http?: string;
-      /** The headers that an HTTP check sends. Each name has a list of values. */
+      /** The headers that an HTTP check sends. Each name maps to a list of values. */
       readonly header?: Readonly<Record<string, readonly string[]>>;
-      /** The method of the requests of an HTTP check. Default: `GET`. */
+      /** The request method for an HTTP check. Default: `GET`. */
       readonly method?: string;
       /** The body that an HTTP check sends with each request. Default: none. */
       readonly body?: string;
-      /** The number of bytes of the check's output that are kept. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
+      /** The maximum check output to keep, in bytes. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
       readonly output_max_size?: number;
       /** If true, an HTTP check does not follow redirects, so a redirect is critical. Default: false. */
       readonly disable_redirects?: boolean;
       /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
       readonly tcp?: string;
-      /** If true, a TCP check also needs a successful TLS handshake. Default: false. */
+      /** If true, a TCP check also requires a successful TLS handshake. Default: false. */
       readonly tcp_use_tls?: boolean;
-      /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. It passes with any response, and also without one. */
+      /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. Otherwise it passes, whether or not there's a response. */
       readonly udp?: string;
       /** The time from the end of one run to the start of the next, such as `10s`. Required for all checks except TTL and alias checks. The minimum is 1 second. */
       readonly interval?: string;
-      /** Makes this a Docker check, which runs the program of `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST`, or at its default socket. */
+      /** Makes this a Docker check, which runs `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST` or its default socket. */
       readonly docker_container_id?: string;
-      /** Has no effect, because a Docker check runs `args` without a shell. It is accepted so that existing definitions work. */
+      /** Has no effect, because a Docker check runs `args` without a shell. Accepted for compatibility with existing definitions. */
       readonly shell?: string;
-      /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only the answer `SERVING` is passing. */
+      /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only a `SERVING` response passes. */
       readonly grpc?: string;
       /** If true, a gRPC check connects with TLS. Default: false. */
       readonly grpc_use_tls?: boolean;
-      /** Makes this an HTTP/2 ping check, which connects to this `host:port`, and passes if the server acknowledges a PING frame. */
+      /** Makes this an HTTP/2 ping check, which connects to this `host:port` and passes if the server acknowledges a PING frame. */
       readonly h2ping?: string;
       /** If false, an HTTP/2 ping check connects without TLS. Default: true. */
       readonly h2ping_use_tls?: boolean;
-      /** Makes this a check of the systemd unit or Windows service with this name. A running service is passing, one that starts or stops is a warning, and any other is critical. */
+      /** Checks the systemd unit or Windows service with this name. A running service is passing, one that's starting or stopping is a warning, and anything else is critical. */
       readonly os_service?: string;
-      /** The name that a check with TLS requests, and expects in the certificate of its target. Default: the host of the target. */
+      /** The server name that a TLS check sends and expects in the target's certificate. Default: the target's host. */
       readonly tls_server_name?: string;
-      /** If true, a check that uses TLS accepts any certificate of its target. Default: false. */
+      /** If true, a TLS check skips verification of the target's certificate. Default: false. */
       readonly tls_skip_verify?: boolean;
-      /** Makes this an alias check, which copies the worst status of the checks of this node in the catalog. With `alias_service`, the checks of that instance count too. */
+      /** Makes this an alias check, which mirrors the worst status among this node's checks in the catalog. With `alias_service`, that instance's checks are included too. */
       readonly alias_node?: string;
-      /** Makes this an alias check, which copies the worst status of the checks of the instance with this ID, and of its node. The instance is on this agent, unless `alias_node` is set. */
+      /** Makes this an alias check, which mirrors the worst check status of the instance with this ID and its node. The instance is on this agent unless `alias_node` is set. */
       readonly alias_service?: string;
-      /** The time after which a run is stopped and counts as failed. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
+      /** How long a run can take before it's stopped and treated as a failure. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
       readonly timeout?: string;
-      /** Makes this a TTL check, such as `30s`. The application itself reports its status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives for this long. It cannot be combined with `interval`. */
+      /** Makes this a TTL check with the given duration, such as `30s`. The app reports its own status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives in time. Can't be combined with `interval`. */
       readonly ttl?: string;
-      /** The number of successful runs in a row after which the check takes their status. A warning counts as a success. Default: 0, so the first success counts. It has no effect on TTL and alias checks. */
+      /** The number of consecutive successful runs required before the status changes. Warnings are treated as successes. Default: 0, so the first success takes effect. Doesn't apply to TTL or alias checks. */
       readonly success_before_passing?: number;
-      /** The number of failed runs in a row after which the check becomes a warning, until it becomes critical. It cannot exceed `failures_before_critical`. Default: the same number, so there is no warning. */
+      /** The number of consecutive failures before the check enters the warning state. Can't exceed `failures_before_critical`, and defaults to that value, which skips the warning state. */
       readonly failures_before_warning?: number;
-      /** The number of failed runs in a row after which the check becomes critical. Default: 0, so the first failure counts. It has no effect on TTL and alias checks. */
+      /** The number of consecutive failures before the check becomes critical. Default: 0, so the first failure takes effect. Doesn't apply to TTL or alias checks. */
       readonly failures_before_critical?: number;
-      /** The time after the start of the check in which failures are ignored, so that a slow service can start. The first success ends the period. A TTL check does not expire for the first time before its end. Default: none. */
+      /** A startup grace period during which failures are ignored, giving a slow service time to start. The first success ends the period. A TTL check's first expiry is deferred until the period is over. Default: none. */
       readonly start_period?: string;
-      /** The time before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks do not all run at once. */
+      /** The delay before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks don't all run at once. */
       readonly initial_delay?: string;
-      /** If the check stays critical for this long, the agent deregisters its service instance with all its checks. The minimum is 1 minute, and the agent looks for such checks every 30 seconds. Default: never. */
+      /** If the check stays critical for this long, the agent deregisters its service instance and all its checks. The minimum is 1 minute, and the agent looks for these checks every 30 seconds. Default: never. */
       readonly deregister_critical_service_after?: string;
     }[];
-    /** The ACL token with which the agent writes the instance to the catalog. It needs `service:write` for the name of the service. In a registration over HTTP, a token that the request sends takes precedence. */
+    /** The ACL token used to sync the instance to the catalog. It needs `service:write` on the service. When you register over HTTP, the request's token takes precedence. */
     readonly token?: string;
-    /** The weights that DNS SRV records give the instance, so that clients can send it a larger or smaller share of the requests. Default: 1 for both. */
+    /** The instance's weights in DNS SRV records, which clients can use for weighted load balancing. Default: 1 for both. */
     readonly weights?: {
-      /** The weight of the instance while all its checks pass, from 1 to 65535. */
+      /** The instance's weight while all its checks pass, from 1 to 65535. */
       readonly passing?: number;
-      /** The weight of the instance while one of its checks, or one of its node, has a warning, from 0 to 65535. */
+      /** The instance's weight while any of its service or node checks is in the warning state, from 0 to 65535. */
       readonly warning?: number;
     };
-    /** If true, other programs may change the tags of the instance in the catalog, and its agent adopts them. If false (the default), the agent restores its own tags. */
+    /** If true, external tools can change the instance's tags in the catalog, and its agent adopts them. If false (the default), the agent restores its own tags. */
     readonly enable_tag_override?: boolean;
-    /** The settings of a proxy or gateway of the service mesh. Ordinary services do not need them. */
+    /** Settings for a mesh proxy or gateway. Ordinary services don't need them. */
     readonly proxy?: {
-      /** The name of the service that this proxy represents in the mesh. Required for a `connect-proxy`; a sidecar gets the name of its service by default. */
+      /** The name of the service that this proxy represents in the mesh. Required for a `connect-proxy`. For a sidecar, defaults to its service's name. */
       readonly destination_service_name?: string;
-      /** The ID of the instance, on the same node, that this proxy represents. A sidecar gets the ID of its service by default. */
+      /** The ID of the local instance that this proxy represents. For a sidecar, defaults to its service's ID. */
       readonly destination_service_id?: string;
-      /** The address to which the proxy forwards incoming connections. Default: `127.0.0.1`. */
+      /** The address to forward incoming connections to. Default: `127.0.0.1`. */
       readonly local_service_address?: string;
-      /** The port to which the proxy forwards incoming connections. A sidecar gets the port of its service by default. */
+      /** The port to forward incoming connections to. For a sidecar, defaults to its service's port. */
       readonly local_service_port?: number;
-      /** The path of the Unix socket to which the proxy forwards incoming connections, in place of an address and a port. */
+      /** The path of a Unix socket to forward incoming connections to, instead of an address and port. */
       readonly local_service_socket_path?: string;
       /** How the service reaches other services. With `direct` (the default), it connects to the local ports of its upstreams. With `transparent`, firewall rules redirect all its connections to the proxy. */
       readonly mode?: string;
-      /** The settings that apply if the proxy has the mode `transparent`. */
+      /** Settings that apply when the proxy is in `transparent` mode. */
       readonly transparent_proxy?: {
-        /** The port on which the proxy receives the redirected outgoing connections of its service. Default: 15001. */
+        /** The port on which the proxy receives its service's redirected outbound connections. Default: 15001. */
         readonly outbound_listener_port?: number;
-        /** If true, transparent proxies can reach a single instance of this service at its own IP address, and not only at the virtual IP of the service. Default: false. */
+        /** If true, transparent proxies can dial individual instances by IP address, in addition to using the service's virtual IP. Default: false. */
         readonly dialed_directly?: boolean;
       };
-      /** With `strict` (the default), the proxy accepts only clients with a certificate of the mesh. With `permissive`, a transparent proxy also passes on connections without TLS and without intentions, if the `mesh` entry allows that. */
+      /** With `strict` (the default), the proxy accepts only clients with a mesh certificate. With `permissive`, a transparent proxy also forwards plaintext connections without enforcing intentions, if the `mesh` entry allows it. */
       readonly mutual_tls_mode?: string;
       /** Makes Envoy log each connection or request. */
       readonly access_logs?: {
         /** If true, the proxy writes a line for each request or connection. Default: false. */
         readonly enabled?: boolean;
-        /** If true, the proxy does not log the connections that it rejects because they match none of its destinations. Default: false. */
+        /** If true, the proxy doesn't log connections it rejects because they match none of its destinations. Default: false. */
         readonly disable_listener_logs?: boolean;
         /** Where the proxy writes the log: `stdout` (the default), `stderr` or `file`. */
         readonly type?: string;
-        /** The path of the log file on the proxy's machine. Required with the `type` `file`, and not allowed otherwise. */
+        /** The path of the log file on the proxy's machine. Required when `type` is `file`, and not allowed otherwise. */
         readonly path?: string;
-        /** A JSON object, as text, that defines the fields of each line with Envoy's variables, such as `%START_TIME%`. Default: a JSON line with 24 common fields. */
+        /** A JSON object, as a string, that defines each line's fields using Envoy variables, such as `%START_TIME%`. Default: a JSON line with 24 common fields. */
         readonly json_format?: string;
-        /** The format of each line as plain text with Envoy's variables. It cannot be combined with `json_format`. */
+        /** A plain text format for each line, using Envoy variables. Can't be combined with `json_format`. */
         readonly text_format?: string;
       };
-      /** Extensions that change the configuration of Envoy sidecars, in the order of this list. Setting them needs the permission `mesh:write`. */
+      /** Extensions that modify the Envoy sidecar configuration, applied in order. Setting them requires `mesh:write`. */
       readonly envoy_extensions?: readonly Readonly<Record<string, unknown>>[];
-      /** Further settings that the proxy reads, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override those of config entries. The reference of proxy settings explains each key. */
+      /** Additional proxy settings, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override config entries. The proxy settings reference explains each key. */
       readonly config?: Readonly<Record<string, unknown>>;
-      /** The services that this service calls. For each one, the proxy listens on a local port, and forwards the connections to a healthy instance. */
+      /** The services that this service calls. For each one, the proxy listens on a local port and forwards connections to a healthy instance. */
       readonly upstreams?: readonly {
         /** What `destination_name` refers to: `service` (the default) or `prepared_query`. */
         readonly destination_type?: string;
         /** Rollcall has no namespaces, so this field must be empty or `default`. */
         readonly destination_namespace?: string;
-        /** The name of the service, or of the prepared query, to which the proxy forwards the connections. Required. */
+        /** The name of the service or prepared query to forward connections to. Required. */
         readonly destination_name?: string;
-        /** The datacenter in which the proxy looks for instances of the destination. Default: the proxy's own datacenter. */
+        /** The datacenter to look up the destination in. Default: the proxy's own datacenter. */
         readonly datacenter?: string;
         /** The IP address on which the proxy listens for connections to this upstream. Default: `127.0.0.1`. */
         readonly local_bind_address?: string;
-        /** The local port to which the service connects to reach this upstream. Either this field or `local_bind_socket_path` is required. */
+        /** The local port that the service uses to reach this upstream. Either this field or `local_bind_socket_path` is required. */
         readonly local_bind_port?: number;
-        /** Further settings of the proxy for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. The reference of proxy settings explains each key. */
+        /** Additional proxy settings for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. The proxy settings reference explains each key. */
         readonly config?: Readonly<Record<string, unknown>>;
-        /** Says whether connections to other datacenters and peers pass through mesh gateways. */
+        /** Whether connections to other datacenters and peers pass through mesh gateways. */
         readonly mesh_gateway?: {
-          /** With `local`, connections pass a mesh gateway of the caller's datacenter first. With `remote`, they go straight to a mesh gateway of the destination's datacenter. With `none`, they go straight to the instance. If it is empty, a more general setting applies, and finally `none`. */
+          /** With `local`, connections go through a mesh gateway in the caller's datacenter first. With `remote`, they go straight to a mesh gateway in the destination's datacenter. With `none`, they go straight to the instance. If empty, the mode is inherited from a broader setting, falling back to `none`. */
           readonly mode?: string;
         };
-        /** The name of the peer (another cluster) that exports the destination. It cannot be combined with `datacenter`. */
+        /** The name of the peer cluster that exports the destination. Can't be combined with `datacenter`. */
         readonly destination_peer?: string;
         /** Rollcall has no admin partitions, so this field must be empty or `default`. */
         readonly destination_partition?: string;
-        /** The path of a Unix socket on which the proxy listens for this upstream, in place of `local_bind_port`. */
+        /** The path of a Unix socket on which the proxy listens for this upstream, instead of `local_bind_port`. */
         readonly local_bind_socket_path?: string;
-        /** The file mode of `local_bind_socket_path` as an octal number, such as `0600`. */
+        /** The file mode for `local_bind_socket_path`, in octal, such as `0600`. */
         readonly local_bind_socket_mode?: string;
-        /** Named ports are not supported in the mesh. The field is stored, but a proxy that has it gets no configuration. */
+        /** Named ports aren't supported in the mesh. The field is stored, but a proxy that sets it receives no configuration. */
         readonly destination_port?: string;
       }[];
-      /** Says whether connections to other datacenters and peers pass through mesh gateways. */
+      /** Whether connections to other datacenters and peers pass through mesh gateways. */
       readonly mesh_gateway?: {
-        /** With `local`, connections pass a mesh gateway of the caller's datacenter first. With `remote`, they go straight to a mesh gateway of the destination's datacenter. With `none`, they go straight to the instance. If it is empty, a more general setting applies, and finally `none`. */
+        /** With `local`, connections go through a mesh gateway in the caller's datacenter first. With `remote`, they go straight to a mesh gateway in the destination's datacenter. With `none`, they go straight to the instance. If empty, the mode is inherited from a broader setting, falling back to `none`. */
         readonly mode?: string;
       };
-      /** Makes single HTTP paths of the service, such as those of health checks and metrics, reachable for clients outside the service mesh. */
+      /** Exposes individual HTTP paths, such as health check and metrics endpoints, to clients outside the mesh. */
       readonly expose?: {
-        /** If true, the agent runs the HTTP and gRPC checks of the service through the proxy, on ports from `ports.expose_min_port` on. Checks with TLS still run directly. Default: false. */
+        /** If true, the agent runs the service's HTTP and gRPC checks through the proxy, on ports starting at `ports.expose_min_port`. TLS checks still run directly. Default: false. */
         readonly checks?: boolean;
-        /** Has no effect, as in Consul. Each exposed path has a `listener_port` of its own. */
+        /** Has no effect, as in Consul. Each exposed path has its own `listener_port`. */
         readonly port?: number;
-        /** The HTTP paths of the service that the proxy serves without TLS and without intentions, each on a port of its own. */
+        /** The HTTP paths that the proxy serves without TLS or intentions, each on its own port. */
         readonly paths?: readonly {
           /** The exact HTTP path to expose, such as `/metrics`. Required. */
           readonly path?: string;
           /** The port on which the service itself serves this path. */
           readonly local_path_port?: number;
-          /** The port on which the proxy serves this path. Required, and each exposed path needs another port. */
+          /** The port on which the proxy serves this path. Each exposed path needs its own port. Required. */
           readonly listener_port?: number;
           /** The protocol of the exposed path: `http` (the default) or `http2`. */
           readonly protocol?: string;
         }[];
       };
     };
-    /** The region and zone in which the instance runs. They are only stored and returned. */
+    /** The region and zone where the instance runs. Informational only. */
     readonly locality?: {
-      /** The name of the region, such as `eu-west-1`. It is only stored, and does not influence routing. */
+      /** The name of the region, such as `eu-west-1`. Informational only; it doesn't affect routing. */
       readonly region?: string;
-      /** The name of the zone within the region, such as `eu-west-1a`. It is only stored, and does not influence routing. */
+      /** The name of the zone within the region, such as `eu-west-1a`. Informational only; it doesn't affect routing. */
       readonly zone?: string;
     };
-    /** Says how the service takes part in the service mesh, which encrypts and authorizes the connections between services. */
+    /** How the service participates in the service mesh, which encrypts and authorizes connections between services. */
     readonly connect?: {
-      /** If true, the service itself uses the certificates of the service mesh, and needs no proxy. Default: false. */
+      /** If true, the service handles mesh certificates itself and doesn't need a proxy. Default: false. */
       readonly native?: boolean;
-      /** Registers a sidecar proxy together with the service. An empty block is enough: the proxy gets the name `NAME-sidecar-proxy`, a port from `ports.sidecar_min_port` on, the address, tags and metadata of the service, and two checks. The block has the fields of a service, except `id`. */
+      /** Registers a sidecar proxy along with the service. An empty block is enough: the proxy is named `NAME-sidecar-proxy`, inherits the service's address, tags and metadata, and gets two checks and a port starting at `ports.sidecar_min_port`. The block accepts all service fields except `id`. */
       readonly sidecar_service?: {
-        /** The role of the instance: empty for an ordinary service, `connect-proxy` for a proxy of the service mesh, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
+        /** The instance's role: empty for an ordinary service, `connect-proxy` for a mesh proxy, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
         readonly kind?: string;
-        /** The ID of the service instance, which is unique on its node. Default: the name of the service. */
+        /** The ID of the service instance, which is unique on its node. Default: the service name. */
         readonly id?: string;
-        /** The name of the service, which all its instances share and by which clients look it up. Required. Use only letters, digits and `-`, so that DNS can find it. */
+        /** The service name, shared by all of its instances and used for lookups. Required. Use only letters, digits and `-` so the name is valid in DNS. */
         readonly name?: string;
-        /** Labels of the instance, such as `primary` or `v2`. Clients select instances by them, with the parameter `tag` or the DNS name `TAG.NAME.service.consul`. */
+        /** Labels for the instance, such as `primary` or `v2`. Clients can filter by tag with the `tag` parameter or by looking up `TAG.NAME.service.consul`. */
         readonly tags?: readonly string[];
-        /** The IP address or host name at which clients reach the instance. If it is empty, clients use the address of the node. */
+        /** The instance's IP address or hostname. If empty, clients use the node's address. */
         readonly address?: string;
-        /** Further addresses of the instance, by a tag such as `wan` or `lan_ipv6`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
+        /** Additional addresses for the instance, keyed by a tag such as `wan` or `lan_ipv6`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
         readonly tagged_addresses?: Readonly<Record<string, {
-          /** The IP address or host name at which the instance is reached from the network that the tag names. */
+          /** The instance's IP address or hostname on the network identified by the tag. */
           readonly address?: string;
-          /** The port on which the instance is reached at this tagged address. */
+          /** The instance's port at this tagged address. */
           readonly port?: number;
         }>>;
-        /** Pairs of keys and values that describe the instance, such as its version. There can be 64 pairs. A key has up to 128 letters, digits, `-` and `_`, and a value up to 512 bytes. */
+        /** Up to 64 key/value pairs describing the instance, such as its version. Keys can contain up to 128 letters, digits, hyphens and underscores, and values can be up to 512 bytes. */
         readonly meta?: Readonly<Record<string, string>>;
-        /** The port on which the instance listens. If the instance has `ports`, this is the number of its default port. */
+        /** The port that the instance listens on. If `ports` is set, this is the default port. */
         readonly port?: number;
-        /** The named ports of an instance that listens on several. Exactly one of them is the default port. */
+        /** Named ports for an instance that listens on more than one. Exactly one must be the default. */
         readonly ports?: readonly {
           /** The name of the port, such as `http` or `metrics`. It must be unique within the instance. */
           readonly name?: string;
-          /** The number of the port, which must be greater than 0. */
+          /** The port number, which must be greater than 0. */
           readonly port?: number;
-          /** If true, clients that ask for no named port get this one. Exactly one port must have it. */
+          /** If true, this port is used when a client doesn't request one by name. Exactly one port must be the default. */
           readonly default?: boolean;
         }[];
-        /** The path of the Unix socket on which the instance listens, in place of an address and a port. */
+        /** The path of the Unix socket that the instance listens on, instead of an address and port. */
         readonly socket_path?: string;
-        /** One health check of the instance, which the agent runs. */
+        /** A health check for the agent to run on the instance. */
         readonly check?: {
-          /** The ID of the check, which is unique on its node. Default: the name of the check; within a service, `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
+          /** The ID of the check, which is unique on its node. Defaults to the check's name. Within a service, it defaults to `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
           readonly id?: string;
-          /** The name of the check, for people to read. A check outside a service definition needs one. Within a service, the default is `Service 'NAME' check`. */
+          /** A human-readable name for the check. Required for standalone checks. Within a service, the default is `Service 'NAME' check`. */
           readonly name?: string;
-          /** A free text for people, such as what the check tests. It is only stored and shown. */
+          /** Free-form notes, such as what the check tests. Informational only. */
           readonly notes?: string;
-          /** The ID of the instance on this agent that the check tests. If it is empty, the check tests the node, and counts for all its instances. A check within a service definition always tests that service. */
+          /** The ID of the local instance being checked. If empty, this is a node check, which affects every instance on the node. A check inside a service definition always belongs to that service. */
           readonly service_id?: string;
-          /** The ACL token with which the agent writes the check to the catalog. A check within a service uses the token of the service by default. In a registration over HTTP, a token that the request sends takes precedence. */
+          /** The ACL token used to sync the check to the catalog. A check inside a service defaults to the service's token. When you register over HTTP, the request's token takes precedence. */
           readonly token?: string;
-          /** The status of the check until its first result: `passing`, `warning` or `critical` (the default). */
+          /** The check's initial status: `passing`, `warning` or `critical` (the default). */
           readonly status?: string;
-          /** Makes this a script check, which runs this program with these arguments, without a shell. Exit code 0 is passing, 1 is a warning, and any other is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
+          /** Makes this a script check, which runs this command and its arguments without a shell. Exit code 0 is passing, 1 is a warning, and anything else is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
           readonly args?: readonly string[];
           /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
           readonly http?: string;
-          /** The headers that an HTTP check sends. Each name has a list of values. */
+          /** The headers that an HTTP check sends. Each name maps to a list of values. */
           readonly header?: Readonly<Record<string, readonly string[]>>;
-          /** The method of the requests of an HTTP check. Default: `GET`. */
+          /** The request method for an HTTP check. Default: `GET`. */
           readonly method?: string;
           /** The body that an HTTP check sends with each request. Default: none. */
           readonly body?: string;
-          /** The number of bytes of the check's output that are kept. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
+          /** The maximum check output to keep, in bytes. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
           readonly output_max_size?: number;
           /** If true, an HTTP check does not follow redirects, so a redirect is critical. Default: false. */
           readonly disable_redirects?: boolean;
           /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
           readonly tcp?: string;
-          /** If true, a TCP check also needs a successful TLS handshake. Default: false. */
+          /** If true, a TCP check also requires a successful TLS handshake. Default: false. */
           readonly tcp_use_tls?: boolean;
-          /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. It passes with any response, and also without one. */
+          /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. Otherwise it passes, whether or not there's a response. */
           readonly udp?: string;
           /** The time from the end of one run to the start of the next, such as `10s`. Required for all checks except TTL and alias checks. The minimum is 1 second. */
           readonly interval?: string;
-          /** Makes this a Docker check, which runs the program of `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST`, or at its default socket. */
+          /** Makes this a Docker check, which runs `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST` or its default socket. */
           readonly docker_container_id?: string;
-          /** Has no effect, because a Docker check runs `args` without a shell. It is accepted so that existing definitions work. */
+          /** Has no effect, because a Docker check runs `args` without a shell. Accepted for compatibility with existing definitions. */
           readonly shell?: string;
-          /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only the answer `SERVING` is passing. */
+          /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only a `SERVING` response passes. */
           readonly grpc?: string;
           /** If true, a gRPC check connects with TLS. Default: false. */
           readonly grpc_use_tls?: boolean;
-          /** Makes this an HTTP/2 ping check, which connects to this `host:port`, and passes if the server acknowledges a PING frame. */
+          /** Makes this an HTTP/2 ping check, which connects to this `host:port` and passes if the server acknowledges a PING frame. */
           readonly h2ping?: string;
           /** If false, an HTTP/2 ping check connects without TLS. Default: true. */
           readonly h2ping_use_tls?: boolean;
-          /** Makes this a check of the systemd unit or Windows service with this name. A running service is passing, one that starts or stops is a warning, and any other is critical. */
+          /** Checks the systemd unit or Windows service with this name. A running service is passing, one that's starting or stopping is a warning, and anything else is critical. */
           readonly os_service?: string;
-          /** The name that a check with TLS requests, and expects in the certificate of its target. Default: the host of the target. */
+          /** The server name that a TLS check sends and expects in the target's certificate. Default: the target's host. */
           readonly tls_server_name?: string;
-          /** If true, a check that uses TLS accepts any certificate of its target. Default: false. */
+          /** If true, a TLS check skips verification of the target's certificate. Default: false. */
           readonly tls_skip_verify?: boolean;
-          /** Makes this an alias check, which copies the worst status of the checks of this node in the catalog. With `alias_service`, the checks of that instance count too. */
+          /** Makes this an alias check, which mirrors the worst status among this node's checks in the catalog. With `alias_service`, that instance's checks are included too. */
           readonly alias_node?: string;
-          /** Makes this an alias check, which copies the worst status of the checks of the instance with this ID, and of its node. The instance is on this agent, unless `alias_node` is set. */
+          /** Makes this an alias check, which mirrors the worst check status of the instance with this ID and its node. The instance is on this agent unless `alias_node` is set. */
           readonly alias_service?: string;
-          /** The time after which a run is stopped and counts as failed. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
+          /** How long a run can take before it's stopped and treated as a failure. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
           readonly timeout?: string;
-          /** Makes this a TTL check, such as `30s`. The application itself reports its status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives for this long. It cannot be combined with `interval`. */
+          /** Makes this a TTL check with the given duration, such as `30s`. The app reports its own status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives in time. Can't be combined with `interval`. */
           readonly ttl?: string;
-          /** The number of successful runs in a row after which the check takes their status. A warning counts as a success. Default: 0, so the first success counts. It has no effect on TTL and alias checks. */
+          /** The number of consecutive successful runs required before the status changes. Warnings are treated as successes. Default: 0, so the first success takes effect. Doesn't apply to TTL or alias checks. */
           readonly success_before_passing?: number;
-          /** The number of failed runs in a row after which the check becomes a warning, until it becomes critical. It cannot exceed `failures_before_critical`. Default: the same number, so there is no warning. */
+          /** The number of consecutive failures before the check enters the warning state. Can't exceed `failures_before_critical`, and defaults to that value, which skips the warning state. */
           readonly failures_before_warning?: number;
-          /** The number of failed runs in a row after which the check becomes critical. Default: 0, so the first failure counts. It has no effect on TTL and alias checks. */
+          /** The number of consecutive failures before the check becomes critical. Default: 0, so the first failure takes effect. Doesn't apply to TTL or alias checks. */
           readonly failures_before_critical?: number;
-          /** The time after the start of the check in which failures are ignored, so that a slow service can start. The first success ends the period. A TTL check does not expire for the first time before its end. Default: none. */
+          /** A startup grace period during which failures are ignored, giving a slow service time to start. The first success ends the period. A TTL check's first expiry is deferred until the period is over. Default: none. */
           readonly start_period?: string;
-          /** The time before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks do not all run at once. */
+          /** The delay before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks don't all run at once. */
           readonly initial_delay?: string;
-          /** If the check stays critical for this long, the agent deregisters its service instance with all its checks. The minimum is 1 minute, and the agent looks for such checks every 30 seconds. Default: never. */
+          /** If the check stays critical for this long, the agent deregisters its service instance and all its checks. The minimum is 1 minute, and the agent looks for these checks every 30 seconds. Default: never. */
           readonly deregister_critical_service_after?: string;
         };
-        /** Several health checks of the instance, in addition to `check`. The worst status among them is the health of the instance. */
+        /** A list of health checks to run in addition to `check`. The worst status determines the instance's health. */
         readonly checks?: readonly {
-          /** The ID of the check, which is unique on its node. Default: the name of the check; within a service, `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
+          /** The ID of the check, which is unique on its node. Defaults to the check's name. Within a service, it defaults to `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
           readonly id?: string;
-          /** The name of the check, for people to read. A check outside a service definition needs one. Within a service, the default is `Service 'NAME' check`. */
+          /** A human-readable name for the check. Required for standalone checks. Within a service, the default is `Service 'NAME' check`. */
           readonly name?: string;
-          /** A free text for people, such as what the check tests. It is only stored and shown. */
+          /** Free-form notes, such as what the check tests. Informational only. */
           readonly notes?: string;
-          /** The ID of the instance on this agent that the check tests. If it is empty, the check tests the node, and counts for all its instances. A check within a service definition always tests that service. */
+          /** The ID of the local instance being checked. If empty, this is a node check, which affects every instance on the node. A check inside a service definition always belongs to that service. */
           readonly service_id?: string;
-          /** The ACL token with which the agent writes the check to the catalog. A check within a service uses the token of the service by default. In a registration over HTTP, a token that the request sends takes precedence. */
+          /** The ACL token used to sync the check to the catalog. A check inside a service defaults to the service's token. When you register over HTTP, the request's token takes precedence. */
           readonly token?: string;
-          /** The status of the check until its first result: `passing`, `warning` or `critical` (the default). */
+          /** The check's initial status: `passing`, `warning` or `critical` (the default). */
           readonly status?: string;
-          /** Makes this a script check, which runs this program with these arguments, without a shell. Exit code 0 is passing, 1 is a warning, and any other is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
+          /** Makes this a script check, which runs this command and its arguments without a shell. Exit code 0 is passing, 1 is a warning, and anything else is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
           readonly args?: readonly string[];
           /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
           readonly http?: string;
-          /** The headers that an HTTP check sends. Each name has a list of values. */
+          /** The headers that an HTTP check sends. Each name maps to a list of values. */
           readonly header?: Readonly<Record<string, readonly string[]>>;
-          /** The method of the requests of an HTTP check. Default: `GET`. */
+          /** The request method for an HTTP check. Default: `GET`. */
           readonly method?: string;
           /** The body that an HTTP check sends with each request. Default: none. */
           readonly body?: string;
-          /** The number of bytes of the check's output that are kept. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
+          /** The maximum check output to keep, in bytes. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
           readonly output_max_size?: number;
           /** If true, an HTTP check does not follow redirects, so a redirect is critical. Default: false. */
           readonly disable_redirects?: boolean;
           /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
           readonly tcp?: string;
-          /** If true, a TCP check also needs a successful TLS handshake. Default: false. */
+          /** If true, a TCP check also requires a successful TLS handshake. Default: false. */
           readonly tcp_use_tls?: boolean;
-          /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. It passes with any response, and also without one. */
+          /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. Otherwise it passes, whether or not there's a response. */
           readonly udp?: string;
           /** The time from the end of one run to the start of the next, such as `10s`. Required for all checks except TTL and alias checks. The minimum is 1 second. */
           readonly interval?: string;
-          /** Makes this a Docker check, which runs the program of `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST`, or at its default socket. */
+          /** Makes this a Docker check, which runs `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST` or its default socket. */
           readonly docker_container_id?: string;
-          /** Has no effect, because a Docker check runs `args` without a shell. It is accepted so that existing definitions work. */
+          /** Has no effect, because a Docker check runs `args` without a shell. Accepted for compatibility with existing definitions. */
           readonly shell?: string;
-          /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only the answer `SERVING` is passing. */
+          /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only a `SERVING` response passes. */
           readonly grpc?: string;
           /** If true, a gRPC check connects with TLS. Default: false. */
           readonly grpc_use_tls?: boolean;
-          /** Makes this an HTTP/2 ping check, which connects to this `host:port`, and passes if the server acknowledges a PING frame. */
+          /** Makes this an HTTP/2 ping check, which connects to this `host:port` and passes if the server acknowledges a PING frame. */
           readonly h2ping?: string;
           /** If false, an HTTP/2 ping check connects without TLS. Default: true. */
           readonly h2ping_use_tls?: boolean;
-          /** Makes this a check of the systemd unit or Windows service with this name. A running service is passing, one that starts or stops is a warning, and any other is critical. */
+          /** Checks the systemd unit or Windows service with this name. A running service is passing, one that's starting or stopping is a warning, and anything else is critical. */
           readonly os_service?: string;
-          /** The name that a check with TLS requests, and expects in the certificate of its target. Default: the host of the target. */
+          /** The server name that a TLS check sends and expects in the target's certificate. Default: the target's host. */
           readonly tls_server_name?: string;
-          /** If true, a check that uses TLS accepts any certificate of its target. Default: false. */
+          /** If true, a TLS check skips verification of the target's certificate. Default: false. */
           readonly tls_skip_verify?: boolean;
-          /** Makes this an alias check, which copies the worst status of the checks of this node in the catalog. With `alias_service`, the checks of that instance count too. */
+          /** Makes this an alias check, which mirrors the worst status among this node's checks in the catalog. With `alias_service`, that instance's checks are included too. */
           readonly alias_node?: string;
-          /** Makes this an alias check, which copies the worst status of the checks of the instance with this ID, and of its node. The instance is on this agent, unless `alias_node` is set. */
+          /** Makes this an alias check, which mirrors the worst check status of the instance with this ID and its node. The instance is on this agent unless `alias_node` is set. */
           readonly alias_service?: string;
-          /** The time after which a run is stopped and counts as failed. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
+          /** How long a run can take before it's stopped and treated as a failure. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
           readonly timeout?: string;
-          /** Makes this a TTL check, such as `30s`. The application itself reports its status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives for this long. It cannot be combined with `interval`. */
+          /** Makes this a TTL check with the given duration, such as `30s`. The app reports its own status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives in time. Can't be combined with `interval`. */
           readonly ttl?: string;
-          /** The number of successful runs in a row after which the check takes their status. A warning counts as a success. Default: 0, so the first success counts. It has no effect on TTL and alias checks. */
+          /** The number of consecutive successful runs required before the status changes. Warnings are treated as successes. Default: 0, so the first success takes effect. Doesn't apply to TTL or alias checks. */
           readonly success_before_passing?: number;
-          /** The number of failed runs in a row after which the check becomes a warning, until it becomes critical. It cannot exceed `failures_before_critical`. Default: the same number, so there is no warning. */
+          /** The number of consecutive failures before the check enters the warning state. Can't exceed `failures_before_critical`, and defaults to that value, which skips the warning state. */
           readonly failures_before_warning?: number;
-          /** The number of failed runs in a row after which the check becomes critical. Default: 0, so the first failure counts. It has no effect on TTL and alias checks. */
+          /** The number of consecutive failures before the check becomes critical. Default: 0, so the first failure takes effect. Doesn't apply to TTL or alias checks. */
           readonly failures_before_critical?: number;
-          /** The time after the start of the check in which failures are ignored, so that a slow service can start. The first success ends the period. A TTL check does not expire for the first time before its end. Default: none. */
+          /** A startup grace period during which failures are ignored, giving a slow service time to start. The first success ends the period. A TTL check's first expiry is deferred until the period is over. Default: none. */
           readonly start_period?: string;
-          /** The time before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks do not all run at once. */
+          /** The delay before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks don't all run at once. */
           readonly initial_delay?: string;
-          /** If the check stays critical for this long, the agent deregisters its service instance with all its checks. The minimum is 1 minute, and the agent looks for such checks every 30 seconds. Default: never. */
+          /** If the check stays critical for this long, the agent deregisters its service instance and all its checks. The minimum is 1 minute, and the agent looks for these checks every 30 seconds. Default: never. */
           readonly deregister_critical_service_after?: string;
         }[];
-        /** The ACL token with which the agent writes the instance to the catalog. It needs `service:write` for the name of the service. In a registration over HTTP, a token that the request sends takes precedence. */
+        /** The ACL token used to sync the instance to the catalog. It needs `service:write` on the service. When you register over HTTP, the request's token takes precedence. */
         readonly token?: string;
-        /** The weights that DNS SRV records give the instance, so that clients can send it a larger or smaller share of the requests. Default: 1 for both. */
+        /** The instance's weights in DNS SRV records, which clients can use for weighted load balancing. Default: 1 for both. */
         readonly weights?: {
-          /** The weight of the instance while all its checks pass, from 1 to 65535. */
+          /** The instance's weight while all its checks pass, from 1 to 65535. */
           readonly passing?: number;
-          /** The weight of the instance while one of its checks, or one of its node, has a warning, from 0 to 65535. */
+          /** The instance's weight while any of its service or node checks is in the warning state, from 0 to 65535. */
           readonly warning?: number;
         };
-        /** If true, other programs may change the tags of the instance in the catalog, and its agent adopts them. If false (the default), the agent restores its own tags. */
+        /** If true, external tools can change the instance's tags in the catalog, and its agent adopts them. If false (the default), the agent restores its own tags. */
         readonly enable_tag_override?: boolean;
-        /** The settings of a proxy or gateway of the service mesh. Ordinary services do not need them. */
+        /** Settings for a mesh proxy or gateway. Ordinary services don't need them. */
         readonly proxy?: {
-          /** The name of the service that this proxy represents in the mesh. Required for a `connect-proxy`; a sidecar gets the name of its service by default. */
+          /** The name of the service that this proxy represents in the mesh. Required for a `connect-proxy`. For a sidecar, defaults to its service's name. */
           readonly destination_service_name?: string;
-          /** The ID of the instance, on the same node, that this proxy represents. A sidecar gets the ID of its service by default. */
+          /** The ID of the local instance that this proxy represents. For a sidecar, defaults to its service's ID. */
           readonly destination_service_id?: string;
-          /** The address to which the proxy forwards incoming connections. Default: `127.0.0.1`. */
+          /** The address to forward incoming connections to. Default: `127.0.0.1`. */
           readonly local_service_address?: string;
-          /** The port to which the proxy forwards incoming connections. A sidecar gets the port of its service by default. */
+          /** The port to forward incoming connections to. For a sidecar, defaults to its service's port. */
           readonly local_service_port?: number;
-          /** The path of the Unix socket to which the proxy forwards incoming connections, in place of an address and a port. */
+          /** The path of a Unix socket to forward incoming connections to, instead of an address and port. */
           readonly local_service_socket_path?: string;
           /** How the service reaches other services. With `direct` (the default), it connects to the local ports of its upstreams. With `transparent`, firewall rules redirect all its connections to the proxy. */
           readonly mode?: string;
-          /** The settings that apply if the proxy has the mode `transparent`. */
+          /** Settings that apply when the proxy is in `transparent` mode. */
           readonly transparent_proxy?: {
-            /** The port on which the proxy receives the redirected outgoing connections of its service. Default: 15001. */
+            /** The port on which the proxy receives its service's redirected outbound connections. Default: 15001. */
             readonly outbound_listener_port?: number;
-            /** If true, transparent proxies can reach a single instance of this service at its own IP address, and not only at the virtual IP of the service. Default: false. */
+            /** If true, transparent proxies can dial individual instances by IP address, in addition to using the service's virtual IP. Default: false. */
             readonly dialed_directly?: boolean;
           };
-          /** With `strict` (the default), the proxy accepts only clients with a certificate of the mesh. With `permissive`, a transparent proxy also passes on connections without TLS and without intentions, if the `mesh` entry allows that. */
+          /** With `strict` (the default), the proxy accepts only clients with a mesh certificate. With `permissive`, a transparent proxy also forwards plaintext connections without enforcing intentions, if the `mesh` entry allows it. */
           readonly mutual_tls_mode?: string;
           /** Makes Envoy log each connection or request. */
           readonly access_logs?: {
             /** If true, the proxy writes a line for each request or connection. Default: false. */
             readonly enabled?: boolean;
-            /** If true, the proxy does not log the connections that it rejects because they match none of its destinations. Default: false. */
+            /** If true, the proxy doesn't log connections it rejects because they match none of its destinations. Default: false. */
             readonly disable_listener_logs?: boolean;
             /** Where the proxy writes the log: `stdout` (the default), `stderr` or `file`. */
             readonly type?: string;
-            /** The path of the log file on the proxy's machine. Required with the `type` `file`, and not allowed otherwise. */
+            /** The path of the log file on the proxy's machine. Required when `type` is `file`, and not allowed otherwise. */
             readonly path?: string;
-            /** A JSON object, as text, that defines the fields of each line with Envoy's variables, such as `%START_TIME%`. Default: a JSON line with 24 common fields. */
+            /** A JSON object, as a string, that defines each line's fields using Envoy variables, such as `%START_TIME%`. Default: a JSON line with 24 common fields. */
             readonly json_format?: string;
-            /** The format of each line as plain text with Envoy's variables. It cannot be combined with `json_format`. */
+            /** A plain text format for each line, using Envoy variables. Can't be combined with `json_format`. */
             readonly text_format?: string;
           };
-          /** Extensions that change the configuration of Envoy sidecars, in the order of this list. Setting them needs the permission `mesh:write`. */
+          /** Extensions that modify the Envoy sidecar configuration, applied in order. Setting them requires `mesh:write`. */
           readonly envoy_extensions?: readonly Readonly<Record<string, unknown>>[];
-          /** Further settings that the proxy reads, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override those of config entries. The reference of proxy settings explains each key. */
+          /** Additional proxy settings, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override config entries. The proxy settings reference explains each key. */
           readonly config?: Readonly<Record<string, unknown>>;
-          /** The services that this service calls. For each one, the proxy listens on a local port, and forwards the connections to a healthy instance. */
+          /** The services that this service calls. For each one, the proxy listens on a local port and forwards connections to a healthy instance. */
           readonly upstreams?: readonly {
             /** What `destination_name` refers to: `service` (the default) or `prepared_query`. */
             readonly destination_type?: string;
             /** Rollcall has no namespaces, so this field must be empty or `default`. */
             readonly destination_namespace?: string;
-            /** The name of the service, or of the prepared query, to which the proxy forwards the connections. Required. */
+            /** The name of the service or prepared query to forward connections to. Required. */
             readonly destination_name?: string;
-            /** The datacenter in which the proxy looks for instances of the destination. Default: the proxy's own datacenter. */
+            /** The datacenter to look up the destination in. Default: the proxy's own datacenter. */
             readonly datacenter?: string;
             /** The IP address on which the proxy listens for connections to this upstream. Default: `127.0.0.1`. */
             readonly local_bind_address?: string;
-            /** The local port to which the service connects to reach this upstream. Either this field or `local_bind_socket_path` is required. */
+            /** The local port that the service uses to reach this upstream. Either this field or `local_bind_socket_path` is required. */
             readonly local_bind_port?: number;
-            /** Further settings of the proxy for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. The reference of proxy settings explains each key. */
+            /** Additional proxy settings for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. The proxy settings reference explains each key. */
             readonly config?: Readonly<Record<string, unknown>>;
-            /** Says whether connections to other datacenters and peers pass through mesh gateways. */
+            /** Whether connections to other datacenters and peers pass through mesh gateways. */
             readonly mesh_gateway?: {
-              /** With `local`, connections pass a mesh gateway of the caller's datacenter first. With `remote`, they go straight to a mesh gateway of the destination's datacenter. With `none`, they go straight to the instance. If it is empty, a more general setting applies, and finally `none`. */
+              /** With `local`, connections go through a mesh gateway in the caller's datacenter first. With `remote`, they go straight to a mesh gateway in the destination's datacenter. With `none`, they go straight to the instance. If empty, the mode is inherited from a broader setting, falling back to `none`. */
               readonly mode?: string;
             };
-            /** The name of the peer (another cluster) that exports the destination. It cannot be combined with `datacenter`. */
+            /** The name of the peer cluster that exports the destination. Can't be combined with `datacenter`. */
             readonly destination_peer?: string;
             /** Rollcall has no admin partitions, so this field must be empty or `default`. */
             readonly destination_partition?: string;
-            /** The path of a Unix socket on which the proxy listens for this upstream, in place of `local_bind_port`. */
+            /** The path of a Unix socket on which the proxy listens for this upstream, instead of `local_bind_port`. */
             readonly local_bind_socket_path?: string;
-            /** The file mode of `local_bind_socket_path` as an octal number, such as `0600`. */
+            /** The file mode for `local_bind_socket_path`, in octal, such as `0600`. */
             readonly local_bind_socket_mode?: string;
-            /** Named ports are not supported in the mesh. The field is stored, but a proxy that has it gets no configuration. */
+            /** Named ports aren't supported in the mesh. The field is stored, but a proxy that sets it receives no configuration. */
             readonly destination_port?: string;
           }[];
-          /** Says whether connections to other datacenters and peers pass through mesh gateways. */
+          /** Whether connections to other datacenters and peers pass through mesh gateways. */
           readonly mesh_gateway?: {
-            /** With `local`, connections pass a mesh gateway of the caller's datacenter first. With `remote`, they go straight to a mesh gateway of the destination's datacenter. With `none`, they go straight to the instance. If it is empty, a more general setting applies, and finally `none`. */
+            /** With `local`, connections go through a mesh gateway in the caller's datacenter first. With `remote`, they go straight to a mesh gateway in the destination's datacenter. With `none`, they go straight to the instance. If empty, the mode is inherited from a broader setting, falling back to `none`. */
             readonly mode?: string;
           };
-          /** Makes single HTTP paths of the service, such as those of health checks and metrics, reachable for clients outside the service mesh. */
+          /** Exposes individual HTTP paths, such as health check and metrics endpoints, to clients outside the mesh. */
           readonly expose?: {
-            /** If true, the agent runs the HTTP and gRPC checks of the service through the proxy, on ports from `ports.expose_min_port` on. Checks with TLS still run directly. Default: false. */
+            /** If true, the agent runs the service's HTTP and gRPC checks through the proxy, on ports starting at `ports.expose_min_port`. TLS checks still run directly. Default: false. */
             readonly checks?: boolean;
-            /** Has no effect, as in Consul. Each exposed path has a `listener_port` of its own. */
+            /** Has no effect, as in Consul. Each exposed path has its own `listener_port`. */
             readonly port?: number;
-            /** The HTTP paths of the service that the proxy serves without TLS and without intentions, each on a port of its own. */
+            /** The HTTP paths that the proxy serves without TLS or intentions, each on its own port. */
             readonly paths?: readonly {
               /** The exact HTTP path to expose, such as `/metrics`. Required. */
               readonly path?: string;
               /** The port on which the service itself serves this path. */
               readonly local_path_port?: number;
-              /** The port on which the proxy serves this path. Required, and each exposed path needs another port. */
+              /** The port on which the proxy serves this path. Each exposed path needs its own port. Required. */
               readonly listener_port?: number;
               /** The protocol of the exposed path: `http` (the default) or `http2`. */
               readonly protocol?: string;
             }[];
           };
         };
-        /** The region and zone in which the instance runs. They are only stored and returned. */
+        /** The region and zone where the instance runs. Informational only. */
         readonly locality?: {
-          /** The name of the region, such as `eu-west-1`. It is only stored, and does not influence routing. */
+          /** The name of the region, such as `eu-west-1`. Informational only; it doesn't affect routing. */
           readonly region?: string;
-          /** The name of the zone within the region, such as `eu-west-1a`. It is only stored, and does not influence routing. */
+          /** The name of the zone within the region, such as `eu-west-1a`. Informational only; it doesn't affect routing. */
           readonly zone?: string;
         };
         /** A sidecar is a proxy, so it can neither be native nor have a sidecar. Leave this block out. */
         readonly connect?: {
-          /** Must be false, because a proxy cannot be a native service of the mesh. */
+          /** Must be false, because a proxy can't be a mesh-native service. */
           readonly native?: boolean;
-          /** Must be absent, because a sidecar cannot have a sidecar of its own. */
+          /** Must be omitted, because a sidecar can't have its own sidecar. */
           readonly sidecar_service?: Readonly<Record<string, unknown>>;
         };
       };
     };
   }[];
-  /** The shortest TTL that the servers accept for a new session. Shorter TTLs make clients renew their sessions more often. Default: "10s". */
+  /** Minimum TTL for new sessions. Shorter TTLs make clients renew their sessions more often. Default: "10s". */
   readonly session_ttl_min?: string;
   /** Stops on SIGINT (Ctrl-C) without leaving the cluster. Default: true for servers, false for clients. */
   readonly skip_leave_on_interrupt?: boolean;
-  /** Types of records and log commands from 44 to 63 that the server drops, instead of refusing them. Later versions of Consul write them, and `migrate check` names them. Set it on all servers, and keep it. */
+  /** Record and log command types, from 44 to 63, to drop instead of rejecting. Later Consul versions write these types, and `migrate check` lists them. Set this on all servers and leave it in place. */
   readonly skip_record_types?: readonly number[];
-  /** Agents to join at startup. If none responds, they are retried like `retry_join`. */
+  /** Agents to join at startup. If none responds, the agent keeps retrying, as with `retry_join`. */
   readonly start_join?: readonly string[];
-  /** Servers of other datacenters to join at startup. If none responds, they are retried like those of `retry_join_wan`. */
+  /** Servers in other datacenters to join at startup. If none responds, the agent keeps retrying, as with `retry_join_wan`. */
   readonly start_join_wan?: readonly string[];
-  /** The facility under which `enable_syslog` sends the log to syslog: `LOCAL0` to `LOCAL7`, `DAEMON` and so on. Default: "LOCAL0". */
+  /** Syslog facility to use with `enable_syslog`: `LOCAL0` to `LOCAL7`, `DAEMON` and so on. Default: "LOCAL0". */
   readonly syslog_facility?: string;
-  /** Additional addresses of the node by tag, listed in the catalog. */
+  /** Additional node addresses to list in the catalog, keyed by tag. */
   readonly tagged_addresses?: Readonly<Record<string, string>>;
   readonly telemetry?: {
     /** Omits the hostname from gauge names. Names sent to DogStatsD never include it. Default: false. */
@@ -1964,13 +1964,13 @@ export interface Settings {
     readonly dogstatsd_tags?: readonly string[];
     /** Includes metrics that match no `prefix_filter`. Default: true. */
     readonly filter_default?: boolean;
-    /** Prefix of all metric names. Default: "consul". */
+    /** Prefix for all metric names. Default: "consul". */
     readonly metrics_prefix?: string;
     /** Metrics to include (`+prefix`) and to exclude (`-prefix`). The longest matching prefix wins. */
     readonly prefix_filter?: readonly string[];
-    /** A value above 0 enables `/v1/agent/metrics?format=prometheus`. A metric with many label sets loses those that are idle for this long. Default: "0s". */
+    /** A value above 0 enables `/v1/agent/metrics?format=prometheus`. For metrics with many label sets, any set that's idle for this long is dropped. Default: "0s". */
     readonly prometheus_retention_time?: string;
-    /** Makes the leader export the metric `health.instances`, with the number of healthy and failing instances of each service. A token with `agent:read` then sees the names of all services. Default: false. */
+    /** Makes the leader export the `health.instances` metric, which counts each service's healthy and failing instances. This exposes all service names to any token with `agent:read`. Default: false. */
     readonly service_health?: boolean;
     /** Sends the agent's metrics over UDP to the StatsD server at this `host:port`. */
     readonly statsd_address?: string;
@@ -1979,144 +1979,144 @@ export interface Settings {
   };
   readonly tls?: {
     readonly defaults?: {
-      /** Path of a PEM file with the certificate authorities that the agent trusts to sign the certificates of other agents and of clients. This key applies to all kinds of connections, unless their own block sets it. */
+      /** Path to a PEM file of CA certificates used to verify other agents and clients. This key applies to all connection types unless a more specific block overrides it. */
       readonly ca_file?: string;
-      /** Path of a directory of PEM files with the certificate authorities that the agent trusts. It applies if `ca_file` is not set. This key applies to all kinds of connections, unless their own block sets it. */
+      /** Path to a directory of trusted PEM-encoded CA certificates. Used if `ca_file` isn't set. This key applies to all connection types unless a more specific block overrides it. */
       readonly ca_path?: string;
-      /** Path of a PEM file with the agent's own certificate, followed by any intermediate certificates. This key applies to all kinds of connections, unless their own block sets it. */
+      /** Path to a PEM file containing the agent's own certificate, followed by any intermediate certificates. This key applies to all connection types unless a more specific block overrides it. */
       readonly cert_file?: string;
-      /** Path of a PEM file with the private key of `cert_file`. The key must not be encrypted. This key applies to all kinds of connections, unless their own block sets it. */
+      /** Path to the PEM-encoded private key for `cert_file`. The key must not be encrypted. This key applies to all connection types unless a more specific block overrides it. */
       readonly key_file?: string;
-      /** Cipher suites of TLS 1.2 and earlier, separated by commas, with the names of Go: `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`. This key applies to all kinds of connections, unless their own block sets it. */
+      /** Comma-separated cipher suites for TLS 1.2 and earlier. Use Go's names, such as `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`. This key applies to all connection types unless a more specific block overrides it. */
       readonly tls_cipher_suites?: string;
-      /** The permitted key exchanges of TLS, the preferred one first: `X25519MLKEM768`, `X25519`, `P-256`, `P-384`, `P-521`. Default: the last four. This key applies to all kinds of connections, unless their own block sets it. */
+      /** Allowed TLS key exchanges, in order of preference: `X25519MLKEM768`, `X25519`, `P-256`, `P-384`, `P-521`. Default: the last four. This key applies to all connection types unless a more specific block overrides it. */
       readonly tls_ecdh_curves?: unknown;
-      /** The oldest version of TLS that the agent accepts: `tls10`, `tls11`, `tls12` (the default) or `tls13`. This key applies to all kinds of connections, unless their own block sets it. */
+      /** Minimum TLS version: `tls10`, `tls11`, `tls12` (the default) or `tls13`. This key applies to all connection types unless a more specific block overrides it. */
       readonly tls_min_version?: string;
-      /** Accepts connections only with a client certificate from a trusted authority. This key applies to all kinds of connections, unless their own block sets it. Default: false. */
+      /** Requires a client certificate from a trusted CA (mTLS) on incoming connections. This key applies to all connection types unless a more specific block overrides it. Default: false. */
       readonly verify_incoming?: boolean;
-      /** Makes the agent connect to servers with TLS, and verify that a trusted authority has signed their certificates. Default: false. */
+      /** Connects to servers over TLS and verifies that their certificates are signed by a trusted CA. Default: false. */
       readonly verify_outgoing?: boolean;
-      /** Makes the agent verify that the certificate of a server has the name `server.<datacenter>.<domain>`, so that a client agent cannot pose as a server. It enables `verify_outgoing`. Default: false. */
+      /** Verifies that server certificates are valid for `server.<datacenter>.<domain>`, so a client agent can't impersonate a server. Implies `verify_outgoing`. Default: false. */
       readonly verify_server_hostname?: boolean;
     };
     readonly grpc?: {
-      /** Path of a PEM file with the certificate authorities that the agent trusts to sign the certificates of other agents and of clients. This key applies only to `ports.grpc_tls`. */
+      /** Path to a PEM file of CA certificates used to verify other agents and clients. This key applies only to `ports.grpc_tls`. */
       readonly ca_file?: string;
-      /** Path of a directory of PEM files with the certificate authorities that the agent trusts. It applies if `ca_file` is not set. This key applies only to `ports.grpc_tls`. */
+      /** Path to a directory of trusted PEM-encoded CA certificates. Used if `ca_file` isn't set. This key applies only to `ports.grpc_tls`. */
       readonly ca_path?: string;
-      /** Path of a PEM file with the agent's own certificate, followed by any intermediate certificates. This key applies only to `ports.grpc_tls`. */
+      /** Path to a PEM file containing the agent's own certificate, followed by any intermediate certificates. This key applies only to `ports.grpc_tls`. */
       readonly cert_file?: string;
-      /** Path of a PEM file with the private key of `cert_file`. The key must not be encrypted. This key applies only to `ports.grpc_tls`. */
+      /** Path to the PEM-encoded private key for `cert_file`. The key must not be encrypted. This key applies only to `ports.grpc_tls`. */
       readonly key_file?: string;
-      /** Cipher suites of TLS 1.2 and earlier, separated by commas, with the names of Go: `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`. This key applies only to `ports.grpc_tls`. */
+      /** Comma-separated cipher suites for TLS 1.2 and earlier. Use Go's names, such as `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`. This key applies only to `ports.grpc_tls`. */
       readonly tls_cipher_suites?: string;
-      /** The permitted key exchanges of TLS, the preferred one first: `X25519MLKEM768`, `X25519`, `P-256`, `P-384`, `P-521`. Default: the last four. This key applies only to `ports.grpc_tls`. */
+      /** Allowed TLS key exchanges, in order of preference: `X25519MLKEM768`, `X25519`, `P-256`, `P-384`, `P-521`. Default: the last four. This key applies only to `ports.grpc_tls`. */
       readonly tls_ecdh_curves?: unknown;
-      /** The oldest version of TLS that the agent accepts: `tls10`, `tls11`, `tls12` (the default) or `tls13`. This key applies only to `ports.grpc_tls`. */
+      /** Minimum TLS version: `tls10`, `tls11`, `tls12` (the default) or `tls13`. This key applies only to `ports.grpc_tls`. */
       readonly tls_min_version?: string;
-      /** Demands TLS for gRPC with the certificate of `auto_encrypt` or `auto_config`: the agent does not start with `ports.grpc` unless `ports.grpc_tls` is set. Default: false. */
+      /** Requires TLS for gRPC, using the `auto_encrypt` or `auto_config` certificate. The agent won't start if `ports.grpc` is set without `ports.grpc_tls`. Default: false. */
       readonly use_auto_cert?: boolean;
-      /** Accepts connections only with a client certificate from a trusted authority. This key applies only to `ports.grpc_tls`. Default: false. */
+      /** Requires a client certificate from a trusted CA (mTLS) on incoming connections. This key applies only to `ports.grpc_tls`. Default: false. */
       readonly verify_incoming?: boolean;
     };
     readonly https?: {
-      /** Path of a PEM file with the certificate authorities that the agent trusts to sign the certificates of other agents and of clients. This key applies only to the HTTPS port. */
+      /** Path to a PEM file of CA certificates used to verify other agents and clients. This key applies only to the HTTPS port. */
       readonly ca_file?: string;
-      /** Path of a directory of PEM files with the certificate authorities that the agent trusts. It applies if `ca_file` is not set. This key applies only to the HTTPS port. */
+      /** Path to a directory of trusted PEM-encoded CA certificates. Used if `ca_file` isn't set. This key applies only to the HTTPS port. */
       readonly ca_path?: string;
-      /** Path of a PEM file with the agent's own certificate, followed by any intermediate certificates. This key applies only to the HTTPS port. */
+      /** Path to a PEM file containing the agent's own certificate, followed by any intermediate certificates. This key applies only to the HTTPS port. */
       readonly cert_file?: string;
-      /** Path of a PEM file with the private key of `cert_file`. The key must not be encrypted. This key applies only to the HTTPS port. */
+      /** Path to the PEM-encoded private key for `cert_file`. The key must not be encrypted. This key applies only to the HTTPS port. */
       readonly key_file?: string;
-      /** Cipher suites of TLS 1.2 and earlier, separated by commas, with the names of Go: `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`. This key applies only to the HTTPS port. */
+      /** Comma-separated cipher suites for TLS 1.2 and earlier. Use Go's names, such as `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`. This key applies only to the HTTPS port. */
       readonly tls_cipher_suites?: string;
-      /** The permitted key exchanges of TLS, the preferred one first: `X25519MLKEM768`, `X25519`, `P-256`, `P-384`, `P-521`. Default: the last four. This key applies only to the HTTPS port. */
+      /** Allowed TLS key exchanges, in order of preference: `X25519MLKEM768`, `X25519`, `P-256`, `P-384`, `P-521`. Default: the last four. This key applies only to the HTTPS port. */
       readonly tls_ecdh_curves?: unknown;
-      /** The oldest version of TLS that the agent accepts: `tls10`, `tls11`, `tls12` (the default) or `tls13`. This key applies only to the HTTPS port. */
+      /** Minimum TLS version: `tls10`, `tls11`, `tls12` (the default) or `tls13`. This key applies only to the HTTPS port. */
       readonly tls_min_version?: string;
-      /** Accepts connections only with a client certificate from a trusted authority. This key applies only to the HTTPS port. Default: false. */
+      /** Requires a client certificate from a trusted CA (mTLS) on incoming connections. This key applies only to the HTTPS port. Default: false. */
       readonly verify_incoming?: boolean;
     };
     readonly internal_rpc?: {
-      /** Path of a PEM file with the certificate authorities that the agent trusts to sign the certificates of other agents and of clients. This key applies only to port 8300. */
+      /** Path to a PEM file of CA certificates used to verify other agents and clients. This key applies only to port 8300. */
       readonly ca_file?: string;
-      /** Path of a directory of PEM files with the certificate authorities that the agent trusts. It applies if `ca_file` is not set. This key applies only to port 8300. */
+      /** Path to a directory of trusted PEM-encoded CA certificates. Used if `ca_file` isn't set. This key applies only to port 8300. */
       readonly ca_path?: string;
-      /** Path of a PEM file with the agent's own certificate, followed by any intermediate certificates. This key applies only to port 8300. */
+      /** Path to a PEM file containing the agent's own certificate, followed by any intermediate certificates. This key applies only to port 8300. */
       readonly cert_file?: string;
-      /** Path of a PEM file with the private key of `cert_file`. The key must not be encrypted. This key applies only to port 8300. */
+      /** Path to the PEM-encoded private key for `cert_file`. The key must not be encrypted. This key applies only to port 8300. */
       readonly key_file?: string;
-      /** Cipher suites of TLS 1.2 and earlier, separated by commas, with the names of Go: `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`. This key applies only to port 8300. */
+      /** Comma-separated cipher suites for TLS 1.2 and earlier. Use Go's names, such as `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`. This key applies only to port 8300. */
       readonly tls_cipher_suites?: string;
-      /** The permitted key exchanges of TLS, the preferred one first: `X25519MLKEM768`, `X25519`, `P-256`, `P-384`, `P-521`. Default: the last four. This key applies only to port 8300. */
+      /** Allowed TLS key exchanges, in order of preference: `X25519MLKEM768`, `X25519`, `P-256`, `P-384`, `P-521`. Default: the last four. This key applies only to port 8300. */
       readonly tls_ecdh_curves?: unknown;
-      /** The oldest version of TLS that the agent accepts: `tls10`, `tls11`, `tls12` (the default) or `tls13`. This key applies only to port 8300. */
+      /** Minimum TLS version: `tls10`, `tls11`, `tls12` (the default) or `tls13`. This key applies only to port 8300. */
       readonly tls_min_version?: string;
-      /** Accepts connections only with a client certificate from a trusted authority. This key applies only to port 8300. Default: false. */
+      /** Requires a client certificate from a trusted CA (mTLS) on incoming connections. This key applies only to port 8300. Default: false. */
       readonly verify_incoming?: boolean;
-      /** Makes the agent connect to servers with TLS, and verify that a trusted authority has signed their certificates. Default: false. */
+      /** Connects to servers over TLS and verifies that their certificates are signed by a trusted CA. Default: false. */
       readonly verify_outgoing?: boolean;
-      /** Makes the agent verify that the certificate of a server has the name `server.<datacenter>.<domain>`, so that a client agent cannot pose as a server. It enables `verify_outgoing`. Default: false. */
+      /** Verifies that server certificates are valid for `server.<datacenter>.<domain>`, so a client agent can't impersonate a server. Implies `verify_outgoing`. Default: false. */
       readonly verify_server_hostname?: boolean;
     };
   };
-  /** Cipher suites of TLS 1.2 and earlier, separated by commas, with the names of Go: `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`. */
+  /** Comma-separated cipher suites for TLS 1.2 and earlier. Use Go's names, such as `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`. */
   readonly tls_cipher_suites?: string;
-  /** The oldest version of TLS that the agent accepts: `tls10`, `tls11`, `tls12` (the default) or `tls13`. */
+  /** Minimum TLS version: `tls10`, `tls11`, `tls12` (the default) or `tls13`. */
   readonly tls_min_version?: string;
-  /** Selects the cipher suite in the agent's order, not in that of the client. Default: false. */
+  /** Prefers the agent's cipher suite order over the client's. Default: false. */
   readonly tls_prefer_server_cipher_suites?: boolean;
-  /** Makes DNS and the HTTP API return the `wan` address of nodes and services that are in another datacenter, for networks in which their local addresses cannot be reached. Default: false. */
+  /** Makes DNS and the HTTP API return the `wan` address of nodes and services in other datacenters. Use this when their local addresses aren't routable. Default: false. */
   readonly translate_wan_addrs?: boolean;
-  /** Serves the web UI on the HTTP port, below `ui_content_path`. `-dev` enables it too. Default: false. */
+  /** Serves the web UI on the HTTP port, under `ui_content_path`. Also enabled by `-dev`. Default: false. */
   readonly ui?: boolean;
   readonly ui_config?: {
-    /** The path in the URL under which the agent serves the web UI. It is the newer name of `ui_content_path`. */
+    /** URL path to serve the web UI under. This is the newer name for `ui_content_path`. */
     readonly content_path?: string;
-    /** Links from the web UI to your dashboards. The page of each service links to the URL under the key `service`, in which `{{Service.Name}}` and `{{Datacenter}}` are replaced. */
+    /** Links from the web UI to your dashboards. Each service page links to the URL in the `service` key, with `{{Service.Name}}` and `{{Datacenter}}` filled in. */
     readonly dashboard_url_templates?: Readonly<Record<string, string>>;
-    /** Serves the files in this directory in place of the built-in web UI. It is the newer name of `ui_dir`. */
+    /** Serves the files in this directory instead of the built-in web UI. This is the newer name for `ui_dir`. */
     readonly dir?: string;
-    /** Serves the web UI on the HTTP port. It is the newer name of `ui`. */
+    /** Serves the web UI on the HTTP port. This is the newer name for `ui`. */
     readonly enabled?: boolean;
-    /** With the value `prometheus`, the web UI shows request rates and errors in the topology of a service. It also needs `ui_config.metrics_proxy.base_url`. */
+    /** Set to `prometheus` to show request rates and errors in the web UI's service topology. Requires `ui_config.metrics_proxy.base_url`. */
     readonly metrics_provider?: string;
     readonly metrics_proxy?: {
-      /** Headers, such as credentials, that the agent adds to the metrics queries that it forwards for the web UI. Browsers do not see them. */
+      /** Headers, such as credentials, to add to forwarded metrics queries. They're never exposed to browsers. */
       readonly add_headers?: readonly Readonly<Record<string, unknown>>[];
-      /** The agent forwards the metrics queries of the web UI to this URL. */
+      /** URL that the agent forwards the web UI's metrics queries to. */
       readonly base_url?: string;
-      /** The only paths of the backend that the agent requests, each with the path of `base_url`. Default: `/api/v1/query` and `/api/v1/query_range` for `prometheus`, otherwise all. */
+      /** Backend paths that the agent is allowed to request. Each must include the path from `base_url`. Default: `/api/v1/query` and `/api/v1/query_range` for `prometheus`, otherwise all paths. */
       readonly path_allowlist?: readonly string[];
     };
   };
-  /** The path in the URL under which the agent serves the web UI. Default: "/ui/". */
+  /** URL path to serve the web UI under. Default: "/ui/". */
   readonly ui_content_path?: string;
-  /** Serves the files in this directory in place of the built-in web UI. It cannot be combined with `ui`. */
+  /** Serves the files in this directory instead of the built-in web UI. Can't be combined with `ui`. */
   readonly ui_dir?: string;
   readonly unix_sockets?: {
-    /** Numeric ID of the group that owns the Unix sockets that the agent listens on. Default: the group of the agent. */
+    /** Numeric ID of the group that owns the agent's Unix sockets. Default: the agent's group. */
     readonly group?: string;
-    /** Permissions of the Unix sockets that the agent listens on, as an octal number such as `0660`. */
+    /** File mode for the agent's Unix sockets, in octal, such as `0660`. */
     readonly mode?: string;
-    /** Name or ID of the user who owns the Unix sockets that the agent listens on. Default: the user of the agent. */
+    /** Name or ID of the user that owns the agent's Unix sockets. Default: the agent's user. */
     readonly user?: string;
   };
   readonly usage?: {
-    /** Whether a server records who uses services, keys and tokens. `false` also deletes its record. Default: true. */
+    /** Whether a server records who uses services, keys and tokens. Setting this to `false` also deletes its existing usage data. Default: true. */
     readonly enabled?: boolean;
   };
-  /** Accepts connections to port 8300 and to the HTTPS port only with TLS and a client certificate from a trusted authority. For the gRPC port, use the `tls` block. Default: false. */
+  /** Requires TLS and a client certificate from a trusted CA (mTLS) on port 8300 and the HTTPS port. For the gRPC port, use the `tls` block. Default: false. */
   readonly verify_incoming?: boolean;
-  /** Accepts connections to the HTTPS port only with a client certificate from a trusted authority. Default: false. */
+  /** Requires a client certificate from a trusted CA on the HTTPS port. Default: false. */
   readonly verify_incoming_https?: boolean;
-  /** Accepts connections to port 8300 only with TLS and a client certificate from a trusted authority. Default: false. */
+  /** Requires TLS and a client certificate from a trusted CA on port 8300. Default: false. */
   readonly verify_incoming_rpc?: boolean;
-  /** Makes the agent connect to servers with TLS, and verify that a trusted authority has signed their certificates. Default: false. */
+  /** Connects to servers over TLS and verifies that their certificates are signed by a trusted CA. Default: false. */
   readonly verify_outgoing?: boolean;
-  /** Makes the agent verify that the certificate of a server has the name `server.<datacenter>.<domain>`, so that a client agent cannot pose as a server. It enables `verify_outgoing`. Default: false. */
+  /** Verifies that server certificates are valid for `server.<datacenter>.<domain>`, so a client agent can't impersonate a server. Implies `verify_outgoing`. Default: false. */
   readonly verify_server_hostname?: boolean;
-  /** Programs to run, or URLs to call, when the watched data changes. */
+  /** Commands to run or URLs to call when watched data changes. */
   readonly watches?: readonly Readonly<Record<string, unknown>>[];
 }

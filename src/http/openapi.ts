@@ -213,7 +213,7 @@ export function openApiRoute(routes: readonly Route[]): Route {
       permission: "none",
       query: {
         pretty: {
-          description: "Indents the JSON of the response, so that people can read it.",
+          description: "Indents the JSON response for readability.",
           type: "flag",
         },
       },

@@ -6,50 +6,49 @@ import type { Route } from "./route.ts";
 
 /** The description of each path parameter, by its name. */
 const MEANINGS = {
-  accessor: "The accessor ID of the token, which is its public UUID.",
-  address: "The address of an agent that is a member of the cluster, as `host` or `host:port`.",
-  check: "The ID of a check that is registered with this agent.",
-  datacenter: "The name of the datacenter whose record is read.",
-  gateway: "The name under which the gateway is registered as a service.",
-  intention: "The UUID that the intention got when it was created.",
-  key: "The name of the key, which can contain slashes. With `recurse`, `keys` or `count`, it is a prefix.",
+  accessor: "The token's accessor ID (its public UUID).",
+  address: "The address of any agent in the cluster, as `host` or `host:port`.",
+  check: "The ID of a check registered with this agent.",
+  datacenter: "The name of the datacenter to look up.",
+  gateway: "The gateway's registered service name.",
+  intention: "The UUID assigned to the intention when it was created.",
+  key: "The key name, which can contain slashes. Treated as a prefix with `recurse`, `keys` or `count`.",
   kindAndName:
-    "The kind of the config entry, a slash and its name, such as `service-defaults/web`. A read of only the kind lists its entries.",
-  method: "The unique name that the auth method was created with.",
+    "The entry's kind and name, separated by a slash, such as `service-defaults/web`. Omit the name in a read to list all entries of that kind.",
+  method: "The auth method's unique name.",
   node: "The name of the node (the machine) in its datacenter.",
   path: "The path to request from the metrics backend, such as `api/v1/query_range`.",
-  policy: "The UUID that the policy got when it was created.",
-  prefix: "The text with which the names of the watched keys start.",
-  profile:
-    "The kind of profile to record, such as `profile` for processor time or `heap` for memory.",
+  policy: "The UUID assigned to the policy when it was created.",
+  prefix: "The key prefix to watch, such as `app/config/`.",
+  profile: "The kind of profile to record, such as `profile` for CPU time or `heap` for memory.",
   query:
-    "The ID of the prepared query. To run the query, give its ID or name, followed by `/execute`; `/explain` shows which query a name selects.",
-  role: "The UUID that the role got when it was created.",
-  rule: "The UUID that the binding rule got when it was created.",
-  service: "The name of the service, which all its instances share.",
-  session: "The UUID that the session got when it was created.",
-  slot: "Says which of the agent's tokens is set, such as `default` or `agent`.",
+    "The prepared query's ID. To run a query, pass its ID or name followed by `/execute`. Use `/explain` to see which query a name resolves to.",
+  role: "The UUID assigned to the role when it was created.",
+  rule: "The UUID assigned to the binding rule when it was created.",
+  service: "The service name, shared by all of its instances.",
+  session: "The UUID assigned to the session when it was created.",
+  slot: "The agent token to set, such as `default` or `agent`.",
   state: "The status of the checks to list: `passing`, `warning`, `critical`, or `any` for all.",
 };
 
-const INSTANCE = "The ID of a service instance that is registered with this agent.";
+const INSTANCE = "The ID of a service instance registered with this agent.";
 
 /**
  * The descriptions of parameters whose name does not decide their meaning, by the start of the
  * path.
  */
 const MEANINGS_BY_PATH: Readonly<Record<string, string>> = {
-  "/v1/acl/policy/name/": "The unique name that the policy was given.",
-  "/v1/acl/role/name/": "The unique name that the role was given.",
+  "/v1/acl/policy/name/": "The policy's unique name.",
+  "/v1/acl/role/name/": "The role's unique name.",
   "/v1/acl/templated-policy/": "The name of a built-in template, such as `builtin/service`.",
   "/v1/agent/health/service/id/": INSTANCE,
   "/v1/agent/service/": INSTANCE,
-  "/v1/event/fire/": "The name of the event, such as `deploy`, by which watches select it.",
-  "/v1/usage/key/": "The text with which the names of the keys start, such as `app/config/`.",
+  "/v1/event/fire/": "The event name, such as `deploy`. Watches can filter on it.",
+  "/v1/usage/key/": "The key prefix, such as `app/config/`.",
   "/v1/usage/policy/": MEANINGS.policy,
   "/v1/usage/service/": MEANINGS.service,
   "/v1/usage/token/": MEANINGS.accessor,
-  "/v1/peering/": "The name under which this cluster knows the other cluster.",
+  "/v1/peering/": "The local name for the peer cluster.",
 };
 
 /**

@@ -12,17 +12,17 @@ import type { Parameters } from "./route.ts";
 export const TOKEN_PARAMETERS: Parameters = {
   token: {
     description:
-      "The secret of the ACL token. Prefer the header `X-Consul-Token` or `Authorization: Bearer`, because URLs end up in logs. Default: the agent's `acl.tokens.default`.",
+      "The ACL token's secret. Prefer the `X-Consul-Token` or `Authorization: Bearer` header, because URLs end up in logs. Default: the agent's `acl.tokens.default`.",
     type: "text",
   },
   pretty: {
-    description: "Indents the JSON of the response, so that people can read it.",
+    description: "Indents the JSON response for readability.",
     type: "flag",
   },
 };
 export const DC_PARAMETERS: Parameters = {
   dc: {
-    description: "The datacenter that handles the request. Default: the datacenter of the agent.",
+    description: "The datacenter that handles the request. Default: the agent's datacenter.",
     type: "text",
   },
   ...TOKEN_PARAMETERS,
@@ -30,34 +30,34 @@ export const DC_PARAMETERS: Parameters = {
 export const CONSISTENCY_PARAMETERS: Parameters = {
   stale: {
     description:
-      "Lets any server answer from its own data, which can be outdated. Such a read also works while there is no leader.",
+      "Lets any server respond from its own data, which may be out of date. Stale reads work even when there's no leader.",
     type: "flag",
   },
   consistent: {
     description:
-      "Makes the leader confirm with a majority of the servers that it still leads, so that the result includes every completed write. It cannot be combined with `stale` or `cached`.",
+      "Makes the leader confirm its leadership with a quorum of servers, so the result includes every completed write. Can't be combined with `stale` or `cached`.",
     type: "flag",
   },
   leader: {
     description:
-      "Asks for the default consistency, even if the agent's `discovery_max_stale` would let any server answer from its own data.",
+      "Uses the default consistency mode, even if the agent's `discovery_max_stale` would allow a stale read.",
     type: "flag",
   },
   max_stale: {
     description:
-      "Lets any server answer from its own data, unless that data can be older than this duration. The leader then answers.",
+      "Allows a stale read, but falls back to the leader if the server's data could be older than this duration.",
     type: "duration",
   },
 };
 export const WAIT_PARAMETERS: Parameters = {
   index: {
     description:
-      "Makes this a blocking query: the response waits until the `X-Consul-Index` of the result is higher than this value.",
+      "Makes this a blocking query: the response waits until the result's `X-Consul-Index` exceeds this value.",
     type: "integer",
   },
   wait: {
     description:
-      "The longest time that a request with `index` waits for a change, such as `30s`. Default: `default_query_time` (5 minutes); at most `max_query_time` (10 minutes). Up to a sixteenth is added at random.",
+      "The maximum time a request with `index` waits for a change, such as `30s`. Default: `default_query_time` (5 minutes); at most `max_query_time` (10 minutes). Up to a sixteenth of the wait time is added as random jitter.",
     type: "duration",
   },
 };
@@ -69,14 +69,14 @@ export const READ_PARAMETERS: Parameters = {
 export const FILTER_PARAMETERS: Parameters = {
   filter: {
     description:
-      "Returns only the records that match this expression on their fields, such as `Meta.version == v2`.",
+      "Returns only records that match this filter expression, such as `Meta.version == v2`.",
     type: "text",
   },
 };
 export const NODE_META_PARAMETERS: Parameters = {
   "node-meta": {
     description:
-      "Returns only results whose node has this metadata, given as `key:value`. If it is repeated, the node must have all pairs.",
+      "Filters by node metadata, specified as `key:value`. Repeat the parameter to require multiple pairs.",
     type: "text",
     repeatable: true,
   },
@@ -84,21 +84,21 @@ export const NODE_META_PARAMETERS: Parameters = {
 export const NEAR_PARAMETERS: Parameters = {
   near: {
     description:
-      "Sorts the results by their estimated round-trip time from the node with this name. `_agent` stands for the node of the agent.",
+      "Sorts results by estimated round-trip time from this node. Use `_agent` for the agent's own node.",
     type: "text",
   },
 };
 export const CACHED_PARAMETERS: Parameters = {
   cached: {
     description:
-      "Lets the agent answer from its cache, without asking a server. The header `Cache-Control` can limit the age of the result.",
+      "Lets the agent respond from its cache without querying a server. Use the `Cache-Control` header to limit the result's age.",
     type: "flag",
   },
 };
 export const TAG_PARAMETERS: Parameters = {
   tag: {
     description:
-      "Returns only the instances that have this tag. If it is repeated, an instance must have all the tags.",
+      "Returns only instances with this tag. Repeat the parameter to require multiple tags.",
     type: "text",
     repeatable: true,
   },
@@ -106,8 +106,7 @@ export const TAG_PARAMETERS: Parameters = {
 export const LIST_PARAMETERS: Parameters = { ...READ_PARAMETERS, ...FILTER_PARAMETERS };
 export const PEER_PARAMETERS: Parameters = {
   peer: {
-    description:
-      "Reads the records that were imported from the peer (another cluster) with this name. Default: the records of this cluster.",
+    description: "Reads records imported from this peer cluster instead of local records.",
     type: "text",
   },
 };
@@ -115,7 +114,7 @@ export const CATALOG_PARAMETERS: Parameters = { ...LIST_PARAMETERS, ...PEER_PARA
 export const MERGE_PARAMETERS: Parameters = {
   "merge-central-config": {
     description:
-      "Returns each proxy with the settings that it gets from `proxy-defaults` and `service-defaults`, and not only those of its registration.",
+      "Merges settings from `proxy-defaults` and `service-defaults` into each proxy's registration in the response.",
     type: "flag",
   },
 };

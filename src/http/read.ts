@@ -58,23 +58,23 @@ export function discoveryHeaders(meta: QueryMeta, options: QueryOptions): string
 
 /** The fields in which some bodies repeat the headers. */
 export const META_FIELDS = {
-  Index: int({ description: "The Raft index of the result, like the header `X-Consul-Index`." }),
+  Index: int({ description: "The result's Raft index, as in the `X-Consul-Index` header." }),
   LastContact: int({
     description:
-      "The time since the answering server last had contact with the leader, in nanoseconds. It is 0 on the leader.",
+      "The time since the responding server's last contact with the leader, in nanoseconds. Always 0 on the leader.",
   }),
   KnownLeader: bool({
     description:
-      "True if the answering server knows a leader. Otherwise the result can be outdated.",
+      "True if the responding server has a known leader. If false, the result may be stale.",
   }),
   ConsistencyLevel: text({
     description:
-      "The consistency mode of the read: `leader`, `stale` or `consistent`. It is empty if the endpoint does not report one.",
+      "The consistency mode of the read: `leader`, `stale` or `consistent`. Empty if the endpoint doesn't report one.",
   }),
-  NotModified: bool({ description: "Always false. The field exists for clients that expect it." }),
-  Backend: int({ description: "Always 0. The field exists for clients that expect it." }),
+  NotModified: bool({ description: "Always false. Included for client compatibility." }),
+  Backend: int({ description: "Always 0. Included for client compatibility." }),
   ResultsFilteredByACLs: bool({
-    description: "True if records were left out because the token may not read them.",
+    description: "True if records were omitted because the token isn't allowed to read them.",
   }),
 };
 

@@ -36,42 +36,42 @@ export const LIMITS = {
     unit: "bytes",
     code: "request/too-large",
     reason:
-      "The size of the body of one HTTP request, or of one write that an agent sends to a server on port 8300.",
+      "The size of an HTTP request body, or of a write that an agent sends to a server on port 8300.",
   },
   command_size: {
     value: COMMAND_BYTES,
     unit: "bytes",
     code: "request/too-large",
     reason:
-      "The size of one write in the Raft log. Writes of keys are exempt, because they are split. The name and tags of a service count once more for each check in the same write.",
+      "The size of a single write in the Raft log. KV writes are exempt because they're split into chunks. A service's name and tags are counted again for each check in the same write.",
   },
   query_size: {
     value: MIB,
     unit: "bytes",
     code: "request/too-large",
     reason:
-      "The size of the arguments of one read that an agent sends to a server, because servers copy them into their caches. A request that asks for the permissions of a token can have a quarter of this size.",
+      "The size of the arguments in a read that an agent sends to a server, since servers copy them into their caches. Requests to resolve a token's permissions are limited to a quarter of this size.",
   },
   request_values: {
     value: 262_144,
     unit: "values",
     code: "request/too-large",
     reason:
-      "The number of all values (texts, numbers, lists and objects) in one request. One list can have an eighth of this number.",
+      "The total number of values (strings, numbers, lists and objects) in a request. A single list is limited to an eighth of this number.",
   },
   map_keys: {
     value: INTEGER_KEYS_MAX,
     unit: "keys",
     code: "request/too-large",
     reason:
-      "The number of keys in one map of a request, and the number of keys in the whole request that are integers. Larger maps would block the agent for too long.",
+      "The number of keys in any one map in a request, and the number of integer keys in the whole request. Larger maps would block the agent for too long.",
   },
   name_length: {
     value: HASHED_MAX_CHARS,
     unit: "characters",
     code: "request/too-large",
     reason:
-      "The length of each name, ID, tag, address and map key in a request, and of the name of a new key in the KV store. Longer texts would make lookups slow.",
+      "The length of each name, ID, tag, address and map key in a request, and of new key names in the KV store. Longer strings would slow down lookups.",
   },
   txn_trees: {
     value: 4,
@@ -84,21 +84,21 @@ export const LIMITS = {
     unit: "requests",
     code: "request/overloaded",
     reason:
-      "The number of logins that wait for one identity provider, and the number of requests that wait for a summary of the catalog. They are limited because clients can send them without any permission.",
+      "The number of logins waiting on one identity provider, and the number of requests waiting for a catalog summary. These are limited because they don't require any permissions.",
   },
   top_recordings: {
     value: 2,
     unit: "recordings",
     code: "request/rate-limited",
     reason:
-      "The number of `rollcall top` recordings that run on one agent at a time, because each slows down all calls.",
+      "The number of concurrent `rollcall top` recordings per agent, since each one slows down all calls.",
   },
   reply_size: {
     value: 256 * MIB,
     unit: "bytes",
     code: "request/too-large",
     reason:
-      "The size of one reply of a server to another agent. A JSON response can be twice as large, and one event of `/v1/watch` half as large. Read less at once, for example with a filter.",
+      "The size of a server's reply to another agent. A JSON response can be twice as large, and a `/v1/watch` event half as large. To stay under the limit, request less data, for example by using a filter.",
   },
 
   // Work that cannot yield.
@@ -107,21 +107,21 @@ export const LIMITS = {
     unit: "steps",
     code: "request/too-large",
     reason:
-      "The work of one filter expression on all records, counted in comparisons and in steps of regular expressions. It takes about 200 ms. A server reads a long list in portions of some thousand records, and the limit then applies to each portion. The expression itself can have 65,536 characters.",
+      "The cost of evaluating a filter expression across all records, measured in comparisons and regular expression steps. The limit corresponds to about 200 ms. Servers read long lists in batches of a few thousand records and apply the limit to each batch. The expression itself can be up to 65,536 characters long.",
   },
   acl_rules_size: {
     value: 2 * MIB,
     unit: "characters",
     code: "request/too-large",
     reason:
-      "The total length of the rules in all policies of one token, which the agent parses when the token is first used. Each service or node identity counts as 100 characters.",
+      "The total length of the rules in all of a token's policies, which the agent parses when the token is first used. Each service or node identity counts as 100 characters.",
   },
   query_template_size: {
     value: 16_384,
     unit: "characters",
     code: "request/too-large",
     reason:
-      "The total length of the texts with `${…}` in a prepared query template, because each lookup evaluates them. The evaluated texts can be 64 times as long.",
+      "The total length of the strings containing `${…}` in a prepared query template, since every lookup evaluates them. The rendered strings can be 64 times as long.",
   },
 
   // Storage.
@@ -131,50 +131,49 @@ export const LIMITS = {
     code: "storage/full",
     key: "limits.storage_max_bytes",
     reason:
-      "Estimated memory of all data of the servers. Plain keys and imports stop at 90 %; [the rest is a reserve](../reference/storage-quota.md#the-reserve) for locks, the catalog and ACLs.",
+      "The estimated in-memory size of all server data. Plain keys and imports stop at 90%; [the rest is reserved](../reference/storage-quota.md#the-reserve) for locks, the catalog and ACLs.",
   },
 
   // Memory and connections. The budget is a quarter of the memory limit by default; caches get the
   // rest of it.
   memory_requests: {
-    value: "30 % of the memory budget",
+    value: "30% of the memory budget",
     unit: "bytes",
     code: "request/overloaded",
     key: "limits.memory_max_bytes",
     reason:
-      "The memory of an agent for connections, streams, TLS handshakes and requests in progress. When it is used up, the agent ends the largest request or connection of the client address that uses the most.",
+      "Agent memory for connections, streams, TLS handshakes and in-flight requests. When it runs out, the agent drops the largest request or connection from the client address using the most memory.",
   },
   memory_replies: {
-    value: "22 % of the memory budget",
+    value: "22% of the memory budget",
     unit: "bytes",
     code: "request/overloaded",
     key: "limits.memory_max_bytes",
     reason:
-      "The memory of an agent for large responses that wait to be encoded or read, for the results of `/v1/watch`, and for the changes that servers push to client agents. If pushed changes do not fit, the client agent uses blocking queries instead. A single HTTP or RPC reply is sent whatever its size, but a gRPC message must fit into this memory.",
+      "Agent memory for large responses waiting to be encoded or read, `/v1/watch` results, and changes that servers push to client agents. If pushed changes don't fit, the client agent falls back to blocking queries. A single HTTP or RPC reply is sent regardless of size, but a gRPC message must fit within this limit.",
   },
   memory_mesh: {
-    value: "20 % of the memory budget",
+    value: "20% of the memory budget",
     unit: "bytes",
     code: "request/overloaded",
     key: "limits.memory_max_bytes",
-    reason:
-      "The memory of an agent for the settings of its proxies, and for the configurations that it sends to Envoy.",
+    reason: "Agent memory for proxy settings and the configuration sent to Envoy.",
   },
   memory_local: {
-    value: "8 % of the memory budget",
+    value: "8% of the memory budget",
     unit: "bytes",
     code: "storage/full",
     key: "limits.memory_max_bytes",
     reason:
-      "The memory of an agent for the services and checks that are registered with it. Those in its configuration files and its data directory are never refused.",
+      "Agent memory for locally registered services and checks. Those loaded from configuration files or the data directory are never rejected.",
   },
   memory_raft: {
-    value: "2 % of the memory budget, and 160 MiB at least",
+    value: "2% of the memory budget, but at least 160 MiB",
     unit: "bytes",
     code: "request/overloaded",
     key: "limits.memory_max_bytes",
     reason:
-      "The memory of a server for Raft messages that other servers have not yet sent completely. Other clients cannot use this memory, so they cannot stop the replication.",
+      "Server memory for partially received Raft messages. Other clients can't use this memory, so they can't stall replication.",
   },
   http_connections: {
     value: "200 by default",
@@ -182,21 +181,21 @@ export const LIMITS = {
     code: "request/rate-limited",
     key: "limits.http_max_conns_per_client",
     reason:
-      "The number of HTTP connections from one IP address. Consul has the same limit. On the HTTPS port, or if very many arrive, a further connection is closed without a response.",
+      "The number of HTTP connections from one IP address. Consul has the same limit. On the HTTPS port or during a connection flood, excess connections are closed without a response.",
   },
   open_files: {
-    value: "90 % of the limit of open files",
+    value: "90% of the open file limit",
     unit: "connections",
     code: "request/overloaded",
     reason:
-      "The number of connections that an agent on Linux keeps open, so that it can still open files. At the limit, each new connection makes the agent close the oldest connection of the address that has the most.",
+      "The number of open connections per agent on Linux, capped so the agent can still open files. At the limit, each new connection evicts the oldest one from the address with the most connections.",
   },
   heap: {
-    value: "90 % of the memory limit",
+    value: "90% of the memory limit",
     unit: "bytes",
     code: "request/overloaded",
     reason:
-      "The size of the JavaScript heap after a full garbage collection. Above this size, an agent clears its caches, and accepts only deletes, renewals of sessions, updates of checks, and requests for its status and metrics.",
+      "The size of the JavaScript heap after a full garbage collection. Above this size, an agent clears its caches and accepts only deletes, session renewals, check updates, and status and metrics requests.",
   },
 
   metric_labels: {
@@ -204,7 +203,7 @@ export const LIMITS = {
     unit: "labels",
     code: "request/too-large",
     reason:
-      "The number of labels in all series of one metric, such as one for each service that clients have looked up. Measurements with further labels are dropped, but their requests succeed.",
+      "The number of labels across all of a metric's series, such as one for each service that clients have looked up. Measurements with additional labels are dropped, but the requests still succeed.",
   },
 
   // Service mesh.
@@ -214,70 +213,69 @@ export const LIMITS = {
     code: "request/too-large",
     key: "limits.transparent_proxy_max_services",
     reason:
-      "The number of services that a transparent proxy may reach, by intentions or as imports from peers, because each needs two blocking queries. Beyond this number, the proxy keeps its previous destinations and routes.",
+      "The number of services a transparent proxy can reach through intentions or peer imports, since each requires two blocking queries. Beyond this number, the proxy keeps its previous destinations and routes.",
   },
   xds_request_size: {
     value: 8 * MIB,
     unit: "bytes",
     code: "request/too-large",
     reason:
-      "The size of one request from Envoy to its agent. Such a request lists all destinations of the proxy, and about 20,000 fit. A proxy that would need more keeps its previous destinations and routes.",
+      "The size of a request from Envoy to its agent. These requests list all of the proxy's destinations, and the limit allows about 20,000. A proxy that exceeds it keeps its previous destinations and routes.",
   },
   peering_message_size: {
     value: 8 * MIB,
     unit: "bytes",
     code: "request/too-large",
     reason:
-      "The size of all instances of one service that a cluster exports to a peer. About 20,000 instances fit. Consul has the same limit.",
+      "The combined size of a service's instances when exported to a peer, enough for about 20,000 instances. Consul has the same limit.",
   },
   envoy_json_values: {
     value: 200_000,
     unit: "values",
     code: "request/too-large",
     reason:
-      "The number of JSON values in all `envoy_…_json` settings of a proxy and its upstreams, because parsing them blocks the agent. Settings beyond this number count as invalid.",
+      "The number of JSON values in all `envoy_…_json` settings of a proxy and its upstreams, because parsing them blocks the agent. Settings beyond this limit are treated as invalid.",
   },
   intention_rules_size: {
     value: 64 * MIB,
     unit: "bytes",
     code: "request/too-large",
     reason:
-      "The size of the rules that Envoy gets for the intentions of one service. About 60,000 sources fit, or 400 permissions of one source. The proxy denies all further sources.",
+      "The size of the Envoy rules generated from a service's intentions, enough for about 60,000 sources or 400 permissions on one source. The proxy denies any sources beyond the limit.",
   },
   pending_certificates: {
     value: 8192,
     unit: "requests",
     code: "request/rate-limited",
     reason:
-      "The number of certificates for services that an agent has requested and not yet received. The requests of one token can take a quarter of this number. The agent also caches at most this many certificates.",
+      "The number of pending service certificate requests per agent. A single token can use up to a quarter of this limit. It also caps the number of certificates that the agent caches.",
   },
   certificate_request_size: {
     value: 131_072,
     unit: "characters",
     code: "request/too-large",
     reason:
-      "The size of one request for a certificate. About 3,000 host names of a gateway fit. Clients that use OpenSSL would refuse a larger certificate.",
+      "The size of a certificate request, enough for about 3,000 gateway hostnames. OpenSSL clients would reject a larger certificate.",
   },
   repeated_mesh_records: {
     value: 100_000,
     unit: "records",
     code: "request/too-large",
     reason:
-      "The number of records in one result that arise from a `*`: the services of a gateway, or the intentions that match several names. It also limits the addresses that a transparent proxy repeats for each port of its destinations.",
+      "The number of records that a `*` expands to in one result, whether a gateway's services or intentions that match multiple names. It also limits the addresses that a transparent proxy repeats for each destination port.",
   },
   merged_settings_size: {
     value: 128 * MIB,
     unit: "bytes",
     code: "request/too-large",
-    reason:
-      "The total size of the settings of all proxies in one response to a request with `?merge-central-config`.",
+    reason: "The total size of all proxy settings in a `?merge-central-config` response.",
   },
   discovery_chain_size: {
     value: 64 * MIB,
     unit: "bytes",
     code: "request/too-large",
     reason:
-      "The size of the discovery chain of one service (its routers, splitters and resolvers together), because computing it blocks the server. About 20,000 routes, 8,000 subsets or 1,000 splitters fit.",
+      "The size of a service's discovery chain (its routers, splitters and resolvers combined), since compiling it blocks the server. The limit allows about 20,000 routes, 8,000 subsets or 1,000 splitters.",
   },
 } as const satisfies Readonly<Record<string, Limit>>;
 
@@ -293,19 +291,18 @@ export const DNS_FEED_LIMITS = {
     value: 256,
     unit: "services",
     reason:
-      "The number of services whose lookups one client agent answers itself. A service counts until two minutes after its last lookup.",
+      "The number of services that a client agent resolves locally. A service counts toward the limit for two minutes after its last lookup.",
   },
   subscriptions: {
     value: 8192,
     unit: "subscriptions",
-    reason:
-      "The number of subscriptions for DNS on one server. Each client agent needs one for each service.",
+    reason: "The number of DNS subscriptions per server. Each client agent uses one per service.",
   },
   poolPercent: {
     value: 25,
     unit: "%",
     reason:
-      "The used share of `memory_requests` or `memory_replies` from which a server accepts no further subscriptions for DNS, so that they do not displace connections and watches.",
+      "The `memory_requests` or `memory_replies` usage at which a server stops accepting DNS subscriptions, so they don't crowd out connections and watches.",
   },
 } as const satisfies Readonly<Record<string, Omit<Limit, "code">>>;
 
@@ -318,64 +315,64 @@ export const TOOL_LIMITS = {
     value: 20,
     unit: "problems",
     reason:
-      "The number of problems that one notification names, worst first. It only counts the others.",
+      "The number of problems listed in a notification, worst first. The rest appear only as a count.",
   },
   notify_line_length: {
     value: 300,
     unit: "characters",
-    reason: "The length of the text of one problem in a notification. A longer text is cut.",
+    reason:
+      "The length of each problem description in a notification. Longer descriptions are truncated.",
   },
   notify_word_length: {
     value: 80,
     unit: "characters",
     reason:
-      "The length of one word in a notification, such as the name of a service. A longer word is cut.",
+      "The length of a single word in a notification, such as a service name. Longer words are truncated.",
   },
   notify_text_size: {
     value: 4000,
     unit: "bytes",
     reason:
-      "The size of a message for Slack, DingTalk or Feishu, because Slack splits longer ones. A message names fewer problems to fit.",
+      "The size of a Slack, DingTalk or Feishu message, since Slack splits longer ones. Messages list fewer problems if needed to fit.",
   },
   notify_wecom_text_size: {
     value: 2048,
     unit: "bytes",
-    reason: "The size of a message for WeCom, which accepts no longer ones.",
+    reason: "The size of a WeCom message. WeCom rejects anything longer.",
   },
   notify_gap: {
     value: 10,
     unit: "seconds",
     reason:
-      "The least time between two messages to one receiver, because DingTalk and WeCom accept only 20 in a minute.",
+      "The minimum time between messages to a receiver, since DingTalk and WeCom accept only 20 per minute.",
   },
   notify_timeout: {
     value: 10,
     unit: "seconds",
-    reason:
-      "The time within which a receiver or `heartbeat_url` must respond. Otherwise, the delivery has failed.",
+    reason: "How long a receiver or `heartbeat_url` has to respond before the delivery fails.",
   },
   sync_changes: {
     value: 128,
     unit: "changes",
     reason:
-      "The number of changes in one transaction of `rollcall kv sync`. A larger plan needs `-batches`.",
+      "The number of changes in a `rollcall kv sync` transaction. Larger plans require `-batches`.",
   },
   sync_size: {
     value: 512 * 1024,
     unit: "bytes",
     reason:
-      "The size of one transaction of `rollcall kv sync`, with its values in Base64. A larger plan needs `-batches`, even if you have raised `limits.txn_max_req_len`.",
+      "The size of a `rollcall kv sync` transaction after Base64-encoding its values. Larger plans require `-batches`, even if you've raised `limits.txn_max_req_len`.",
   },
   sync_timeout: {
     value: 300,
     unit: "seconds",
     reason:
-      "The time for which `rollcall kv sync` waits for the reply to a transaction. It then reports that the result is unknown.",
+      "How long `rollcall kv sync` waits for a transaction's response before reporting the result as unknown.",
   },
   export_name_size: {
     value: 255,
     unit: "bytes",
     reason:
-      "The size of one name in the path of a file of `rollcall kv export -dir`, because common file systems refuse longer names.",
+      "The size of each file or directory name that `rollcall kv export -dir` creates, since common file systems reject longer names.",
   },
 } as const satisfies Readonly<Record<string, Omit<Limit, "code">>>;

@@ -17,14 +17,14 @@ export type AgentAction = (typeof AGENT_ACTIONS)[number];
 const CHANGE = {
   Action: text({
     description:
-      "What the agent of the node does: `start-maintenance`, `end-maintenance` or `deregister`.",
+      "The action for the node's agent to take: `start-maintenance`, `end-maintenance` or `deregister`.",
   }),
   ServiceID: text({
     description:
-      "The ID of the instance to change. If it is empty, the maintenance mode of the whole node changes.",
+      "The ID of the instance to change. If empty, the maintenance action applies to the whole node.",
   }),
   Reason: text({
-    description: "Why the maintenance starts. The text becomes the notes of the maintenance check.",
+    description: "The reason for the maintenance, stored in the maintenance check's notes.",
   }),
 };
 export const AgentChange = struct("AgentChange", CHANGE);

@@ -12,15 +12,15 @@ export const AutopilotConfig = stored(
     LastContactThreshold: duration({
       output: "string",
       description:
-        "How late the leader's next heartbeat may be at a server before that server counts as unhealthy. Default: `200ms`.",
+        "How late the leader's heartbeat can be before a server is considered unhealthy. Default: `200ms`.",
     }),
     MaxTrailingLogs: uint64({
       description:
-        "The number of log entries that a server may be behind the leader before it counts as unhealthy. Default: 250.",
+        "The number of log entries a server can lag behind the leader before it's considered unhealthy. Default: 250.",
     }),
     MinQuorum: uint64({
       description:
-        "Failed voters are removed only while this many voters remain. With 0 (the default), the number is 3, unless a server that leaves needs the removal.",
+        "The minimum number of voters to keep when removing failed ones. If 0 (the default), the minimum is 3, unless the removal is needed for another server to leave.",
     }),
     ServerStabilizationTime: duration({
       output: "string",
@@ -28,15 +28,15 @@ export const AutopilotConfig = stored(
         "How long a new server must be healthy before it becomes a voter. Default: `10s`.",
     }),
     RedundancyZoneTag: text({
-      description: "Only stored, because Rollcall has no redundancy zones.",
+      description: "Stored but unused, because Rollcall has no redundancy zones.",
     }),
     DisableUpgradeMigration: bool({
       description:
-        "Only stored, because Rollcall does not replace servers automatically in an upgrade.",
+        "Stored but unused, because Rollcall doesn't replace servers automatically during upgrades.",
     }),
     UpgradeVersionTag: text({
       description:
-        "Only stored, because Rollcall does not replace servers automatically in an upgrade.",
+        "Stored but unused, because Rollcall doesn't replace servers automatically during upgrades.",
     }),
     ...RAFT_INDEXES,
   }),
@@ -57,11 +57,11 @@ export type AutopilotRequest = Static<typeof AutopilotRequest>;
 /** The state of a server, measured against its storage quota. */
 export const StorageUsage = struct("StorageUsage", {
   SizeBytes: int({
-    description: "The estimated memory that the data of the cluster takes on the leader, in bytes.",
+    description: "The estimated in-memory size of the cluster's data on the leader, in bytes.",
   }),
   QuotaBytes: int({
     description:
-      "The size of the data, in bytes, beyond which the leader refuses to add more. `limits.storage_max_bytes` sets it.",
+      "The size at which the leader starts rejecting new data, in bytes. Set by `limits.storage_max_bytes`.",
   }),
 });
 export type StorageUsage = Static<typeof StorageUsage>;

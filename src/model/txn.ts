@@ -40,8 +40,8 @@ import {
 
 /** The fields that several operations have. */
 const MEANINGS = {
-  Verb: "What to do: `get` reads the record, `set` writes it, and `delete` removes it. `cas` and `delete-cas` write or remove it only if its `ModifyIndex` still equals the given one.",
-  Ignored: "Ignored. It is accepted so that a client can send back a record that it has read.",
+  Verb: "The operation: `get` reads the record, `set` writes it, and `delete` removes it. `cas` and `delete-cas` write or remove it only if its `ModifyIndex` still matches.",
+  Ignored: "Ignored. Accepted so that clients can write back a record they've read.",
 };
 
 export const TxnOp = struct(
@@ -77,7 +77,7 @@ export type TxnRequest = Static<typeof TxnRequest>;
 
 export const TxnResult = struct("TxnResult", {
   KV: described(
-    "The key that a KV operation read or wrote. The result of a write has no value.",
+    "The key that a KV operation read or wrote. Write results don't include the value.",
     omitEmpty(pointer(DirEntry)),
   ),
   Node: described("The node that a node operation read or wrote.", omitEmpty(pointer(Node))),
@@ -94,9 +94,9 @@ export type TxnResult = Static<typeof TxnResult>;
 
 export const TxnError = struct("TxnError", {
   OpIndex: int({
-    description: "The position of the failed operation in the request, counted from 0.",
+    description: "The zero-based position of the failed operation in the request.",
   }),
-  What: text({ description: "The reason why the operation failed." }),
+  What: text({ description: "Why the operation failed." }),
 });
 export type TxnError = Static<typeof TxnError>;
 
@@ -106,11 +106,11 @@ export type TxnError = Static<typeof TxnError>;
 export const TxnResponse = struct("TxnResponse", {
   Results: list(TxnResult, {
     description:
-      "The records that the operations returned, in their order. Deletes return nothing, and `get-tree` returns one result for each key. It is null if the transaction failed.",
+      "The records returned by the operations, in order. Deletes return nothing, and `get-tree` returns one result for each key. Null if the transaction failed.",
   }),
   Errors: list(TxnError, {
     description:
-      "The operations that failed. If there is one, the transaction has changed nothing. It is null after a success.",
+      "The operations that failed. If there are any, nothing was changed. Null on success.",
   }),
 });
 export type TxnResponse = Static<typeof TxnResponse>;
@@ -124,7 +124,7 @@ const SCOPE = {
 const KvTxnOp = struct("KVTxnOp", {
   Verb: text({
     description:
-      "What to do. `set`, `cas`, `lock` and `unlock` write the key. `get`, `get-or-empty` and `get-tree` read. `delete`, `delete-cas` and `delete-tree` remove. `check-index`, `check-session` and `check-not-exists` fail the transaction unless their condition holds.",
+      "The operation to perform. `set`, `cas`, `lock` and `unlock` write the key. `get`, `get-or-empty` and `get-tree` read keys. `delete`, `delete-cas` and `delete-tree` remove them. `check-index`, `check-session` and `check-not-exists` fail the transaction unless their condition holds.",
   }),
   Key: text({
     description: `${COMMON_MEANINGS.Key} For \`get-tree\` and \`delete-tree\`, it is a prefix.`,
@@ -142,7 +142,7 @@ const KvTxnOp = struct("KVTxnOp", {
 const NodeTxnOp = struct("NodeTxnOp", {
   Verb: text({ description: MEANINGS.Verb }),
   Node: described(
-    "The node to write. To read or delete a node, its name is enough.",
+    "The node to write. To read or delete a node, you need only its name.",
     struct("Node", {
       ...Node.properties,
       Partition: SCOPE.Partition,
@@ -156,7 +156,7 @@ const ServiceTxnOp = struct("ServiceTxnOp", {
   Verb: text({ description: MEANINGS.Verb }),
   Node: text({ description: "The name of the node on which the instance is registered." }),
   Service: described(
-    "The service instance to write. To read or delete an instance, its `ID` is enough.",
+    "The service instance to write. To read or delete an instance, you need only its `ID`.",
     struct("AgentService", {
       ID: text({ description: SERVICE_MEANINGS.ID }),
       Service: text({ description: SERVICE_MEANINGS.Service }),
@@ -196,13 +196,13 @@ const ServiceTxnOp = struct("ServiceTxnOp", {
 const CheckTxnOp = struct("CheckTxnOp", {
   Verb: text({ description: MEANINGS.Verb }),
   Check: described(
-    "The check to write. To read or delete a check, its `Node` and `CheckID` are enough.",
+    "The check to write. To read or delete a check, you need only its `Node` and `CheckID`.",
     struct("HealthCheck", {
       ...HealthCheck.properties,
       ...SCOPE,
       PeerName: omitEmpty(text({ description: COMMON_MEANINGS.NoPeer })),
       Definition: described(
-        "How the servers run the check, if its node is an external node.",
+        "How the servers run the check if it belongs to an external node.",
         struct("HealthCheckDefinition", {
           ...HealthCheckDefinition.properties,
           Interval: alias(

@@ -7,35 +7,35 @@ import type { BlockFields } from "../../config/index.ts";
 /** The fields that every type of watch has. */
 // oxfmt-ignore
 export const WATCH_FIELDS = {
-  type: ["text", "What is watched: one `key`, all keys with a prefix (`keyprefix`), the list of `services`, the list of `nodes`, the instances of a `service`, `checks`, user events (`event`), or one instance on this agent (`agent_service`). Required."],
-  datacenter: ["text", "The datacenter whose data is watched. Default: the datacenter of the agent."],
-  token: ["text", "The ACL token with which the agent reads the data. Default: `acl.tokens.default`."],
-  stale: ["flag", "Lets any server answer, even with outdated data. Default: false."],
-  args: ["texts", "The program to run, with its arguments. It runs at the start and after each change, and gets the current data as JSON on its standard input."],
-  handler: ["text", "A command line that a shell runs, in place of `args`. It is deprecated."],
-  handler_type: ["text", "With `script` (the default), the agent runs the program of `args`. With `http`, it sends the data to the URL in `http_handler_config`."],
+  type: ["text", "What to watch: a `key`, all keys under a prefix (`keyprefix`), the list of `services` or `nodes`, the instances of a `service`, `checks`, user events (`event`), or one instance on this agent (`agent_service`). Required."],
+  datacenter: ["text", "The datacenter to watch. Default: the agent's datacenter."],
+  token: ["text", "The ACL token used to read the data. Default: `acl.tokens.default`."],
+  stale: ["flag", "Lets any server respond, even if its data is out of date. Default: false."],
+  args: ["texts", "The command to run, with its arguments. It runs at startup and after each change, and receives the current data as JSON on standard input."],
+  handler: ["text", "A shell command to run. Deprecated in favor of `args`."],
+  handler_type: ["text", "With `script` (the default), the agent runs the command in `args`. With `http`, it sends the data to the URL in `http_handler_config`."],
   http_handler_config: ["block", "The request that the agent sends after each change. Required if `handler_type` is `http`, and not allowed otherwise."],
 } as const satisfies BlockFields;
 
 /** The fields that only some types have. */
 // oxfmt-ignore
 export const WATCH_PARAMETERS = {
-  key: ["text", "The name of the key to watch. Required for the type `key`."],
-  prefix: ["text", "The text with which the names of the watched keys start. Required for the type `keyprefix`."],
-  service: ["text", "The name of the service to watch. Required for the type `service`. For the type `checks`, it selects the checks of this service."],
-  service_id: ["text", "The ID of the instance on this agent to watch. Required for the type `agent_service`."],
-  tag: ["names", "For the type `service`, the tag or tags that an instance must have. Default: all instances."],
-  passingonly: ["flag", "For the type `service`, leaves out the instances that have a check that is not passing. Default: false."],
-  state: ["text", "For the type `checks`, the status of the checks to watch: `passing`, `warning`, `critical` or `any` (the default). It cannot be combined with `service`."],
-  name: ["text", "For the type `event`, the name of the events to watch. Default: all events."],
-  filter: ["text", "For the types `services`, `nodes`, `service` and `checks`, a filter expression that the watched records must match."],
+  key: ["text", "The key to watch. Required for `key` watches."],
+  prefix: ["text", "The key prefix to watch. Required for `keyprefix` watches."],
+  service: ["text", "The service to watch. Required for `service` watches. For `checks` watches, limits the results to this service's checks."],
+  service_id: ["text", "The ID of the local instance to watch. Required for `agent_service` watches."],
+  tag: ["names", "For `service` watches, the tag or tags that an instance must have. Default: all instances."],
+  passingonly: ["flag", "For `service` watches, includes only instances whose checks are all passing. Default: false."],
+  state: ["text", "For `checks` watches, the status to watch: `passing`, `warning`, `critical` or `any` (the default). Can't be combined with `service`."],
+  name: ["text", "For `event` watches, the event name to watch. Default: all events."],
+  filter: ["text", "For `services`, `nodes`, `service` and `checks` watches, a filter expression that records must match."],
 } as const satisfies BlockFields;
 
 // oxfmt-ignore
 export const HTTP_HANDLER_FIELDS = {
-  path: ["text", "The whole URL, with `http://` or `https://`, to which the agent sends the data as JSON. Required."],
-  method: ["text", "The HTTP method of the request. Default: `POST`."],
-  timeout: ["duration", "The longest time that the agent waits for the response. Default: `10s`."],
-  header: ["block", "Further headers of the request. Each name has a list of values."],
-  tls_skip_verify: ["flag", "Makes the agent accept any certificate of the receiving server. Default: false."],
+  path: ["text", "The full URL to send the JSON data to, including `http://` or `https://`. Required."],
+  method: ["text", "The HTTP method to use. Default: `POST`."],
+  timeout: ["duration", "How long the agent waits for a response. Default: `10s`."],
+  header: ["block", "Additional request headers. Each name maps to a list of values."],
+  tls_skip_verify: ["flag", "Skips verification of the receiving server's certificate. Default: false."],
 } as const satisfies BlockFields;

@@ -10,39 +10,39 @@ export type BlockFields = Readonly<Record<string, readonly [type: KeyType, meani
 
 // oxfmt-ignore
 export const REPLICATION_FIELDS = {
-  prefix: ["text", "The prefix of the keys to copy, such as `global/`. Required, and it must not overlap with the prefix of another block."],
-  from: ["text", "The name of the datacenter from which the keys are copied. Required."],
-  writable: ["flag", "Allows clients to write to the copied keys. The next change in the source, or the next full comparison, overwrites what they wrote. Default: false."],
+  prefix: ["text", "The key prefix to replicate, such as `global/`. Must not overlap with another block's prefix. Required."],
+  from: ["text", "The datacenter to replicate keys from. Required."],
+  writable: ["flag", "Allows clients to write to replicated keys. Their writes are overwritten by the next change at the source or the next full sync. Default: false."],
 } as const satisfies BlockFields;
 
 // oxfmt-ignore
 export const RECEIVER_FIELDS = {
-  url: ["text", "The URL to which the server posts each message. Logs and reports show only its host. Required."],
-  format: ["text", "The form of the messages: `json` (the default), `slack`, `dingtalk`, `wecom` or `feishu`."],
-  header: ["block", "Further HTTP headers, each with a list of values, such as `{ Authorization = [\"Bearer …\"] }`."],
-  level: ["text", "With `critical` (the default), the receiver gets critical problems and unknown topics. With `warning`, it also gets warnings."],
-  ignore: ["texts", "Topics of `rollcall status` about which the receiver gets no messages, such as `backups`."],
-  services: ["texts", "Prefixes of the names of the services about which the receiver gets messages. They do not limit the other topics. Default: all services."],
+  url: ["text", "The webhook URL to post messages to. Logs and reports show only its host. Required."],
+  format: ["text", "The message format: `json` (the default), `slack`, `dingtalk`, `wecom` or `feishu`."],
+  header: ["block", "Additional HTTP headers, each with a list of values, such as `{ Authorization = [\"Bearer …\"] }`."],
+  level: ["text", "The minimum severity to send. `critical` (the default) sends critical problems and topics whose status is unknown; `warning` adds warnings."],
+  ignore: ["texts", "The `rollcall status` topics to mute for this receiver, such as `backups`."],
+  services: ["texts", "Limits service notifications to services whose names start with one of these prefixes. Other topics aren't affected. Default: all services."],
   after: ["duration", "How long a problem must last before it is reported. Default: `15s`."],
-  include_output: ["flag", "Adds the output of a failing check to the message. An output can contain a password. Default: false."],
+  include_output: ["flag", "Includes the failing check's output in the message. Check output can contain passwords. Default: false."],
 } as const satisfies BlockFields;
 
 // oxfmt-ignore
 export const PROXY_HEADER_FIELDS = {
-  name: ["text", "The name of the HTTP header that the agent adds, such as `Authorization`. Required."],
-  value: ["text", "The value that the agent sends in the header. Default: an empty value."],
+  name: ["text", "The name of the HTTP header to add, such as `Authorization`. Required."],
+  value: ["text", "The value to send in the header. Default: empty."],
 } as const satisfies BlockFields;
 
 // oxfmt-ignore
 export const AUDIT_SINK_FIELDS = {
-  path: ["text", "The file to which the agent writes the audit log. Required."],
-  rotate_bytes: ["int", "The size, in bytes, at which the agent starts a new file. Default: no limit."],
-  rotate_duration: ["duration", "The age at which the agent starts a new file. Default: `24h`."],
-  rotate_max_files: ["int", "The number of older files to keep. With 0 (the default) all are kept, and with -1 none."],
-  type: ["text", "The kind of destination, which is always `file`. Another value causes a warning."],
-  format: ["text", "The format of the lines, which is always `json`. Another value causes a warning."],
-  delivery_guarantee: ["text", "Always `best-effort`: a request does not fail if its line cannot be written. Another value causes a warning."],
-  mode: ["text", "The permissions of the files, which are always `0600`. Another value causes a warning."],
+  path: ["text", "The file to write the audit log to. Required."],
+  rotate_bytes: ["int", "The size at which the file is rotated, in bytes. Default: no limit."],
+  rotate_duration: ["duration", "The age at which the file is rotated. Default: `24h`."],
+  rotate_max_files: ["int", "The number of rotated files to keep. Use 0 (the default) to keep all of them, or -1 to keep none."],
+  type: ["text", "The destination type, which is always `file`. Any other value logs a warning."],
+  format: ["text", "The log format, which is always `json`. Any other value logs a warning."],
+  delivery_guarantee: ["text", "Always `best-effort`: a request doesn't fail if it can't be logged. Any other value logs a warning."],
+  mode: ["text", "The file mode, which is always `0600`. Any other value logs a warning."],
 } as const satisfies BlockFields;
 
 /**
@@ -51,39 +51,39 @@ export const AUDIT_SINK_FIELDS = {
  */
 // oxfmt-ignore
 export const CA_FIELDS = {
-  ClusterID: ["text", "The UUID from which the trust domain in all certificates of a new cluster is formed. Default: a random one."],
-  CSRMaxConcurrent: ["int", "The largest number of certificates that the leader signs at the same time. It applies only if the limit for each second is 0. Default: no limit."],
-  CSRMaxPerSecond: ["float", "The largest number of certificates that the leader signs in a second. 0 removes the limit. Default: 50."],
-  IntermediateCertTTL: ["duration", "How long an intermediate certificate is valid. It must be at least three times the lifetime of the certificates of services. Default: `8760h`, one year."],
-  LeafCertTTL: ["duration", "How long the certificate of a service is valid, from `1h` to `8760h`. Agents renew certificates before they expire. Default: `72h`."],
-  PrivateKeyBits: ["int", "The length of the authority's key, in bits: 224, 256 (the default), 384 or 521 for `ec`, and 2048 (the default) or 4096 for `rsa`."],
-  PrivateKeyType: ["text", "The type of the authority's key: `ec` (the default) or `rsa`."],
-  RootCertTTL: ["duration", "How long a newly created root certificate is valid. It cannot be shorter than the lifetime of an intermediate one. Default: `87600h`, ten years."],
-  RotationPeriod: ["duration", "Has no effect. It is accepted because older configurations of Consul contain it."],
-  SkipValidate: ["flag", "Accepts lifetimes of certificates that are outside the permitted ranges, for tests. Default: false."],
+  ClusterID: ["text", "The UUID used to build the trust domain in a new cluster's certificates. Default: a random UUID."],
+  CSRMaxConcurrent: ["int", "The maximum number of certificates the leader signs concurrently. Applies only if the per-second limit is 0. Default: no limit."],
+  CSRMaxPerSecond: ["float", "The maximum number of certificates the leader signs per second, or 0 for no limit. Default: 50."],
+  IntermediateCertTTL: ["duration", "How long an intermediate certificate is valid. Must be at least three times the service certificate lifetime. Default: `8760h` (one year)."],
+  LeafCertTTL: ["duration", "How long a service certificate is valid, from `1h` to `8760h`. Agents renew certificates before they expire. Default: `72h`."],
+  PrivateKeyBits: ["int", "The CA key length in bits: 224, 256 (the default), 384 or 521 for `ec`, and 2048 (the default) or 4096 for `rsa`."],
+  PrivateKeyType: ["text", "The CA key type: `ec` (the default) or `rsa`."],
+  RootCertTTL: ["duration", "How long a newly created root certificate is valid. Must be at least the intermediate certificate lifetime. Default: `87600h` (ten years)."],
+  RotationPeriod: ["duration", "Has no effect. Accepted for compatibility with older Consul configurations."],
+  SkipValidate: ["flag", "Accepts certificate lifetimes outside the allowed ranges, for testing. Default: false."],
 } as const satisfies BlockFields;
 
 // oxfmt-ignore
 export const BUILT_IN_CA_FIELDS = {
-  DisableCrossSigning: ["flag", "Keeps the authority from signing the root that replaces it, so that a rotation must be forced. Default: false."],
-  PrivateKey: ["text", "The private key of the authority, as PEM text. Default: the leader creates a key."],
-  RootCert: ["text", "Your own root certificate, as PEM text. It needs its private key too. Default: the leader creates a certificate."],
+  DisableCrossSigning: ["flag", "Prevents the CA from cross-signing the root that replaces it, so a rotation must be forced. Default: false."],
+  PrivateKey: ["text", "The CA's PEM-encoded private key. By default, the leader generates one."],
+  RootCert: ["text", "Your own PEM-encoded root certificate. You must also provide its private key. By default, the leader generates a certificate."],
 } as const satisfies BlockFields;
 
 // oxfmt-ignore
 export const VAULT_CA_FIELDS = {
   Address: ["text", "The URL of Vault or OpenBao, such as `https://vault.example.com:8200`. Required."],
   Token: ["text", "The token that the leader sends to Vault. Set either a token or an auth method."],
-  AuthMethod: ["block", "Makes the leader log in to Vault. The block has the `type` of Vault's auth method, its `mount_path` (default: the type), and the `params` of the login."],
-  Namespace: ["text", "The namespace in Vault that the token belongs to. Default: the environment variable `VAULT_NAMESPACE`."],
-  RootPKIPath: ["text", "The path of the PKI secrets engine that has the root certificate. Required."],
-  RootPKINamespace: ["text", "The namespace in Vault of the engine with the root certificate. Default: the namespace of the token."],
-  IntermediatePKIPath: ["text", "The path of the PKI secrets engine that signs the certificates of services. Required, and it must differ from the engine of the root."],
-  IntermediatePKINamespace: ["text", "The namespace in Vault of the engine that signs the certificates of services. Default: the namespace of the token."],
-  CAFile: ["text", "The path of a PEM file with the authorities that sign Vault's own certificate. Default: the environment variable `VAULT_CACERT`."],
-  CAPath: ["text", "The path of a directory of PEM files with the authorities that sign Vault's own certificate. Default: the environment variable `VAULT_CAPATH`."],
-  CertFile: ["text", "The path of the client certificate that the leader shows to Vault. Default: the environment variable `VAULT_CLIENT_CERT`."],
-  KeyFile: ["text", "The path of the private key of the client certificate. Default: the environment variable `VAULT_CLIENT_KEY`."],
-  TLSServerName: ["text", "The name that the leader expects in Vault's certificate. Default: the environment variable `VAULT_TLS_SERVER_NAME`, or the host of the address."],
-  TLSSkipVerify: ["flag", "Makes the leader accept any certificate from Vault, which is unsafe. Default: the environment variable `VAULT_SKIP_VERIFY`, or false."],
+  AuthMethod: ["block", "Makes the leader log in to Vault. Specify the Vault auth method's `type`, its `mount_path` (which defaults to the type) and the login `params`."],
+  Namespace: ["text", "The Vault namespace that the token belongs to. Default: the `VAULT_NAMESPACE` environment variable."],
+  RootPKIPath: ["text", "The path of the PKI secrets engine that holds the root certificate. Required."],
+  RootPKINamespace: ["text", "The Vault namespace of the engine that holds the root certificate. Default: the token's namespace."],
+  IntermediatePKIPath: ["text", "The path of the PKI secrets engine that signs service certificates. Must differ from the root engine's path. Required."],
+  IntermediatePKINamespace: ["text", "The Vault namespace of the engine that signs service certificates. Default: the token's namespace."],
+  CAFile: ["text", "The path to a PEM file of CA certificates used to verify Vault's certificate. Default: the `VAULT_CACERT` environment variable."],
+  CAPath: ["text", "The path to a directory of PEM-encoded CA certificates used to verify Vault's certificate. Default: the `VAULT_CAPATH` environment variable."],
+  CertFile: ["text", "The path to the client certificate that the leader presents to Vault. Default: the `VAULT_CLIENT_CERT` environment variable."],
+  KeyFile: ["text", "The path to the client certificate's private key. Default: the `VAULT_CLIENT_KEY` environment variable."],
+  TLSServerName: ["text", "The name to expect in Vault's certificate. Default: the `VAULT_TLS_SERVER_NAME` environment variable, or the host in Vault's address."],
+  TLSSkipVerify: ["flag", "Skips verification of Vault's certificate, which is unsafe. Default: the `VAULT_SKIP_VERIFY` environment variable, or false."],
 } as const satisfies BlockFields;

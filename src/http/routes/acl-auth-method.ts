@@ -147,7 +147,7 @@ const auditRule: Audit = (write) => [
 export const aclAuthMethodRoutes = [
   defineRoute("/v1/acl/auth-methods", ACL_TAG, {
     GET: aclQuery({
-      summary: "List the auth methods, without their settings",
+      summary: "List auth methods, without their settings",
       permission: "by-server",
       responses: { 200: { description: "Sorted by name", schema: METHODS } },
       handle: listMethods,
@@ -173,12 +173,12 @@ export const aclAuthMethodRoutes = [
   }),
   defineRoute("/v1/acl/binding-rules", ACL_TAG, {
     GET: aclQuery({
-      summary: "List the binding rules",
+      summary: "List binding rules",
       permission: "by-server",
       query: {
         ...READ_PARAMETERS,
         authmethod: {
-          description: "Returns only the binding rules of the auth method with this name.",
+          description: "Returns only binding rules for this auth method.",
           type: "text",
         },
       },
@@ -213,13 +213,13 @@ export const aclAuthMethodRoutes = [
   }),
   defineRoute("/v1/acl/oidc/methods", ACL_TAG, {
     GET: aclOperation({
-      summary: "List the auth methods that the web UI offers for a login",
+      summary: "List the auth methods available for web UI login",
       permission: "none",
       query: {
         ...DC_PARAMETERS,
         "redirect-uri": {
           description:
-            "The address of the web UI, followed by `oidc/callback`. Only the auth methods that have it in their `AllowedRedirectURIs` are listed.",
+            "The web UI's URL, followed by `oidc/callback`. Only auth methods that include it in `AllowedRedirectURIs` are listed.",
           type: "text",
         },
       },
@@ -230,20 +230,20 @@ export const aclAuthMethodRoutes = [
   defineRoute("/v1/acl/oidc/auth-url", ACL_TAG, {
     audit: auditToken,
     POST: aclOperation({
-      summary: "Start a login with the browser, at an OpenID Connect provider",
+      summary: "Start a browser login with an OpenID Connect provider",
       permission: "none",
-      requestBody: { description: "The auth method of type oidc", schema: AclOidcAuthUrlParams },
-      responses: { 200: { description: "Where the login continues", schema: AclOidcAuthUrl } },
+      requestBody: { description: "The `oidc` auth method to use", schema: AclOidcAuthUrlParams },
+      responses: { 200: { description: "The provider's login URL", schema: AclOidcAuthUrl } },
       handle: startBrowserLogin,
     }),
   }),
   defineRoute("/v1/acl/oidc/callback", ACL_TAG, {
     audit: auditToken,
     POST: aclOperation({
-      summary: "Complete a login with the browser",
+      summary: "Complete a browser login",
       permission: "none",
       requestBody: {
-        description: "What the provider added to the redirect URI",
+        description: "The parameters that the provider added to the redirect URI",
         schema: AclOidcCallbackParams,
       },
       responses: { 200: { description: "The new token", schema: AclToken } },
@@ -254,7 +254,7 @@ export const aclAuthMethodRoutes = [
     scope: "cluster",
     audit: ({ accessor }) => [{ kind: "token", id: accessor }],
     POST: aclOperation({
-      summary: "Delete the token of the request, which a login created",
+      summary: "Log out by deleting the request's login token",
       permission: "by-server",
       responses: DONE,
       handle: logout,

@@ -75,16 +75,17 @@ async function explain(
 const ACCESS_PARAMETERS: Parameters = {
   ...DC_PARAMETERS,
   resource: {
-    description: "The kind of resource, as rules name it, such as `key`, `service` or `operator`.",
+    description:
+      "The resource type as written in ACL rules, such as `key`, `service` or `operator`.",
     type: "text",
   },
   name: {
     description:
-      "The name of the key, service or other resource. The resources `acl`, `keyring`, `operator` and `mesh` have no names.",
+      "The name of the key, service or other resource. The `acl`, `keyring`, `operator` and `mesh` resources don't have names.",
     type: "text",
   },
   access: {
-    description: "The kind of access to explain: `read`, `list` or `write`.",
+    description: "The access level to explain: `read`, `list` or `write`.",
     type: "text",
   },
 };
@@ -92,14 +93,14 @@ const ACCESS_PARAMETERS: Parameters = {
 export const aclExplainRoutes = [
   defineRoute("/v1/acl/explain", ACL_TAG, {
     GET: aclOperation({
-      summary: "Get which rule allows or denies an access",
-      description: "Another token than that of the request needs `acl:read`.",
+      summary: "Explain which rule allows or denies access",
+      description: "Requires `acl:read` to explain a token other than your own.",
       permission: "by-server",
       query: {
         ...ACCESS_PARAMETERS,
         accessor: {
           description:
-            "The accessor ID of the token whose access is explained, or `anonymous`. Default: the token of the request.",
+            "The accessor ID of the token to explain, or `anonymous`. Default: the request's token.",
           type: "text",
         },
       },
@@ -109,7 +110,7 @@ export const aclExplainRoutes = [
   }),
   defineRoute("/v1/acl/explain/tokens", ACL_TAG, {
     GET: aclOperation({
-      summary: "List the tokens that allow an access, with the rules",
+      summary: "List the tokens and rules that grant access to a resource",
       permission: "by-server",
       query: ACCESS_PARAMETERS,
       responses: { 200: { description: "The decisions", schema: EXPLANATIONS } },

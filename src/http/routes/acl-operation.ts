@@ -112,7 +112,7 @@ export function writeOperations<K extends string, T extends TSchema>(
     requireParameter(request, `Missing ${noun} ${key === "Name" ? "name" : key}`);
   const written = {
     requestBody: { description: `The ${noun}`, schema },
-    responses: { 200: { description: `The ${noun} as stored`, schema } },
+    responses: { 200: { description: `The stored ${noun}`, schema } },
   };
 
   const respondWith = async (request: HttpRequest, record: Static<T>) =>

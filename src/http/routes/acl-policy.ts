@@ -85,7 +85,7 @@ const ROLE = {
 export const aclPolicyRoutes = [
   defineRoute("/v1/acl/policies", ACL_TAG, {
     GET: aclQuery({
-      summary: "List the policies, without their rules",
+      summary: "List policies, without their rules",
       permission: "by-server",
       responses: { 200: { description: "Sorted by name", schema: POLICIES } },
       handle: listPolicies,
@@ -95,7 +95,7 @@ export const aclPolicyRoutes = [
   defineRoute("/v1/acl/policy/:policy", ACL_TAG, {
     audit: auditId("policy"),
     GET: aclQuery({
-      summary: "Get a policy by its ID",
+      summary: "Get a policy by ID",
       permission: "by-server",
       responses: POLICY,
       handle: getPolicy("PolicyID"),
@@ -105,7 +105,7 @@ export const aclPolicyRoutes = [
   }),
   defineRoute("/v1/acl/policy/name/:name", ACL_TAG, {
     GET: aclQuery({
-      summary: "Get a policy by its name",
+      summary: "Get a policy by name",
       permission: "by-server",
       responses: POLICY,
       handle: getPolicy("PolicyName"),
@@ -113,12 +113,12 @@ export const aclPolicyRoutes = [
   }),
   defineRoute("/v1/acl/roles", ACL_TAG, {
     GET: aclQuery({
-      summary: "List the roles",
+      summary: "List roles",
       permission: "by-server",
       query: {
         ...READ_PARAMETERS,
         policy: {
-          description: "Returns only the roles that have the policy with this ID.",
+          description: "Returns only roles linked to this policy ID.",
           type: "text",
         },
       },
@@ -130,7 +130,7 @@ export const aclPolicyRoutes = [
   defineRoute("/v1/acl/role/:role", ACL_TAG, {
     audit: auditId("role"),
     GET: aclQuery({
-      summary: "Get a role by its ID",
+      summary: "Get a role by ID",
       permission: "by-server",
       responses: ROLE,
       handle: getRole("RoleID"),
@@ -140,7 +140,7 @@ export const aclPolicyRoutes = [
   }),
   defineRoute("/v1/acl/role/name/:name", ACL_TAG, {
     GET: aclQuery({
-      summary: "Get a role by its name",
+      summary: "Get a role by name",
       permission: "by-server",
       responses: ROLE,
       handle: getRole("RoleName"),

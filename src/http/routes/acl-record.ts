@@ -54,9 +54,9 @@ export const aclRecordRoutes = [
   defineRoute("/v1/acl/record/:accessor", ACL_TAG, {
     audit: auditToken,
     PUT: aclOperation({
-      summary: "Record what a token uses, and get the smallest policy for it",
+      summary: "Record a token's activity and generate a least-privilege policy",
       description:
-        "Starts a recording, or continues it. Returns everything since its start. Needs `acl:write`.",
+        "Starts or extends a recording and returns everything recorded so far. Requires `acl:write`.",
       permission: "by-server",
       query: {
         ...DC_PARAMETERS,
@@ -66,7 +66,9 @@ export const aclRecordRoutes = [
           type: "duration",
         },
       },
-      responses: { 200: { description: "What the token used", schema: AclRecording } },
+      responses: {
+        200: { description: "The permissions that the token used", schema: AclRecording },
+      },
       handle: record,
     }),
   }),

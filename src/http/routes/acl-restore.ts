@@ -42,12 +42,14 @@ const audit: Audit<AclRestore> = ({ body: { Policy, Role, BindingRule, Delete, D
 export const aclRestoreRoute = defineRoute("/v1/acl/restore", ACL_TAG, {
   audit,
   PUT: aclOperation({
-    summary: "Restore a policy, role or binding rule with its ID",
+    summary: "Restore a policy, role or binding rule with its original ID",
     description:
-      "Writes an earlier version, which `GET /v1/history?values` returns. Needs `acl:write`, and for policies and roles the primary datacenter. Consul does not have this endpoint.",
+      "Writes back an earlier version returned by `GET /v1/history?values`. Requires `acl:write`. Policies and roles must be restored in the primary datacenter. Not available in Consul.",
     permission: "by-server",
-    requestBody: { description: "One record, and the condition", schema: AclRestore },
-    responses: { 200: { description: "False if the record has another index", schema: bool() } },
+    requestBody: { description: "The record and its expected index", schema: AclRestore },
+    responses: {
+      200: { description: "False if the record's index doesn't match", schema: bool() },
+    },
     handle: restore,
   }),
 });

@@ -81,9 +81,10 @@ function getToken(request: HttpRequest): Promise<HttpResponse> {
 /** The token with the records that it links to, as Consul sends it since version 1.12. */
 const ExpandedToken = struct("ACLTokenExpanded", {
   ExpandedPolicies: list(AclPolicy, {
-    description: "The complete policies that apply to the token, directly or through its roles.",
+    description:
+      "The full definitions of the policies that apply to the token, directly or through its roles.",
   }),
-  ExpandedRoles: list(AclRole, { description: "The complete roles that the token has." }),
+  ExpandedRoles: list(AclRole, { description: "The full definitions of the token's roles." }),
   NamespaceDefaultPolicyIDs: list(text(), {
     description: "Always null, because Rollcall has no namespaces.",
   }),
@@ -91,14 +92,13 @@ const ExpandedToken = struct("ACLTokenExpanded", {
     description: "Always null, because Rollcall has no namespaces.",
   }),
   AgentACLDefaultPolicy: text({
-    description:
-      "The `acl.default_policy` of the answering agent, which decides if no rule matches.",
+    description: "The responding agent's `acl.default_policy`, which applies when no rule matches.",
   }),
   AgentACLDownPolicy: text({
     description:
-      "The `acl.down_policy` of the answering agent, which decides while tokens cannot be resolved.",
+      "The responding agent's `acl.down_policy`, which applies when tokens can't be resolved.",
   }),
-  ResolvedByAgent: text({ description: "The node name of the agent that answered the request." }),
+  ResolvedByAgent: text({ description: "The responding agent's node name." }),
   ...AclToken.properties,
 });
 const expandedBody = jsonBody(ExpandedToken);
@@ -168,26 +168,24 @@ const TOKEN_RESPONSE = { 200: { description: "The token with its secret", schema
 export const aclTokenRoutes = [
   defineRoute("/v1/acl/tokens", ACL_TAG, {
     GET: aclQuery({
-      summary: "List the tokens",
+      summary: "List tokens",
       permission: "by-server",
       query: {
         ...READ_PARAMETERS,
         policy: {
-          description: "Returns only the tokens that have the policy with this ID.",
+          description: "Returns only tokens linked to this policy ID.",
           type: "text",
         },
         role: {
-          description: "Returns only the tokens that have the role with this ID.",
+          description: "Returns only tokens linked to this role ID.",
           type: "text",
         },
         authmethod: {
-          description:
-            "Returns only the tokens that logins with the auth method of this name have created.",
+          description: "Returns only tokens created by logging in with this auth method.",
           type: "text",
         },
         servicename: {
-          description:
-            "Returns only the tokens that have a service identity for the service with this name.",
+          description: "Returns only tokens with a service identity for this service.",
           type: "text",
         },
       },
@@ -200,7 +198,7 @@ export const aclTokenRoutes = [
     PUT: aclOperation({
       summary: "Create a token",
       permission: "by-server",
-      requestBody: { description: "The token; empty IDs are generated", schema: AclToken },
+      requestBody: { description: "The token; IDs are generated if omitted", schema: AclToken },
       responses: TOKEN_RESPONSE,
       handle: createToken,
     }),
@@ -208,9 +206,9 @@ export const aclTokenRoutes = [
   defineRoute("/v1/acl/token/self", ACL_TAG, {
     scope: "cluster",
     GET: aclQuery({
-      summary: "Get the token of the request",
+      summary: "Get the current token",
       description:
-        "The request must carry a token of its own. The agent's `acl.tokens.default` does not apply here, because the response contains the secret.",
+        "The request must include its own token. The agent's `acl.tokens.default` doesn't apply here, because the response contains the secret.",
       permission: "by-server",
       responses: TOKEN_RESPONSE,
       handle: getOwnToken,
@@ -219,28 +217,28 @@ export const aclTokenRoutes = [
   defineRoute("/v1/acl/token/:accessor", ACL_TAG, {
     audit: auditToken,
     GET: aclQuery({
-      summary: "Get a token by its accessor",
+      summary: "Get a token by accessor ID",
       permission: "by-server",
       query: {
         ...READ_PARAMETERS,
         expanded: {
-          description: "Adds the complete policies and roles of the token to the response.",
+          description: "Includes the token's full policies and roles in the response.",
           type: "boolean",
         },
       },
       responses: {
         200: {
-          description: "The token; callers without acl:write do not see its secret",
+          description: "The token; its secret is hidden from callers without `acl:write`",
           alternatives: [AclToken, ExpandedToken],
         },
       },
       handle: getToken,
     }),
     PUT: aclOperation({
-      summary: "Update a token; with the suffix /clone, create one with the same permissions",
+      summary: "Update a token, or append `/clone` to create one with the same permissions",
       permission: "by-server",
       requestBody: {
-        description: "The token; with /clone, only the description is used",
+        description: "The token; with `/clone`, only the description is used",
         schema: AclToken,
       },
       responses: TOKEN_RESPONSE,

@@ -35,7 +35,7 @@ import { ACL_TAG, aclOperation, auditToken } from "./acl-operation.ts";
  * 1.4.
  */
 const BOOTSTRAPPED = struct("aclBootstrapResponse", {
-  ID: text({ description: "A copy of `SecretID`, for clients from before Consul 1.4." }),
+  ID: text({ description: "A copy of `SecretID`, for clients that predate Consul 1.4." }),
   ...AclToken.properties,
 });
 const bootstrappedBody = jsonBody(BOOTSTRAPPED);
@@ -43,7 +43,7 @@ const BootstrapRequest = struct("ACLInitialTokenBootstrapRequest", {
   BootstrapSecret: extension(
     text({
       description:
-        "The UUID to use as the secret of the first management token. Default: a random one.",
+        "The UUID to use as the initial management token's secret. Default: a random UUID.",
     }),
   ),
 });
@@ -111,14 +111,13 @@ async function authorize(request: HttpRequest): Promise<HttpResponse> {
 const AclTemplate = struct("ACLTemplatedPolicyResponse", {
   TemplateName: text({
     description:
-      "The name by which tokens and roles refer to the template, such as `builtin/service`.",
+      "The name that tokens and roles use to reference the template, such as `builtin/service`.",
   }),
   Schema: text({
-    description:
-      "A JSON schema, as text, that describes the variables of the template. It is empty if the template has none.",
+    description: "A JSON Schema string describing the template's variables. Empty if it has none.",
   }),
   Template: text({
-    description: "The rules of the template, with placeholders for its variables.",
+    description: "The template's rules, with placeholders for its variables.",
   }),
 });
 const TEMPLATE_MAP = map(AclTemplate);
@@ -146,8 +145,7 @@ function requireTemplate(request: HttpRequest): string {
 
 const Variables = struct("ACLTemplatedPolicyVariables", {
   Name: text({
-    description:
-      "The value to fill in for the template's variable `name`, such as the name of a service or a node.",
+    description: "The value for the template's `name` variable, such as a service or node name.",
   }),
 });
 const readVariables = jsonBodyReader(Variables, { unknown: "refuse", emptyBody: "{}" });
@@ -168,7 +166,7 @@ export const aclRoutes = [
     scope: "cluster",
     audit: auditToken,
     PUT: aclOperation({
-      summary: "Create the first token with all permissions",
+      summary: "Create the initial management token",
       permission: "none",
       requestBody: { description: "Optional", schema: BootstrapRequest },
       responses: { 200: { description: "The token", schema: BOOTSTRAPPED } },
@@ -178,7 +176,7 @@ export const aclRoutes = [
   defineRoute("/v1/acl/replication", ACL_TAG, {
     scope: "cluster",
     GET: aclOperation({
-      summary: "Get the state of ACL replication from the primary datacenter",
+      summary: "Get the status of ACL replication from the primary datacenter",
       permission: "none",
       responses: { 200: { description: "The state", schema: AclReplicationStatus } },
       handle: getReplication,
@@ -186,7 +184,7 @@ export const aclRoutes = [
   }),
   defineRoute("/v1/acl/templated-policies", ACL_TAG, {
     GET: aclOperation({
-      summary: "List the templated policies",
+      summary: "List templated policies",
       permission: ACL_READ,
       responses: { 200: { description: "By name", schema: TEMPLATE_MAP } },
       handle: () =>
@@ -208,7 +206,7 @@ export const aclRoutes = [
   defineRoute("/v1/acl/templated-policy/preview/:name", ACL_TAG, {
     audit: auditName("templated-policy"),
     POST: aclOperation({
-      summary: "Get the policy that a templated policy renders",
+      summary: "Preview a rendered templated policy",
       permission: ACL_READ,
       requestBody: { description: "The variables", schema: Variables },
       responses: { 200: { description: "The policy", schema: AclPolicy } },
@@ -219,10 +217,10 @@ export const aclRoutes = [
     scope: "namespace",
     audit: ({ accessor }) => [{ kind: "token", id: accessor }],
     POST: aclOperation({
-      summary: "Get which of these requests the token allows",
+      summary: "Check which requests the token is authorized to make",
       permission: "by-server",
       requestBody: { description: `Up to ${REQUESTS_MAX} requests`, schema: REQUESTS },
-      responses: { 200: { description: "The requests with the decisions", schema: RESPONSES } },
+      responses: { 200: { description: "Each request with its decision", schema: RESPONSES } },
       handle: authorize,
     }),
   }),

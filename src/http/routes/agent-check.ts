@@ -27,7 +27,7 @@ const CheckUpdate = struct("checkUpdate", {
     description: "The new status of the TTL check: `passing`, `warning` or `critical`. Required.",
   }),
   Output: text({
-    description: "A text for people that explains the status. It becomes the output of the check.",
+    description: "A human-readable explanation of the status, stored as the check's output.",
   }),
 });
 const readDefinition = jsonBodyReader(CheckDefinition, { unknown: "refuse" });
@@ -103,13 +103,12 @@ function statusRoute(verb: string, status: CheckStatus): Route {
     priority: "liveness",
     audit: auditId("check"),
     PUT: {
-      summary: `Set a TTL check to ${status} and restart its TTL`,
+      summary: `Set a TTL check to ${status} and reset its TTL`,
       permission: "by-handler",
       query: {
         ...TOKEN_PARAMETERS,
         note: {
-          description:
-            "A text for people that explains the status. It becomes the output of the check.",
+          description: "A human-readable explanation of the status, stored as the check's output.",
           type: "text",
         },
       },
@@ -131,10 +130,10 @@ function statusRoute(verb: string, status: CheckStatus): Route {
 export const agentCheckRoutes = [
   defineRoute("/v1/agent/checks", TAG, {
     GET: {
-      summary: "List the checks of this agent",
+      summary: "List this agent's checks",
       permission: "by-handler",
       query: { ...TOKEN_PARAMETERS, ...FILTER_PARAMETERS },
-      responses: { 200: { description: "The checks by ID", schema: CHECKS } },
+      responses: { 200: { description: "The checks, keyed by ID", schema: CHECKS } },
       handle: listChecks,
     },
   }),
@@ -144,7 +143,7 @@ export const agentCheckRoutes = [
       body.ServiceID && { kind: "service", id: body.ServiceID },
     ],
     PUT: {
-      summary: "Register a check with this agent, or update it",
+      summary: "Register or update a check on this agent",
       permission: "by-handler",
       query: TOKEN_PARAMETERS,
       requestBody: { description: "The check", schema: CheckDefinition },
@@ -156,7 +155,7 @@ export const agentCheckRoutes = [
     isVital: true,
     audit: auditId("check"),
     PUT: {
-      summary: "Deregister a check of this agent",
+      summary: "Deregister a check from this agent",
       permission: "by-handler",
       query: TOKEN_PARAMETERS,
       responses: CHANGE_RESPONSES,
@@ -170,7 +169,7 @@ export const agentCheckRoutes = [
     priority: "liveness",
     audit: auditId("check"),
     PUT: {
-      summary: "Set the status and output of a TTL check and restart its TTL",
+      summary: "Set a TTL check's status and output, and reset its TTL",
       permission: "by-handler",
       query: TOKEN_PARAMETERS,
       requestBody: { description: "Status and output", schema: CheckUpdate },

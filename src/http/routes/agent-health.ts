@@ -63,8 +63,8 @@ const ServiceHealth = struct("AgentServiceChecksInfo", {
     description:
       "The worst status among the checks: `passing`, `warning`, `critical`, or `maintenance` in maintenance mode.",
   }),
-  Service: described("The service instance as this agent has it.", pointer(AgentService)),
-  Checks: list(FullCheck, { description: "The checks from which `AggregatedStatus` is computed." }),
+  Service: described("The service instance as registered with this agent.", pointer(AgentService)),
+  Checks: list(FullCheck, { description: "The checks used to compute `AggregatedStatus`." }),
 });
 type ServiceHealth = Static<typeof ServiceHealth>;
 const SERVICES_HEALTH = list(ServiceHealth);
@@ -197,7 +197,7 @@ const QUERY: Parameters = {
   ...TOKEN_PARAMETERS,
   format: {
     description:
-      "With `text`, the response is only the status as plain text, as with the header `Accept: text/plain`. Default: JSON.",
+      "Set to `text` to return only the status as plain text, like the `Accept: text/plain` header. Default: JSON.",
     type: "text",
   },
 };
@@ -214,7 +214,7 @@ const healthResponses = (schema: TSchema, passing: string): Operation["responses
 export const agentHealthRoutes = [
   defineRoute("/v1/agent/health/service/id/:service", "Agent: health", {
     GET: {
-      summary: "Get the health of a service instance of this agent",
+      summary: "Get the health of a service instance on this agent",
       permission: "by-handler",
       query: QUERY,
       responses: {
@@ -233,7 +233,7 @@ export const agentHealthRoutes = [
         access: "read",
       }),
       query: QUERY,
-      responses: healthResponses(SERVICES_HEALTH, "All checks of all instances pass"),
+      responses: healthResponses(SERVICES_HEALTH, "All checks pass on all instances"),
       handle: getHealthByName,
     },
   }),

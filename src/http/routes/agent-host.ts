@@ -99,7 +99,7 @@ export const agentHostRoutes = [
   defineRoute("/v1/agent/host", "Agent", {
     scope: "cluster",
     GET: {
-      summary: "Get information about the machine of this agent",
+      summary: "Get information about this agent's host",
       permission: operator("read"),
       query: TOKEN_PARAMETERS,
       responses: { 200: { description: "Memory, CPU, Host, Disk", schema: map(any()) } },

@@ -36,21 +36,20 @@ import { defineRoute } from "../route.ts";
 
 /** The descriptions of the fields that all kinds of metrics have. */
 const MEANINGS = {
-  Name: "The name of the metric, including the prefix of `telemetry.metrics_prefix`.",
+  Name: "The metric name, including the `telemetry.metrics_prefix` prefix.",
 };
 
 const LABELS = map(text(), {
-  description:
-    "The labels that distinguish this series from others of the same metric, as names and values.",
+  description: "The name/value labels that identify this series within the metric.",
 });
 const SampledValue = struct("SampledValue", {
   Name: text({ description: MEANINGS.Name }),
   Count: int({ description: "The number of measurements in the interval." }),
   Rate: float({
-    description: "The sum of the measurements, divided by the seconds of the interval.",
+    description: "The sum of the measurements divided by the interval length in seconds.",
   }),
   Sum: float({
-    description: "The sum of the measurements in the interval, in the unit of the metric.",
+    description: "The sum of the measurements in the interval, in the metric's unit.",
   }),
   Min: float({ description: "The smallest measurement in the interval." }),
   Max: float({ description: "The largest measurement in the interval." }),
@@ -60,24 +59,24 @@ const SampledValue = struct("SampledValue", {
 });
 const MetricsSummary = struct("MetricsSummary", {
   Timestamp: text({
-    description: "The start of the interval of 10 seconds that these numbers describe.",
+    description: "The start of the 10-second interval that these metrics cover.",
   }),
   Gauges: list(
     struct("GaugeValue", {
       Name: text({ description: MEANINGS.Name }),
-      Value: float({ description: "The last value of the gauge, in the unit of the metric." }),
+      Value: float({ description: "The gauge's latest value, in the metric's unit." }),
       Labels: LABELS,
     }),
-    { description: "The metrics that have a current value, such as the used memory." },
+    { description: "Metrics that report a current value, such as memory usage." },
   ),
   Points: list(any(), {
-    description: "Always empty. The field exists for clients that expect it.",
+    description: "Always empty. Included for client compatibility.",
   }),
   Counters: list(SampledValue, {
-    description: "The metrics that count events. `Sum` is the count within the interval.",
+    description: "Metrics that count events. `Sum` is the count within the interval.",
   }),
   Samples: list(SampledValue, {
-    description: "The metrics that measure each event, such as the duration of requests.",
+    description: "Metrics that measure individual events, such as request duration.",
   }),
 });
 const summaryBody = jsonBody(MetricsSummary);
@@ -157,13 +156,13 @@ export const agentMetricsRoutes = [
     scope: "cluster",
     isVital: true,
     GET: {
-      summary: "Get the metrics of the last interval of ten seconds",
+      summary: "Get metrics for the last 10-second interval",
       permission: ownNode("agent", "read"),
       query: {
         ...TOKEN_PARAMETERS,
         format: {
           description:
-            "With `prometheus`, the response has the text format of Prometheus, which needs `telemetry.prometheus_retention_time`. Default: JSON.",
+            "Set to `prometheus` for the Prometheus text format, which requires `telemetry.prometheus_retention_time`. Default: JSON.",
           type: "text",
         },
       },
@@ -182,7 +181,7 @@ export const agentMetricsRoutes = [
     scope: "cluster",
     isVital: true,
     GET: {
-      summary: "Stream the metrics of each interval of ten seconds",
+      summary: "Stream metrics every 10 seconds",
       permission: ownNode("agent", "read"),
       query: TOKEN_PARAMETERS,
       responses: {

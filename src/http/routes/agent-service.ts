@@ -90,12 +90,12 @@ export const AgentService = struct("AgentService", {
   ContentHash: omitEmpty(
     text({
       description:
-        "A hash of the instance's definition. Pass it as the parameter `hash` to wait until the definition changes.",
+        "A hash of the instance's definition. Pass it as the `hash` parameter to wait until the definition changes.",
     }),
   ),
   Proxy: described(SERVICE_MEANINGS.Proxy, omitEmpty(pointer(AgentProxy))),
   Connect: described(SERVICE_MEANINGS.Connect, omitEmpty(pointer(ServiceConnect))),
-  Datacenter: text({ description: "The name of the datacenter of this agent." }),
+  Datacenter: text({ description: "The name of this agent's datacenter." }),
   Locality: described(
     SERVICE_MEANINGS.Locality,
     omitEmpty(
@@ -244,23 +244,23 @@ const auditService: Audit<ServiceDefinition> = ({ body: { Name, ID, Connect } })
 export const agentServiceRoutes = [
   defineRoute("/v1/agent/services", TAG, {
     GET: {
-      summary: "List the services of this agent",
+      summary: "List this agent's services",
       permission: "by-handler",
       query: { ...TOKEN_PARAMETERS, ...FILTER_PARAMETERS },
-      responses: { 200: { description: "The services by ID", schema: SERVICES } },
+      responses: { 200: { description: "The services, keyed by ID", schema: SERVICES } },
       handle: listServices,
     },
   }),
   defineRoute("/v1/agent/service/register", TAG, {
     audit: auditService,
     PUT: {
-      summary: "Register a service with this agent, or update it",
+      summary: "Register or update a service on this agent",
       permission: "by-handler",
       query: {
         ...TOKEN_PARAMETERS,
         "replace-existing-checks": {
           description:
-            "Removes the checks that the instance has, and that this definition does not contain. By default, they stay.",
+            "Removes any of the instance's existing checks that aren't in this definition. By default, they're kept.",
           type: "flag",
         },
       },
@@ -273,7 +273,7 @@ export const agentServiceRoutes = [
     isVital: true,
     audit: auditId("service"),
     PUT: {
-      summary: "Deregister a service of this agent and its checks",
+      summary: "Deregister a service and its checks from this agent",
       permission: "by-handler",
       query: TOKEN_PARAMETERS,
       responses: { ...EMPTY_SUCCESS, 404: { description: "Unknown service" } },
@@ -285,12 +285,12 @@ export const agentServiceRoutes = [
       { kind: "service", id, verb: maintenanceVerb(query) },
     ],
     PUT: {
-      summary: "Enable or disable maintenance mode of a service",
+      summary: "Enable or disable maintenance mode for a service",
       permission: "by-handler",
       query: maintenanceParameters,
       responses: {
         ...EMPTY_SUCCESS,
-        400: { description: "Missing service ID, or a missing or invalid value for enable" },
+        400: { description: "Missing service ID, or a missing or invalid value for `enable`" },
         404: { description: "Unknown service" },
       },
       handle: setMaintenance,
@@ -298,18 +298,18 @@ export const agentServiceRoutes = [
   }),
   defineRoute("/v1/agent/service/:service", TAG, {
     GET: {
-      summary: "Get a service of this agent",
+      summary: "Get a service registered with this agent",
       permission: "by-handler",
       query: {
         ...TOKEN_PARAMETERS,
         hash: {
           description:
-            "Makes this a blocking query: the response waits until the `ContentHash` of the instance differs from this value.",
+            "Makes this a blocking query: the response waits until the instance's `ContentHash` differs from this value.",
           type: "text",
         },
         wait: {
           description:
-            "The longest time that a request with `hash` waits for a change. Default: 5 minutes; at most 10 minutes.",
+            "The maximum time a request with `hash` waits for a change. Default: 5 minutes; at most 10 minutes.",
           type: "duration",
         },
       },

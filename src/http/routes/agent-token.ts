@@ -30,8 +30,7 @@ const SLOTS: ReadonlyMap<string, keyof TokenSlots> = new Map([
 
 const NewToken = struct("AgentToken", {
   Token: text({
-    description:
-      "The secret ID of the token that the agent uses from now on. An empty text removes the token.",
+    description: "The secret ID of the agent's new token. An empty string clears the token.",
   }),
 });
 const readToken = jsonBodyReader(NewToken, { unknown: "refuse" });
@@ -53,7 +52,7 @@ export const agentTokenRoutes = [
     scope: "cluster",
     audit: auditName("agent-token"),
     PUT: {
-      summary: "Replace a token that the agent itself uses",
+      summary: "Replace one of the agent's own tokens",
       description: `Slots: ${[...SLOTS.keys()].filter((name) => !name.startsWith("acl_")).join(", ")}.`,
       permission: ownNode("agent", "write"),
       query: TOKEN_PARAMETERS,

@@ -41,42 +41,36 @@ import { defineRoute, EMPTY_SUCCESS, type Parameters } from "../route.ts";
 const Member = struct("Member", {
   Name: text({
     description:
-      "The node name of the member. In the WAN pool, a dot and the name of its datacenter follow.",
+      "The member's node name. In the WAN pool, it's followed by a dot and the datacenter name.",
   }),
-  Addr: text({ description: "The IP address at which the member receives gossip." }),
+  Addr: text({ description: "The member's gossip IP address." }),
   Port: int({
-    description:
-      "The port at which the member receives gossip, usually 8301, or 8302 in the WAN pool.",
+    description: "The member's gossip port, usually 8301 (LAN) or 8302 (WAN).",
   }),
   Tags: map(text(), {
     description:
-      "What the member announces about itself, such as `role` (`consul` for a server, `node` for a client agent), `dc` and `build`.",
+      "Metadata that the member advertises, such as `role` (`consul` for a server, `node` for a client agent), `dc` and `build`.",
   }),
   Status: int({
-    description:
-      "The state of the member: 1 is alive, 2 is leaving, 3 has left, 4 has failed, and 0 is none of these.",
+    description: "The member's state: 0 (none), 1 (alive), 2 (leaving), 3 (left) or 4 (failed).",
   }),
   ProtocolMin: int({
-    description:
-      "The oldest version of the gossip protocol (memberlist) that the member understands.",
+    description: "The oldest gossip (memberlist) protocol version that the member supports.",
   }),
   ProtocolMax: int({
-    description:
-      "The newest version of the gossip protocol (memberlist) that the member understands.",
+    description: "The newest gossip (memberlist) protocol version that the member supports.",
   }),
   ProtocolCur: int({
-    description: "The version of the gossip protocol (memberlist) that the member uses.",
+    description: "The gossip (memberlist) protocol version that the member uses.",
   }),
   DelegateMin: int({
-    description:
-      "The oldest version of the protocol for events and queries (Serf) that the member understands.",
+    description: "The oldest event and query (Serf) protocol version that the member supports.",
   }),
   DelegateMax: int({
-    description:
-      "The newest version of the protocol for events and queries (Serf) that the member understands.",
+    description: "The newest event and query (Serf) protocol version that the member supports.",
   }),
   DelegateCur: int({
-    description: "The version of the protocol for events and queries (Serf) that the member uses.",
+    description: "The event and query (Serf) protocol version that the member uses.",
   }),
 });
 const MEMBERS = list(Member);
@@ -87,17 +81,17 @@ const MEMBERS = list(Member);
 const BUILD = { SHA: "", BuildDate: BUILD_DATE, FIPS: "" };
 const Version = struct("VersionInfo", {
   SHA: text({
-    description: "Always empty. In Consul, it is the commit from which the program was built.",
+    description: "Always empty. In Consul, this is the commit that the binary was built from.",
   }),
   BuildDate: text({
-    description: "The build date that the agent reports to clients, in the format of RFC 3339.",
+    description: "The build date that the agent reports to clients, in RFC 3339 format.",
   }),
   HumanVersion: text({
     description:
-      "The release of Consul whose API the agent follows. This is not the version of Rollcall.",
+      "The Consul release whose API the agent implements. This isn't the Rollcall version.",
   }),
   FIPS: text({
-    description: "Always empty, because Rollcall has no build for the FIPS 140 standard.",
+    description: "Always empty, because Rollcall has no FIPS 140 build.",
   }),
 });
 const versionBody = jsonBody(Version);
@@ -215,11 +209,11 @@ export const maintenanceParameters: Parameters = {
   ...TOKEN_PARAMETERS,
   enable: {
     description:
-      "`true` starts the maintenance mode, which adds a critical check, and `false` ends it. Required.",
+      "Set to `true` to enable maintenance mode, which adds a critical check, or `false` to disable it. Required.",
     type: "text",
   },
   reason: {
-    description: "Why the maintenance starts. The text becomes the notes of the maintenance check.",
+    description: "The reason for the maintenance, stored in the maintenance check's notes.",
     type: "text",
   },
 };
@@ -258,7 +252,7 @@ export const agentRoutes = [
   defineRoute("/v1/agent/self", TAG, {
     scope: "cluster",
     GET: {
-      summary: "Get the configuration, member record and statistics of this agent",
+      summary: "Get this agent's configuration, member record and statistics",
       permission: ownNode("agent", "read"),
       query: TOKEN_PARAMETERS,
       responses: {
@@ -271,7 +265,7 @@ export const agentRoutes = [
   defineRoute("/v1/agent/version", TAG, {
     scope: "cluster",
     GET: {
-      summary: "Get the version of this agent",
+      summary: "Get this agent's version",
       permission: "none",
       query: TOKEN_PARAMETERS,
       responses: { 200: { description: "The version", schema: Version } },
@@ -282,16 +276,16 @@ export const agentRoutes = [
   defineRoute("/v1/agent/ready", TAG, {
     scope: "cluster",
     GET: {
-      summary: "Check whether this agent should get requests",
-      description: "For readiness probes and load balancers.",
+      summary: "Check whether this agent is ready for requests",
+      description: "Use this for readiness probes and load balancers.",
       permission: "none",
       query: TOKEN_PARAMETERS,
       responses: {
         200: {
           description:
-            "A leader is known. If this is a server, it is current or leads, and it votes unless it is a read replica",
+            "The agent has a known leader. A server must also be caught up (or be the leader), and be a voter or read replica",
         },
-        503: { description: "The reason why it is not ready" },
+        503: { description: "The reason the agent isn't ready" },
       },
       handle: checkReadiness,
     },
@@ -299,14 +293,14 @@ export const agentRoutes = [
   defineRoute("/v1/agent/members", TAG, {
     scope: "partition",
     GET: {
-      summary: "List the members of the cluster, as seen by this agent",
+      summary: "List cluster members as seen by this agent",
       permission: "by-handler",
       query: {
         ...TOKEN_PARAMETERS,
         ...FILTER_PARAMETERS,
         wan: {
           description:
-            "With any value, such as `1`, lists the servers of all datacenters (the WAN pool) in place of the agents of this one.",
+            "Set to any value, such as `1`, to list servers in all datacenters (the WAN pool) instead of agents in this one.",
           type: "text",
         },
         segment: {
@@ -316,8 +310,8 @@ export const agentRoutes = [
         },
       },
       responses: {
-        200: { description: "The members; null for wan on a client agent", schema: MEMBERS },
-        400: { description: "Both segment and wan are set" },
+        200: { description: "The members; null for `wan` on a client agent", schema: MEMBERS },
+        400: { description: "Both `segment` and `wan` are set" },
       },
       handle: listMembers,
     },
@@ -349,7 +343,7 @@ export const agentRoutes = [
     scope: "cluster",
     audit: ({ query }) => [{ kind: "agent", verb: maintenanceVerb(query) }],
     PUT: {
-      summary: "Enable or disable maintenance mode of this agent's node",
+      summary: "Enable or disable maintenance mode for this agent's node",
       permission: ownNode("node", "write"),
       query: maintenanceParameters,
       responses: EMPTY_SUCCESS,
@@ -360,17 +354,17 @@ export const agentRoutes = [
     scope: "partition",
     audit: auditName("node"),
     PUT: {
-      summary: "Join the cluster of the agent at an address",
+      summary: "Join a cluster through the agent at the given address",
       permission: ownNode("agent", "write"),
       query: {
         ...TOKEN_PARAMETERS,
         wan: {
           description:
-            "With any value, such as `1`, joins the servers of another datacenter (the WAN pool). Only a server can do that.",
+            "Set to any value, such as `1`, to join servers in another datacenter (the WAN pool). The agent must be a server.",
           type: "text",
         },
       },
-      responses: { ...EMPTY_SUCCESS, 500: { description: "The agent could not be joined" } },
+      responses: { ...EMPTY_SUCCESS, 500: { description: "The join failed" } },
       handle: join,
     },
   }),
@@ -384,12 +378,12 @@ export const agentRoutes = [
         ...TOKEN_PARAMETERS,
         prune: {
           description:
-            "Removes the node from the list of members at once. By default, it stays listed as `left` for a while.",
+            "Removes the node from the member list immediately. By default, it stays listed as `left` for a while.",
           type: "flag",
         },
         wan: {
           description:
-            "Removes the node only from the WAN pool, which connects the servers of all datacenters. The agent must be a server.",
+            "Removes the node only from the WAN pool, which connects servers across datacenters. The agent must be a server.",
           type: "flag",
         },
       },
@@ -400,16 +394,16 @@ export const agentRoutes = [
   defineRoute("/v1/agent/monitor", "Agent", {
     scope: "cluster",
     GET: {
-      summary: "Stream the log of this agent",
+      summary: "Stream this agent's logs",
       permission: ownNode("agent", "read"),
       query: {
         ...TOKEN_PARAMETERS,
         loglevel: {
           description:
-            "The lowest level of the lines to send: `trace`, `debug`, `info` (the default), `warn` or `error`.",
+            "The minimum log level: `trace`, `debug`, `info` (the default), `warn` or `error`.",
           type: "text",
         },
-        logjson: { description: "Sends each line of the log as a JSON object.", type: "flag" },
+        logjson: { description: "Sends each log line as a JSON object.", type: "flag" },
       },
       responses: { 200: { description: "Log lines", contentType: "text/plain" } },
       handle: streamLog,

@@ -89,7 +89,7 @@ const readRegistration = jsonBodyReader(RegisterRequest, { unknown: "refuse" });
 const Deregistration = struct("DeregisterRequest", {
   ...DeregisterRequest.properties,
   Address: omitEmpty(
-    text({ description: "Ignored. It is accepted because older clients send it." }),
+    text({ description: "Ignored. Accepted for compatibility with older clients." }),
   ),
 });
 const readDeregistration = jsonBodyReader(Deregistration, { unknown: "refuse" });
@@ -237,7 +237,7 @@ export const catalogRoutes = [
     PUT: {
       summary: "Register a node, and optionally a service and checks",
       description:
-        "For external services only. Register the services of an agent with the agent itself.",
+        "Use this only for external services. If the node runs an agent, register services with that agent instead.",
       permission: "by-server",
       query: TOKEN_PARAMETERS,
       requestBody: { description: "The registration", schema: RegisterRequest },
@@ -265,7 +265,9 @@ export const catalogRoutes = [
       summary: "List the known datacenters",
       permission: "none",
       query: { ...DATACENTERS_PARAMETERS, ...CACHED_PARAMETERS },
-      responses: { 200: { description: "The agent's own datacenter first", schema: DATACENTERS } },
+      responses: {
+        200: { description: "The datacenters, starting with the agent's own", schema: DATACENTERS },
+      },
       counter: "catalog_datacenters",
       handle: listDatacenters,
     },
@@ -284,7 +286,7 @@ export const catalogRoutes = [
   }),
   defineRoute("/v1/catalog/services", TAG, {
     GET: {
-      summary: "List all services, with the tags of their instances",
+      summary: "List all services and their tags",
       permission: "by-server",
       query: { ...LIST_PARAMETERS, ...NODE_META_PARAMETERS, ...CACHED_PARAMETERS },
       responseHeaders: "index and consistency",
@@ -295,7 +297,7 @@ export const catalogRoutes = [
   }),
   defineRoute("/v1/catalog/service/:service", TAG, {
     GET: {
-      summary: "List the instances of a service, including unhealthy ones",
+      summary: "List a service's instances, including unhealthy ones",
       permission: "by-server",
       query: INSTANCES_PARAMETERS,
       responseHeaders: "index and consistency",
@@ -306,7 +308,7 @@ export const catalogRoutes = [
   }),
   defineRoute("/v1/catalog/connect/:service", TAG, {
     GET: {
-      summary: "List the mesh-capable instances of a service",
+      summary: "List a service's mesh-capable instances",
       permission: "by-server",
       query: INSTANCES_PARAMETERS,
       responseHeaders: "index and consistency",
@@ -317,7 +319,7 @@ export const catalogRoutes = [
   }),
   defineRoute("/v1/catalog/node/:node", TAG, {
     GET: {
-      summary: "Get a node, by name or ID, and its services",
+      summary: "Get a node and its services, by node name or ID",
       permission: "by-server",
       query: CATALOG_PARAMETERS,
       responseHeaders: "index and consistency",
@@ -328,18 +330,20 @@ export const catalogRoutes = [
   }),
   defineRoute("/v1/catalog/node-services/:node", TAG, {
     GET: {
-      summary: "Get a node, by name or ID, and the list of its services",
+      summary: "Get a node and a list of its services, by node name or ID",
       permission: "by-server",
       query: { ...CATALOG_PARAMETERS, ...MERGE_PARAMETERS },
       responseHeaders: "index and consistency",
-      responses: { 200: { description: "Both null for an unknown node", schema: NodeServiceList } },
+      responses: {
+        200: { description: "Both fields are null for an unknown node", schema: NodeServiceList },
+      },
       counter: "catalog_node_service_list",
       handle: listNodeServices,
     },
   }),
   defineRoute("/v1/catalog/gateway-services/:gateway", TAG, {
     GET: {
-      summary: "List the services of an ingress or terminating gateway",
+      summary: "List the services behind an ingress or terminating gateway",
       permission: "by-server",
       query: READ_PARAMETERS,
       responseHeaders: "index and consistency",

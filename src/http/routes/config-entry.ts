@@ -186,20 +186,19 @@ async function hasChangedOnOldServers(
 
 const Overrides = struct("discoveryChainReadRequest", {
   OverrideMeshGateway: described(
-    "The mode of mesh gateways to use in the chain, in place of that of the config entries.",
+    "Overrides the mesh gateway mode set by config entries.",
     alias(MeshGatewayConfig, "override_mesh_gateway"),
   ),
   OverrideProtocol: alias(
     text({
       description:
-        "The protocol to compute the chain for, in place of that of the config entries. With `tcp`, routers and splitters are left out.",
+        "Overrides the protocol set by config entries. With `tcp`, routers and splitters are omitted.",
     }),
     "override_protocol",
   ),
   OverrideConnectTimeout: alias(
     duration({
-      description:
-        "The timeout for connections to use in all resolvers, in place of that of the config entries.",
+      description: "Overrides the connection timeout that config entries set for every resolver.",
     }),
     "override_connect_timeout",
   ),
@@ -212,7 +211,7 @@ const NO_OVERRIDES = zeroValue(Overrides);
 const MESH_GATEWAY_MODES: ReadonlySet<string> = new Set(["", "none", "local", "remote"]);
 const ChainResponse = struct("discoveryChainReadResponse", {
   Chain: described(
-    "The way of a request to the service, computed from its routers, splitters and resolvers.",
+    "The path that requests take to the service, compiled from its routers, splitters and resolvers.",
     DiscoveryChain,
   ),
 });
@@ -249,7 +248,7 @@ const CAS: Parameters = {
 };
 const ENTRIES = Object.values(CONFIG_ENTRIES);
 const chain = {
-  summary: "Get the discovery chain of a service: how proxies reach it",
+  summary: "Get a service's discovery chain, which describes how proxies reach it",
   permission: "by-server",
   query: {
     ...READ_PARAMETERS,
@@ -273,19 +272,19 @@ export const configEntryRoutes = [
     audit: auditEntry,
     PUT: {
       summary: "Write a config entry",
-      description: "Refused if it contradicts another entry.",
+      description: "The write is rejected if it conflicts with another entry.",
       permission: "by-server",
       query: { ...DC_PARAMETERS, ...CAS },
       requestBody: { description: "The entry, with its `Kind` and `Name`", schema: map(any()) },
-      responses: { 200: { description: "Whether it was written", schema: bool() } },
+      responses: { 200: { description: "Whether the entry was written", schema: bool() } },
       handle: putEntry,
     },
   }),
   defineRoute("/v1/config/:kindAndName", TAG, {
     audit: auditEntry,
     GET: {
-      summary: "Get a config entry, or list those of a kind",
-      description: "Only the list of `service-defaults` supports a filter.",
+      summary: "Get a config entry, or list all entries of a kind",
+      description: "Filtering is supported only when listing `service-defaults`.",
       permission: "by-server",
       query: LIST_PARAMETERS,
       responseHeaders: "index",
@@ -294,21 +293,21 @@ export const configEntryRoutes = [
           description: "The entry; a list of entries if the path has no name",
           alternatives: ENTRIES.flatMap((entry) => [entry, list(entry)]),
         },
-        404: { description: "There is no such entry" },
+        404: { description: "The entry doesn't exist" },
       },
       handle: getEntries,
     },
     DELETE: {
       summary: "Delete a config entry",
-      description: "Refused if another entry needs it.",
+      description: "The request is rejected if another entry depends on this one.",
       permission: "by-server",
       query: { ...DC_PARAMETERS, ...CAS },
       responses: {
         200: {
-          description: "An empty object; with cas, whether it was deleted",
+          description: "An empty object or, with `cas`, whether the entry was deleted",
           alternatives: [map(any()), bool()],
         },
-        404: { description: "The path lacks the kind or the name" },
+        404: { description: "The kind or name is missing from the path" },
       },
       handle: deleteEntry,
     },
@@ -320,7 +319,7 @@ export const configEntryRoutes = [
       ...chain,
       handle: async (request) => getChain(request, await readOverrides(request)),
       requestBody: {
-        description: "Settings that replace those of config entries",
+        description: "Overrides for config entry settings",
         schema: Overrides,
       },
     },

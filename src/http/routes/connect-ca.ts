@@ -122,7 +122,7 @@ const TAG = "Service mesh";
 const BLOCKING: Parameters = { ...TOKEN_PARAMETERS, ...WAIT_PARAMETERS };
 const PEM: Parameters = {
   pem: {
-    description: "Returns only the certificates, as PEM text in place of JSON.",
+    description: "Returns only the certificates, in PEM format instead of JSON.",
     type: "boolean",
   },
 };
@@ -145,17 +145,18 @@ export const connectCaRoutes = [
     scope: "cluster",
     audit: auditKind("ca-configuration"),
     GET: {
-      summary: "Get the configuration of the certificate authority",
+      summary: "Get the certificate authority (CA) configuration",
       description:
-        "A private key is replaced by `<hidden>`, which keeps it when it is written back.",
+        "Private keys appear as `<hidden>`. Writing that value back leaves the key unchanged.",
       permission: "by-server",
       query: READ_PARAMETERS,
       responses: { 200: { description: "The configuration", schema: CaConfiguration } },
       handle: getConfiguration,
     },
     PUT: {
-      summary: "Change the configuration of the certificate authority",
-      description: "A new key or root replaces the active root. The previous one signs it too.",
+      summary: "Update the CA configuration",
+      description:
+        "Providing a new key or root rotates the active root. The previous root cross-signs the new one.",
       permission: "by-server",
       query: DC_PARAMETERS,
       requestBody: { description: "The new configuration", schema: CaConfiguration },
@@ -166,7 +167,7 @@ export const connectCaRoutes = [
   defineRoute("/v1/agent/connect/ca/roots", TAG, {
     scope: "cluster",
     GET: {
-      summary: "List the root certificates, from the agent's cache",
+      summary: "List the root certificates from the agent's cache",
       permission: "none",
       query: BLOCKING,
       responseHeaders: "index",
@@ -176,7 +177,7 @@ export const connectCaRoutes = [
   }),
   defineRoute("/v1/agent/connect/ca/leaf/:service", TAG, {
     GET: {
-      summary: "Get the certificate and the private key of a service",
+      summary: "Get a service's certificate and private key",
       description:
         "The agent creates the key. With `index`, the request waits until the certificate is renewed.",
       permission: ({ pathParameter: name }) => ({ resource: "service", name, access: "write" }),

@@ -31,17 +31,17 @@ const DATACENTERS = list(
       description: "Always `wan`: the gossip pool in which the coordinates were measured.",
     }),
     Coordinates: described(
-      "The coordinates of the datacenter's servers. They can be compared only with others of the WAN pool.",
+      "The coordinates of the datacenter's servers. They're comparable only with other WAN coordinates.",
       COORDINATES,
     ),
   }),
 );
 const UpdateRequest = struct("CoordinateUpdateRequest", {
   Datacenter: text({ description: COMMON_MEANINGS.Datacenter }),
-  Node: text({ description: "The name of the node whose coordinate is set." }),
+  Node: text({ description: "The name of the node to update." }),
   Segment: text({ description: COMMON_MEANINGS.Segment }),
   Coord: described(
-    "The new coordinate of the node. It must have 8 dimensions.",
+    "The node's new coordinate, which must have 8 dimensions.",
     pointer(NetworkCoordinate),
   ),
 });
@@ -98,8 +98,7 @@ function unlessDisabled(operation: Operation): Operation {
 const TAG = "Coordinates";
 const SEGMENT: Parameters = {
   segment: {
-    description:
-      "Returns only the coordinates in the network segment with this name. Rollcall has no segments, so leave it out.",
+    description: "Filters by network segment. Rollcall has no segments, so omit this parameter.",
     type: "text",
   },
 };
@@ -108,7 +107,7 @@ export const coordinateRoutes = [
   defineRoute("/v1/coordinate/datacenters", TAG, {
     scope: "cluster",
     GET: unlessDisabled({
-      summary: "List the WAN coordinates of the servers in all datacenters",
+      summary: "List WAN coordinates for servers in all datacenters",
       permission: "none",
       query: DC_PARAMETERS,
       responses: { 200: { description: "By datacenter", schema: DATACENTERS } },
@@ -129,13 +128,13 @@ export const coordinateRoutes = [
   defineRoute("/v1/coordinate/node/:node", TAG, {
     scope: "partition",
     GET: unlessDisabled({
-      summary: "List the coordinates of a node, one for each network segment",
+      summary: "List a node's coordinates, one per network segment",
       permission: "by-server",
       query: { ...READ_PARAMETERS, ...SEGMENT },
       responseHeaders: "index",
       responses: {
         200: { description: "The coordinates", schema: COORDINATES },
-        404: { description: "No coordinates of this node; the body is empty" },
+        404: { description: "The node has no coordinates; the body is empty" },
       },
       handle: getNode,
     }),
@@ -144,8 +143,8 @@ export const coordinateRoutes = [
     scope: "namespace",
     audit: ({ body }) => [{ kind: "node", name: body.Node }],
     PUT: unlessDisabled({
-      summary: "Update the coordinate of a node",
-      description: "Updates are written in batches, after some seconds.",
+      summary: "Update a node's coordinate",
+      description: "Updates are batched and written after a few seconds.",
       permission: "by-server",
       query: DC_PARAMETERS,
       requestBody: { description: "The node and its coordinate", schema: UpdateRequest },

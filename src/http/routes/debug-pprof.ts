@@ -71,9 +71,7 @@ export const debugPprofRoutes = [
     GET: {
       summary: "Get a profile of this agent for `go tool pprof`",
       description:
-        "profile: running functions. heap: allocations that are in use. goroutine: open sockets, timers and pending " +
-        "operations. trace: running functions over time, for Chrome's developer tools (`.cpuprofile`). cmdline: the command " +
-        "line. Without ACLs, needs `enable_debug`.",
+        "The available profiles are `profile` (running functions), `heap` (live allocations), `goroutine` (open sockets, timers and pending operations), `trace` (running functions over time, as a `.cpuprofile` for Chrome DevTools) and `cmdline` (the command line). Requires `enable_debug` if ACLs are disabled.",
       permission: operator("read"),
       query: {
         ...TOKEN_PARAMETERS,
@@ -85,7 +83,7 @@ export const debugPprofRoutes = [
       },
       responses: {
         200: { description: "The profile", contentType: BINARY },
-        401: { description: "Neither ACLs nor enable_debug are enabled" },
+        401: { description: "ACLs and `enable_debug` are both disabled" },
         404: { description: "Unknown profile" },
       },
       handle: getProfile,

@@ -113,7 +113,7 @@ export const eventRoutes = [
         },
         tag: {
           description:
-            "A regular expression. The service that `service` selects must also have a tag that matches.",
+            "A regular expression. The service matched by `service` must also have a matching tag.",
           type: "text",
         },
       },
@@ -127,22 +127,22 @@ export const eventRoutes = [
     GET: {
       summary: "List the latest user events that this agent received",
       description:
-        "At most 256 events. The X-Consul-Index is derived from the ID of the last event.",
+        "Returns up to 256 events. The `X-Consul-Index` header is derived from the last event's ID.",
       permission: "by-handler",
       query: {
         ...TOKEN_PARAMETERS,
         name: {
-          description: "Returns only the events with this name. Default: all recent events.",
+          description: "Returns only events with this name. Default: all recent events.",
           type: "text",
         },
         index: {
           description:
-            "Makes this a blocking query: the response waits until its `X-Consul-Index` differs from this value. The index of events does not grow steadily.",
+            "Makes this a blocking query: the response waits until its `X-Consul-Index` differs from this value. The event index isn't monotonic.",
           type: "integer",
         },
         wait: {
           description:
-            "The longest time that a request with `hash` waits for a change. Default: 5 minutes; at most 10 minutes.",
+            "The maximum time a request with `hash` waits for a change. Default: 5 minutes; at most 10 minutes.",
           type: "duration",
         },
       },

@@ -16,7 +16,7 @@ import { defineRoute } from "../route.ts";
 const STATES = list(FederationState);
 const GATEWAYS = map(list(CheckServiceNode));
 const FOUND = struct("FederationStateResponse", {
-  State: described("The mesh gateways of the datacenter that the request names.", FederationState),
+  State: described("The requested datacenter's mesh gateways.", FederationState),
 });
 
 const statesBody = jsonBody(STATES);
@@ -52,7 +52,7 @@ export const federationStateRoutes = [
     scope: "cluster",
     GET: {
       ...READ,
-      summary: "List what each datacenter has reported for WAN federation through mesh gateways",
+      summary: "List each datacenter's state for WAN federation through mesh gateways",
       responses: { 200: { description: "Sorted by datacenter", schema: STATES } },
       handle: listStates,
     },
@@ -61,7 +61,7 @@ export const federationStateRoutes = [
     scope: "cluster",
     GET: {
       ...READ,
-      summary: "List the mesh gateways that the datacenters have reported",
+      summary: "List each datacenter's reported mesh gateways",
       responses: { 200: { description: "By datacenter", schema: GATEWAYS } },
       handle: listGateways,
     },
@@ -70,10 +70,10 @@ export const federationStateRoutes = [
     scope: "cluster",
     GET: {
       ...READ,
-      summary: "Get what a datacenter has reported",
+      summary: "Get a datacenter's federation state",
       responses: {
         200: { description: "Its state", schema: FOUND },
-        404: { description: "It has reported nothing; the body is empty" },
+        404: { description: "The datacenter hasn't reported its state; the body is empty" },
       },
       handle: getState,
     },

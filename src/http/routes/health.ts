@@ -57,11 +57,11 @@ import { withDnsToken } from "./dns-token.ts";
 const CHECKS = list(HealthCheck);
 const INSTANCES = list(CheckServiceNode);
 const EXCLUDED = struct("ExcludedInstance", {
-  Node: text({ description: "The name of the node on which the excluded instance runs." }),
-  ServiceID: text({ description: "The ID of the instance that the result leaves out." }),
+  Node: text({ description: "The node that the excluded instance runs on." }),
+  ServiceID: text({ description: "The ID of the instance omitted from the result." }),
   Reasons: list(any(), {
     description:
-      "Why the instance is left out. Each reason is an object with details, whose `Kind` is `check`, `maintenance`, `filter`, `tag`, `node-meta`, `truncation`, `registration` or `dns-token`.",
+      "Why the instance was excluded. Each reason is an object whose `Kind` is `check`, `maintenance`, `filter`, `tag`, `node-meta`, `truncation`, `registration` or `dns-token`.",
   }),
 });
 const UnsyncedNode = struct("UnsyncedNode", {
@@ -71,13 +71,13 @@ const UnsyncedNode = struct("UnsyncedNode", {
 const UNSYNCED = omitEmpty(
   list(UnsyncedNode, {
     description:
-      "The nodes of these instances whose agents cannot update the catalog, so that their health can be outdated. They are reported only for the agent's own datacenter.",
+      "The nodes hosting these instances whose agents can't update the catalog, so their health may be stale. Reported only for the agent's own datacenter.",
   }),
 );
 const EXPLANATION = {
   Instances: described("The instances that the same request returns without `explain`.", INSTANCES),
   Excluded: list(EXCLUDED, {
-    description: "The other instances of the service, each with the reasons why it is left out.",
+    description: "The service's other instances, each with the reasons it was excluded.",
   }),
   Unsynced: UNSYNCED,
   FailOpen: omitEmpty(
@@ -92,7 +92,7 @@ const EXPLAINED_FOR_DNS = struct("InstancesInDns", {
   ...EXPLANATION,
   Limit: text({
     description:
-      "A text that gives the largest number of addresses in a DNS response, and the settings that determine it.",
+      "A description of the maximum number of addresses in a DNS response and the settings that determine it.",
   }),
 });
 
@@ -346,27 +346,28 @@ const SERVICE_PARAMETERS: Parameters = {
   ...INSTANCES_PARAMETERS,
   passing: {
     description:
-      "Returns only the instances whose checks all pass, including those of their nodes. `?passing` without a value means true. Default: all instances.",
+      "Returns only instances whose service and node checks are all passing. `?passing` without a value means true. Default: all instances.",
     type: "boolean",
   },
   explain: {
     description:
-      "Also returns the instances that are left out, with the reasons. With the value `dns`, it explains the answer that DNS gives for the service on this agent, with the permissions of its DNS token.",
+      "Also returns excluded instances and why they were excluded. Set to `dns` to explain this agent's DNS response for the service, using its DNS token's permissions.",
     type: "text",
   },
 };
 const SERVICE_RESPONSES = {
   200: {
-    description: "The instances; with explain, an object with the instances and the excluded ones",
+    description:
+      "The instances or, with `explain`, an object listing included and excluded instances",
     alternatives: [INSTANCES, EXPLAINED, EXPLAINED_FOR_DNS],
   },
-  400: { description: "Missing service name, or invalid value for passing" },
+  400: { description: "Missing service name, or invalid value for `passing`" },
 };
 
 export const healthRoutes = [
   defineRoute("/v1/health/node/:node", TAG, {
     GET: {
-      summary: "List the checks of a node and its services",
+      summary: "List checks for a node and its services",
       permission: "by-server",
       query: CATALOG_PARAMETERS,
       responseHeaders: "index and consistency",
@@ -376,7 +377,7 @@ export const healthRoutes = [
   }),
   defineRoute("/v1/health/checks/:service", TAG, {
     GET: {
-      summary: "List the checks of a service's instances",
+      summary: "List checks for a service's instances",
       permission: "by-server",
       query: { ...CATALOG_PARAMETERS, ...NODE_META_PARAMETERS, ...NEAR_PARAMETERS },
       responseHeaders: "index and consistency",
@@ -386,13 +387,13 @@ export const healthRoutes = [
   }),
   defineRoute("/v1/health/service/:service", TAG, {
     GET: {
-      summary: "List the instances of a service, with their nodes and checks",
+      summary: "List a service's instances with their nodes and checks",
       permission: "by-server",
       query: {
         ...SERVICE_PARAMETERS,
         "fail-open": {
           description:
-            "With `passing`, returns failing instances if none passes, provided that the `Meta` of the service's `service-defaults` has `fail-open` set to `true`.",
+            "With `passing`, returns failing instances if none are healthy. Applies only if the service's `service-defaults` entry sets `fail-open` to `true` in its `Meta`.",
           type: "boolean",
         },
       },
@@ -403,7 +404,7 @@ export const healthRoutes = [
   }),
   defineRoute("/v1/health/connect/:service", TAG, {
     GET: {
-      summary: "List the mesh-capable instances of a service, with their nodes and checks",
+      summary: "List a service's mesh-capable instances with their nodes and checks",
       permission: "by-server",
       query: SERVICE_PARAMETERS,
       responseHeaders: "index and consistency",
@@ -413,7 +414,7 @@ export const healthRoutes = [
   }),
   defineRoute("/v1/health/ingress/:service", TAG, {
     GET: {
-      summary: "List the ingress gateways of a service, with their nodes and checks",
+      summary: "List a service's ingress gateways with their nodes and checks",
       permission: "by-server",
       query: SERVICE_PARAMETERS,
       responseHeaders: "index and consistency",
@@ -423,7 +424,7 @@ export const healthRoutes = [
   }),
   defineRoute("/v1/health/state/:state", TAG, {
     GET: {
-      summary: "List the checks in a state: any, passing, warning or critical",
+      summary: "List checks by state: any, passing, warning or critical",
       permission: "by-server",
       query: { ...CATALOG_PARAMETERS, ...NODE_META_PARAMETERS, ...NEAR_PARAMETERS },
       responseHeaders: "index and consistency",

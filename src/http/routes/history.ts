@@ -105,44 +105,42 @@ async function purge(request: HttpRequest): Promise<HttpResponse> {
 
 const FILTERS = {
   kind: {
-    description: `Returns only the changes of these kinds, separated by commas: ${CHANGE_KINDS.join(", ")}. Default: all kinds.`,
+    description: `A comma-separated list of change kinds to return: ${CHANGE_KINDS.join(", ")}. Default: all kinds.`,
     type: "text",
   },
   prefix: {
-    description: "Returns only the changes of records whose names start with this text.",
+    description: "Returns only changes to records whose names start with this prefix.",
     type: "text",
   },
   service: {
-    description:
-      "Returns only the changes of the service with this name, and those of nodes and of their own checks.",
+    description: "Returns only changes to this service, plus changes to nodes and node checks.",
     type: "text",
   },
   author: {
     description:
-      "Returns only the changes that the token with this accessor ID made. The caller needs `acl:read`.",
+      "Returns only changes made by the token with this accessor ID. Requires `acl:read`.",
     type: "text",
   },
   since: {
     description:
-      "Returns only the changes from this time on: a duration before now, such as `2h`, or a time in the format of RFC 3339.",
+      "Returns only changes since this time. Accepts a relative duration, such as `2h`, or an RFC 3339 timestamp.",
     type: "text",
   },
   until: {
     description:
-      "Returns only the changes up to this time: a duration before now, such as `2h`, or a time in the format of RFC 3339.",
+      "Returns only changes up to this time. Accepts a relative duration, such as `2h`, or an RFC 3339 timestamp.",
     type: "text",
   },
   after: {
-    description: "Returns only the changes whose Raft index is higher than this number.",
+    description: "Returns only changes after this Raft index.",
     type: "integer",
   },
   request: {
-    description: "Returns only the changes of the one request with this Raft index.",
+    description: "Returns only changes made by the request at this Raft index.",
     type: "integer",
   },
   before: {
-    description:
-      "Continues a list with its next page. Pass the field `Next` of the previous response.",
+    description: "The pagination cursor. Pass the `Next` value from the previous response.",
     type: "text",
   },
 } as const;
@@ -150,20 +148,20 @@ const FILTERS = {
 export const historyRoute = defineRoute("/v1/history", "History", {
   audit: auditKind("history"),
   GET: {
-    summary: "List the changes of keys, the catalog, config entries, intentions and ACL objects",
+    summary: "List changes to keys, the catalog, config entries, intentions and ACL objects",
     description:
-      "A change needs read permission for its record, and its author `acl:read`. A page can be empty and still have `Next`. Consul does not have this endpoint; if its servers respond, `Server` is empty.",
+      "You need read access to a record to see its changes, and `acl:read` to see their authors. An empty page can still include `Next`. Not available in Consul; if a Consul server responds, `Server` is empty.",
     permission: "by-server",
     query: {
       ...READ_PARAMETERS,
       ...FILTERS,
       values: {
         description:
-          "Adds the value that each record had before its change, if the caller may write that record. For ACL records, `acl:read` is enough.",
+          "Includes each record's previous value if you have write access to the record. For ACL records, `acl:read` is enough.",
         type: "flag",
       },
       limit: {
-        description: "The largest number of changes in the response. Default: 100; at most 1,000.",
+        description: "The maximum number of changes to return. Default: 100; at most 1,000.",
         type: "integer",
       },
     },
@@ -172,8 +170,8 @@ export const historyRoute = defineRoute("/v1/history", "History", {
     handle: listChanges,
   },
   DELETE: {
-    summary: "Delete the history on all servers of the datacenter",
-    description: "Needs `acl:write`. Consul does not have this endpoint.",
+    summary: "Delete the history on all servers in the datacenter",
+    description: "Requires `acl:write`. Not available in Consul.",
     permission: "by-server",
     query: DC_PARAMETERS,
     responses: { 200: { description: "The servers", schema: HistoryPurge } },

@@ -58,11 +58,12 @@ async function write(request: HttpRequest, op: "upsert" | "delete"): Promise<Htt
 const PAIR: Parameters = {
   source: {
     description:
-      "The name of the service that opens the connections, or `*` for all. A read also accepts `peer:PEER/NAME` for the service of a peer. Required.",
+      "The name of the calling service, or `*` for all services. Reads also accept `peer:PEER/NAME` for a service in a peer cluster. Required.",
     type: "text",
   },
   destination: {
-    description: "The name of the service that receives the connections, or `*` for all. Required.",
+    description:
+      "The name of the service that receives the connections, or `*` for all services. Required.",
     type: "text",
   },
 };
@@ -72,26 +73,26 @@ export const exactIntentionRoute = defineRoute("/v1/connect/intentions/exact", "
     { kind: "intention", name: `${query.get("source")} => ${query.get("destination")}` },
   ],
   GET: {
-    summary: "Get the intention for a source and a destination",
+    summary: "Get an intention by source and destination",
     permission: "by-server",
     query: { ...READ_PARAMETERS, ...PAIR },
     responseHeaders: "index",
     responses: {
       200: { description: "The intention", schema: Intention },
-      404: { description: "There is no such intention" },
+      404: { description: "The intention doesn't exist" },
     },
     handle: get,
   },
   PUT: {
-    summary: "Write the intention for a source and a destination",
+    summary: "Write an intention by source and destination",
     permission: "by-server",
     query: { ...DC_PARAMETERS, ...PAIR },
-    requestBody: { description: "Its action or its permissions", schema: Intention },
+    requestBody: { description: "The intention's action or permissions", schema: Intention },
     responses: { 200: { description: "true", schema: bool() } },
     handle: (request) => write(request, "upsert"),
   },
   DELETE: {
-    summary: "Delete the intention for a source and a destination",
+    summary: "Delete an intention by source and destination",
     permission: "by-server",
     query: { ...DC_PARAMETERS, ...PAIR },
     responses: { 200: { description: "true", schema: bool() } },

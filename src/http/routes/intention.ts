@@ -45,20 +45,20 @@ import { defineRoute, type Audit, type Parameters } from "../route.ts";
 
 const CreatedIntention = struct("intentionCreateResponse", {
   ID: text({
-    description: "The UUID of the new intention, by which clients read, change or delete it.",
+    description: "The new intention's UUID, used to read, update or delete it.",
   }),
 });
 const CheckResult = struct("IntentionQueryCheckResponse", {
   Allowed: bool({
     description:
-      "True if the source may connect to the destination. It is false if the deciding intention has `Permissions`, because those decide about single requests.",
+      "True if the source is allowed to connect to the destination. False if the matching intention has `Permissions`, because those are evaluated per request.",
   }),
 });
 const AuthorizeRequest = struct("ConnectAuthorizeRequest", {
   Target: text({ description: "The name of the service that receives the connection. Required." }),
   ClientCertURI: text({
     description:
-      "The SPIFFE URI in the certificate of the caller, which names the calling service. Required.",
+      "The SPIFFE URI from the caller's certificate, which identifies the calling service. Required.",
   }),
   ClientCertSerial: text({
     description: "Ignored. Clients send the serial number of the caller's certificate here.",
@@ -66,10 +66,10 @@ const AuthorizeRequest = struct("ConnectAuthorizeRequest", {
 });
 const AuthorizeResult = struct("connectAuthorizeResp", {
   Authorized: bool({
-    description: "True if intentions allow the connection, so that the service should accept it.",
+    description: "True if intentions allow the connection, meaning the service should accept it.",
   }),
   Reason: text({
-    description: "A text for people that names the intention, or the default, that has decided.",
+    description: "A human-readable description of the intention or default policy that applied.",
   }),
 });
 const Matches = map(list(Intention));
@@ -277,19 +277,19 @@ const TAG = "Service mesh";
 const MATCH: Parameters = {
   by: {
     description:
-      "Says whether `name` is the `source` or the `destination` of the intentions to find. Required.",
+      "Whether to match `name` against each intention's `source` or `destination`. Required.",
     type: "text",
   },
   name: {
     description:
-      "The name of the service whose intentions are returned, including those with `*`. Required, and it can be repeated.",
+      "The service to find intentions for, including wildcard (`*`) intentions. Can be repeated. Required.",
     type: "text",
     repeatable: true,
   },
 };
 const CHECK: Parameters = {
   "source-type": {
-    description: "The kind of the source. The only value is `consul`, which is also the default.",
+    description: "The source type. The only value is `consul`, which is also the default.",
     type: "text",
   },
   source: {
@@ -334,13 +334,18 @@ export const intentionRoutes = [
       permission: "by-server",
       query: { ...READ_PARAMETERS, ...CACHED_PARAMETERS, ...MATCH },
       responseHeaders: "index and consistency",
-      responses: { 200: { description: "By name; the first one decides", schema: Matches } },
+      responses: {
+        200: {
+          description: "The intentions, keyed by name; the first match applies",
+          schema: Matches,
+        },
+      },
       handle: matchIntentions,
     },
   }),
   defineRoute("/v1/connect/intentions/check", TAG, {
     GET: {
-      summary: "Check whether a service may connect to another one",
+      summary: "Check whether one service is allowed to connect to another",
       permission: "by-server",
       query: { ...READ_PARAMETERS, ...CHECK },
       responses: { 200: { description: "The decision", schema: CheckResult } },
@@ -357,16 +362,16 @@ export const intentionRoutes = [
       responseHeaders: "index",
       responses: {
         200: { description: "The intention", schema: Intention },
-        404: { description: "There is no such intention" },
+        404: { description: "The intention doesn't exist" },
       },
       handle: getIntention,
     },
     PUT: {
       scope: "namespace",
-      summary: "Change an intention",
+      summary: "Update an intention",
       permission: "by-server",
       query: DC_PARAMETERS,
-      requestBody: { description: "Replaces the intention", schema: Intention },
+      requestBody: { description: "The replacement intention", schema: Intention },
       responses: ID_RESPONSE,
       handle: updateIntention,
     },
@@ -381,7 +386,7 @@ export const intentionRoutes = [
   defineRoute("/v1/agent/connect/authorize", TAG, {
     audit: ({ body }) => [{ kind: "service", name: body.Target }],
     POST: {
-      summary: "Decide about a connection to a service of this agent",
+      summary: "Authorize a connection to a service on this agent",
       permission: "by-handler",
       query: TOKEN_PARAMETERS,
       requestBody: { description: "The service and the caller", schema: AuthorizeRequest },

@@ -288,7 +288,7 @@ const CAS: Parameters = {
 const FENCE: Parameters = {
   fence: {
     description:
-      "Changes the key only while a lock is still held. The value is the number from the header `X-Rollcall-Fence` of the response that acquired the lock.",
+      "Changes the key only while a lock is still held. Pass the number returned in the `X-Rollcall-Fence` header when you acquired the lock.",
     type: "integer",
   },
   lock: {
@@ -318,32 +318,31 @@ export const kvRoutes = [
       query: {
         ...READ_PARAMETERS,
         raw: {
-          description: "Returns only the bytes of the value, without JSON and without Base64.",
+          description: "Returns the value's raw bytes, with no JSON or Base64 encoding.",
           type: "flag",
         },
         recurse: {
           description:
-            "Treats the key in the path as a prefix, and applies to all keys that start with it.",
+            "Treats the key in the path as a prefix and applies to all keys that start with it.",
           type: "flag",
         },
         keys: {
-          description:
-            "Returns a list of the names of all keys that start with the prefix in the path, without their values.",
+          description: "Lists the names of all keys under the prefix, without their values.",
           type: "flag",
         },
         versions: {
           description:
-            "Returns the recent versions of the key from the history, the latest first. `limits.kv_versions` limits their number.",
+            "Returns up to `limits.kv_versions` recent versions of the key from the history, newest first.",
           type: "flag",
         },
         search: {
           description:
-            "With `keys`, returns only the names that contain this text, in upper or lower case.",
+            "With `keys`, returns only names that contain this string (case-insensitive).",
           type: "text",
         },
         limit: {
           description:
-            "With `recurse` or `keys`, the largest number of items to return. Default: all.",
+            "With `recurse` or `keys`, the maximum number of items to return. Default: all.",
           type: "integer",
         },
         after: {
@@ -352,12 +351,12 @@ export const kvRoutes = [
           type: "text",
         },
         count: {
-          description: "Returns only the number of keys that start with the prefix in the path.",
+          description: "Returns only the number of keys under the prefix.",
           type: "flag",
         },
         separator: {
           description:
-            "With `keys`, cuts each name after the first such text behind the prefix. With `/`, the result lists one level, like a directory.",
+            "With `keys`, truncates each name after the first separator following the prefix. Use `/` to list a single level, like a directory.",
           type: "text",
         },
         seperator: {
@@ -370,11 +369,14 @@ export const kvRoutes = [
       responses: {
         200: {
           description:
-            "The entries sorted by key, the names with keys, the number with count, the versions with versions, or the value with raw",
+            "The entries sorted by key, or the result selected by `keys`, `count`, `versions` or `raw`",
           alternatives: [ENTRIES, KEYS, VERSIONS, int()],
           orText: "text/plain",
         },
-        404: { description: "Unknown key; the body is empty. Or the servers keep no versions" },
+        404: {
+          description:
+            "The key doesn't exist (the body is empty), or the servers don't keep versions",
+        },
       },
       handle: get,
     },
@@ -385,24 +387,24 @@ export const kvRoutes = [
         ...DC_PARAMETERS,
         flags: {
           description:
-            "An unsigned 64-bit number that is stored with the key for the client's own use. Default: 0.",
+            "An unsigned 64-bit integer stored with the key for the client's own use. Default: 0.",
           type: "integer",
         },
         ...CAS,
         ...FENCE,
         ttl: {
           description:
-            "Deletes the key after this duration, unless it is written again before. Default: the key stays.",
+            "Deletes the key after this duration unless it's written again first. By default, keys don't expire.",
           type: "duration",
         },
         acquire: {
           description:
-            "The ID of a session. The request locks the key for that session and writes the value, or returns `false` if another session holds the lock.",
+            "Locks the key for this session ID and writes the value, or returns `false` if another session holds the lock.",
           type: "text",
         },
         wait: {
           description:
-            "With `acquire`, waits up to this long for the lock to become free. Waiting requests get the lock in the order of their arrival. Default: the request does not wait.",
+            "With `acquire`, waits up to this long for the lock to become free. Waiting requests acquire the lock in the order they arrived. By default, the request doesn't wait.",
           type: "duration",
         },
         release: {
@@ -415,11 +417,11 @@ export const kvRoutes = [
       responses: {
         200: {
           description:
-            "Whether the key was written. After acquire, X-Rollcall-Fence has the lock's number for fence",
+            "Whether the key was written. After `acquire`, the `X-Rollcall-Fence` header contains the number to pass as `fence`",
           schema: bool(),
         },
-        400: { description: "Missing key, or more than one of cas, acquire and release" },
-        413: { description: "The value exceeds limits.kv_max_value_size" },
+        400: { description: "Missing key, or more than one of `cas`, `acquire` and `release`" },
+        413: { description: "The value exceeds `limits.kv_max_value_size`" },
       },
       handle: put,
     },
@@ -432,13 +434,13 @@ export const kvRoutes = [
         ...FENCE,
         recurse: {
           description:
-            "Treats the key in the path as a prefix, and applies to all keys that start with it.",
+            "Treats the key in the path as a prefix and applies to all keys that start with it.",
           type: "flag",
         },
       },
       responses: {
-        200: { description: "false only if cas or fence did not match", schema: bool() },
-        400: { description: "Missing key, or both cas and recurse" },
+        200: { description: "False only if `cas` or `fence` didn't match", schema: bool() },
+        400: { description: "Missing key, or both `cas` and `recurse`" },
       },
       handle: remove,
     },

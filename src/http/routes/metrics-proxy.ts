@@ -82,28 +82,29 @@ export const metricsProxyRoute = defineRoute(
     scope: "partition",
     isVital: true,
     GET: {
-      summary: "Forward a request to the metrics backend of `ui_config.metrics_proxy`",
+      summary: "Forward a request to the metrics backend configured in `ui_config.metrics_proxy`",
       description:
-        "Needs `node:read` and `service:read` for all names, with the token in a header. The backend gets the path, all parameters and the configured headers, but no header of the request.",
+        "Requires `node:read` and `service:read` on all names, and the token must be sent in a header. The backend receives the path, all parameters and the configured headers, but none of the original request's headers.",
       permission: "by-handler",
       query: {
         query: {
           description:
-            "Passed on to the metrics backend, like all other parameters. For Prometheus, it is an expression in PromQL.",
+            "Forwarded to the metrics backend, like all other parameters. For Prometheus, this is a PromQL expression.",
           type: "text",
         },
       },
       responses: {
         200: {
-          description: "The body and the status of the backend",
+          description: "The backend's response body and status",
           contentType: "application/json",
         },
         403: {
-          description: "The token lacks a permission, or the path is not in `path_allowlist`",
+          description: "The token is missing a permission, or the path is not in `path_allowlist`",
         },
         404: { description: "The web UI or the proxy is not enabled" },
         502: {
-          description: "The backend did not send a response of at most 16 MiB within two minutes",
+          description:
+            "The backend didn't respond within two minutes, or its response exceeded 16 MiB",
         },
       },
       handle: forward,

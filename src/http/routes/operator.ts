@@ -34,23 +34,23 @@ import { defineRoute, EMPTY_SUCCESS, type Audit, type Operation } from "../route
 
 /** The fields that several records of a server have. */
 const SERVER_MEANINGS = {
-  ID: "The ID of the server in the Raft configuration, which is its node ID.",
-  Name: "The node name of the server.",
-  Address: "The address at which other servers reach this one, as `host:port`.",
+  ID: "The server's Raft ID, which is the same as its node ID.",
+  Name: "The server's node name.",
+  Address: "The address that other servers use to reach this one, as `host:port`.",
   Leader: "True if this server is the current leader.",
-  Voter: "True if the server votes in elections, and counts for the quorum.",
+  Voter: "True if the server votes in elections and counts toward quorum.",
   LastIndex: "The index of the last entry in the server's Raft log.",
-  LastTerm: "The Raft term (the number of the election) of the last entry in the server's log.",
+  LastTerm: "The Raft term (election number) of the last entry in the server's log.",
   LastContact:
-    "The time since the server last had contact with the leader. It is `0s` for the leader.",
-  Version: "The version of Consul that the server announces.",
-  SerfStatus: "The state of the server in the gossip pool: `alive`, `failed` or `left`.",
+    "The time since the server's last contact with the leader. Always `0s` for the leader.",
+  Version: "The Consul version that the server advertises.",
+  SerfStatus: "The server's state in the gossip pool: `alive`, `failed` or `left`.",
   Healthy:
-    "True if the server is alive, has recent contact with the leader, and is not too far behind the leader's log.",
-  StableSince: "The time at which `Healthy` last changed, in the format of RFC 3339.",
-  AllHealthy: "True if all servers of the datacenter are healthy.",
+    "True if the server is alive, has had recent contact with the leader, and is not too far behind the leader's log.",
+  StableSince: "When `Healthy` last changed, in RFC 3339 format.",
+  AllHealthy: "True if all servers in the datacenter are healthy.",
   FailureTolerance:
-    "The number of further voters that can fail before the cluster loses its quorum, and with it the ability to write.",
+    "How many more voters can fail before the cluster loses quorum and stops accepting writes.",
 };
 
 const RaftConfiguration = struct("RaftConfiguration", {
@@ -61,12 +61,12 @@ const RaftConfiguration = struct("RaftConfiguration", {
       Address: text({ description: SERVER_MEANINGS.Address }),
       Leader: bool({ description: SERVER_MEANINGS.Leader }),
       ProtocolVersion: text({
-        description: "The version of the Raft protocol that the server uses, normally `3`.",
+        description: "The Raft protocol version that the server uses, normally `3`.",
       }),
       Voter: bool({ description: SERVER_MEANINGS.Voter }),
       LastIndex: int({ description: SERVER_MEANINGS.LastIndex }),
     }),
-    { description: "The servers that take part in Raft, with or without a vote." },
+    { description: "All Raft peers, both voters and non-voters." },
   ),
   Index: int({ description: "The index of the log entry that contains this configuration." }),
 });
@@ -78,10 +78,10 @@ const CONDITION = {
   Condition: omitEmpty(
     text({
       description:
-        "What is wrong with the server: it is `behind` the leader, `stalled` by its disk, `full`, `damaged`, or has `different` data that it cannot repair. It is absent if nothing is wrong.",
+        "The server's problem: `behind` (lagging the leader), `stalled` (blocked on its disk), `full`, `damaged` or `different` (its data has diverged and it can't repair itself). Omitted if nothing is wrong.",
     }),
   ),
-  Reason: omitEmpty(text({ description: "A text that explains the cause of the `Condition`." })),
+  Reason: omitEmpty(text({ description: "An explanation of what caused the `Condition`." })),
 };
 const OperatorHealth = struct("OperatorHealthReply", {
   Healthy: bool({ description: SERVER_MEANINGS.AllHealthy }),
@@ -105,19 +105,19 @@ const OperatorHealth = struct("OperatorHealthReply", {
     { description: "The health of each server in the Raft configuration." },
   ),
   Backup: described(
-    "The state of the scheduled backups. It is absent if the servers make none.",
+    "The status of scheduled backups. Omitted if none are configured.",
     omitEmpty(pointer(BackupStatus)),
   ),
   // Only from 80 % of the quota on.
   Storage: described(
-    "The size of the data and its quota. It is present only when at least 80 % of the quota is used.",
+    "The data size and storage quota. Included only when at least 80% of the quota is used.",
     omitEmpty(pointer(StorageUsage)),
   ),
 });
 
 const FeatureGates = list(
   struct("FeatureGate", {
-    Name: text({ description: "The name of a feature that can be switched on or off." }),
+    Name: text({ description: "The name of a feature that can be enabled or disabled." }),
   }),
 );
 
@@ -140,10 +140,10 @@ const AUTOPILOT_STATE = struct("AutopilotState", {
       Healthy: bool({ description: SERVER_MEANINGS.Healthy }),
       StableSince: text({ description: SERVER_MEANINGS.StableSince }),
       ReadReplica: bool({
-        description: "True if the server is configured to answer reads and never vote.",
+        description: "True if the server is configured to serve reads without voting.",
       }),
       Status: text({
-        description: "The current role of the server in Raft: `leader`, `voter` or `non-voter`.",
+        description: "The server's current Raft role: `leader`, `voter` or `non-voter`.",
       }),
       Meta: map(text(), { description: NODE_MEANINGS.Meta }),
       NodeType: text({
@@ -151,20 +151,20 @@ const AUTOPILOT_STATE = struct("AutopilotState", {
       }),
       ...CONDITION,
     }),
-    { description: "The state of each server in the Raft configuration, by its ID." },
+    { description: "The state of each server in the Raft configuration, keyed by ID." },
   ),
-  Leader: text({ description: "The ID of the server that is the current leader." }),
+  Leader: text({ description: "The current leader's ID." }),
   Voters: list(text(), { description: "The IDs of the servers that vote in elections." }),
   ReadReplicas: omitEmpty(
     list(text(), {
-      description: "The IDs of the servers that are configured to answer reads and never vote.",
+      description: "The IDs of the servers that are configured to serve reads without voting.",
     }),
   ),
 });
 
 const Transferred = struct("RaftTransferLeaderReply", {
   Success: bool({
-    description: "True if the leader has handed over its leadership to another server.",
+    description: "True if leadership was transferred to another server.",
   }),
 });
 
@@ -371,7 +371,7 @@ const TAG = "Operator";
 
 /** The operation that transfers the leadership. Consul has had it since version 1.14. */
 const transfer: Operation = {
-  summary: "Transfer the leadership to another server",
+  summary: "Transfer leadership to another server",
   permission: "by-server",
   query: {
     ...DC_PARAMETERS,
@@ -419,17 +419,18 @@ export const operatorRoutes = [
         ...DC_PARAMETERS,
         id: {
           description:
-            "The Raft ID of the server to remove. Give either this parameter or `address`.",
+            "The Raft ID of the server to remove. Specify either this parameter or `address`.",
           type: "text",
         },
         address: {
-          description: "The address of the server to remove, as `host:port`, in place of `id`.",
+          description:
+            "The address of the server to remove, as `host:port`. An alternative to `id`.",
           type: "text",
         },
       },
       responses: {
         ...EMPTY_SUCCESS,
-        400: { description: "Exactly one of id and address is required" },
+        400: { description: "Exactly one of `id` and `address` is required" },
       },
       handle: removePeer,
     },
@@ -446,7 +447,7 @@ export const operatorRoutes = [
       handle: getAutopilotConfiguration,
     },
     PUT: {
-      summary: "Replace the Autopilot configuration; omitted fields become zero",
+      summary: "Replace the Autopilot configuration; omitted fields are set to zero",
       permission: "by-server",
       query: {
         ...DC_PARAMETERS,
@@ -465,15 +466,15 @@ export const operatorRoutes = [
     scope: "cluster",
     priority: "liveness",
     GET: {
-      summary: "Get the status of the replication of keys, config entries and intentions",
+      summary: "Get the replication status for keys, config entries and intentions",
       permission: "by-server",
       query: DC_PARAMETERS,
       responses: {
         200: {
-          description: "One for each replicate block, and two more in a secondary datacenter",
+          description: "One item per `replicate` block, plus two in a secondary datacenter",
           schema: list(KvReplicationState),
         },
-        404: { description: "The request has reached a server that runs Consul" },
+        404: { description: "The request reached a Consul server" },
       },
       handle: getReplicationStatus,
     },
@@ -483,7 +484,7 @@ export const operatorRoutes = [
     priority: "liveness",
     audit: auditKind("state"),
     PUT: {
-      summary: "Compare the state of all servers, and repair those that differ from a majority",
+      summary: "Compare all servers' data and repair any that differ from the majority",
       permission: "by-server",
       query: DC_PARAMETERS,
       responses: { 200: { description: "The result for each server", schema: Verification } },
@@ -494,10 +495,10 @@ export const operatorRoutes = [
     scope: "cluster",
     priority: "liveness",
     GET: {
-      summary: "Get the age of the newest backup, and the last error",
+      summary: "Get the latest backup's age and the last error",
       permission: "by-server",
       query: DC_PARAMETERS,
-      responses: { 200: { description: "The state of scheduled backups", schema: BackupStatus } },
+      responses: { 200: { description: "The status of scheduled backups", schema: BackupStatus } },
       handle: getBackupStatus,
     },
   }),
@@ -505,11 +506,13 @@ export const operatorRoutes = [
     scope: "cluster",
     priority: "liveness",
     GET: {
-      summary: "Get the size of the state, and the storage quota",
+      summary: "Get the data size and storage quota",
       description: "Both are 0 if the leader runs Consul.",
       permission: "by-server",
       query: DC_PARAMETERS,
-      responses: { 200: { description: "The numbers of the leader", schema: StorageUsage } },
+      responses: {
+        200: { description: "The values reported by the leader", schema: StorageUsage },
+      },
       handle: getStorageUsage,
     },
   }),
@@ -517,9 +520,9 @@ export const operatorRoutes = [
     scope: "cluster",
     priority: "liveness",
     GET: {
-      summary: "Get the condition, the free disk space and the certificates of each server",
+      summary: "Get each server's condition, free disk space and certificates",
       description:
-        "Also has the lost services and the expiring tokens that `rollcall status` names. Needs no leader. Waits at most 2 seconds for each server.",
+        "Also includes the lost services and expiring tokens that `rollcall status` reports. Works without a leader and waits up to 2 seconds for each server.",
       permission: "by-server",
       query: DC_PARAMETERS,
       responses: { 200: { description: "The reports", schema: ServerReports } },
@@ -531,9 +534,9 @@ export const operatorRoutes = [
     priority: "liveness",
     audit: auditKind("notifications"),
     PUT: {
-      summary: "Send a test message to each receiver of notifications",
+      summary: "Send a test message to each notification receiver",
       description:
-        "Needs `operator:write`. Only the configuration of the servers sets the receivers. The response can take 30 seconds.",
+        "Requires `operator:write`. Receivers can be defined only in the server configuration. The request can take up to 30 seconds.",
       permission: "by-server",
       query: DC_PARAMETERS,
       responses: { 200: { description: "The result for each receiver", schema: NotifyTest } },
@@ -545,7 +548,7 @@ export const operatorRoutes = [
     scope: "cluster",
     priority: "liveness",
     GET: {
-      summary: "List the feature gates",
+      summary: "List feature gates",
       description: "Rollcall has none.",
       permission: "by-server",
       query: READ_PARAMETERS,
@@ -558,7 +561,7 @@ export const operatorRoutes = [
     scope: "cluster",
     priority: "liveness",
     GET: {
-      summary: "Get the state of the servers as Autopilot knows it",
+      summary: "Get Autopilot's view of the servers",
       permission: "by-server",
       query: READ_PARAMETERS,
       responses: { 200: { description: "The state", schema: AUTOPILOT_STATE } },
@@ -569,7 +572,7 @@ export const operatorRoutes = [
     scope: "cluster",
     priority: "liveness",
     GET: {
-      summary: "Get the health of the servers",
+      summary: "Get server health",
       permission: "by-server",
       query: READ_PARAMETERS,
       responses: {

@@ -32,26 +32,25 @@ import { defineRoute, EMPTY_SUCCESS, type Audit } from "../route.ts";
 
 const COMMON_FIELDS = {
   PeerName: text({
-    description:
-      "The name under which this cluster will know the other cluster. It must be a valid DNS label. Required.",
+    description: "The local name for the peer cluster. Must be a valid DNS label. Required.",
   }),
   Partition: text({ description: COMMON_MEANINGS.Partition }),
   Meta: map(text(), {
-    description: "Pairs of keys and values that are stored with the peering, for your own use.",
+    description: "Arbitrary key/value pairs stored with the peering.",
   }),
 };
 const TokenRequest = struct("PeeringGenerateTokenRequest", {
   ...COMMON_FIELDS,
   ServerExternalAddresses: list(text(), {
     description:
-      "The addresses, as `host:port`, that the peer dials in place of those of the servers, such as the address of a load balancer.",
+      "The `host:port` addresses that the peer should dial instead of the servers' own, such as a load balancer's address.",
   }),
 });
 const EstablishRequest = struct("PeeringEstablishRequest", {
   ...COMMON_FIELDS,
   PeeringToken: text({
     description:
-      "The token that the other cluster has created with `POST /v1/peering/token`. Required.",
+      "The token that the other cluster generated with `POST /v1/peering/token`. Required.",
   }),
 });
 const Established = struct("PeeringEstablishResponse", {});
@@ -126,7 +125,7 @@ const TAG = "Cluster peering";
 const READ = { permission: "by-server", query: READ_PARAMETERS, responseHeaders: "index" } as const;
 const WRITE = { permission: "by-server", query: DC_PARAMETERS } as const;
 const OF_LEADER =
-  "The leader responds, also with `stale`. A change of the stream's state does not end a blocking query.";
+  "The leader always responds, even with `stale`. Changes to the stream's state don't wake a blocking query.";
 
 const auditPeering: Audit = ({ pathParameter, body }) => [
   { kind: "peering", name: pathParameter || body.PeerName },
@@ -137,7 +136,7 @@ export const peeringRoutes = [
     scope: "partition",
     GET: {
       ...READ,
-      summary: "List the peerings",
+      summary: "List peerings",
       description: OF_LEADER,
       responses: { 200: { description: "The peerings, by name", schema: list(PeeringInfo) } },
       handle: listPeerings,
@@ -159,7 +158,7 @@ export const peeringRoutes = [
     DELETE: {
       ...WRITE,
       summary: "Delete a peering",
-      description: "Both clusters then delete the records that they have imported.",
+      description: "Both clusters then delete the records they imported.",
       responses: EMPTY_SUCCESS,
       handle: deletePeering,
     },
@@ -169,7 +168,7 @@ export const peeringRoutes = [
     audit: auditPeering,
     POST: {
       ...WRITE,
-      summary: "Create the token with which another cluster establishes a peering",
+      summary: "Generate a peering token for another cluster",
       requestBody: { description: "The name of the peer", schema: TokenRequest },
       responses: { 200: { description: "The token", schema: PeeringTokenResponse } },
       handle: generateToken,
@@ -180,9 +179,9 @@ export const peeringRoutes = [
     audit: auditPeering,
     POST: {
       ...WRITE,
-      summary: "Establish a peering with the token of another cluster",
-      requestBody: { description: "The name of the peer, and its token", schema: EstablishRequest },
-      responses: { 200: { description: "The peer has accepted the token", schema: Established } },
+      summary: "Establish a peering using another cluster's token",
+      requestBody: { description: "The peer's name and token", schema: EstablishRequest },
+      responses: { 200: { description: "The peer accepted the token", schema: Established } },
       handle: establish,
     },
   }),
@@ -204,7 +203,7 @@ export const peeringRoutes = [
   defineRoute("/v1/imported-services", TAG, {
     GET: {
       ...READ,
-      summary: "List the services of which peers have sent instances",
+      summary: "List services with instances imported from peers",
       responses: { 200: { description: "The services", schema: list(ImportedService) } },
       handle: async (request) => {
         const { value, meta } = await read(

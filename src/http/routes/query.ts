@@ -45,7 +45,7 @@ import { defineRoute, EMPTY_SUCCESS, type Audit } from "../route.ts";
 const QUERIES = list(PreparedQuery);
 const CREATED = struct("preparedQueryCreateResponse", {
   ID: text({
-    description: "The UUID of the new query, by which clients run, change or delete it.",
+    description: "The new query's UUID, used to run, update or delete it.",
   }),
 });
 const EXECUTED = struct("PreparedQueryExecuteResponse", {
@@ -53,24 +53,22 @@ const EXECUTED = struct("PreparedQueryExecuteResponse", {
   Nodes: list(CheckServiceNode, {
     description: "The healthy instances that the query found, each with its node and checks.",
   }),
-  DNS: described("The settings of the query for answers over DNS.", QueryDnsOptions),
+  DNS: described("Settings for the query's DNS responses.", QueryDnsOptions),
   Datacenter: text({
-    description:
-      "The datacenter in which the instances were found. It is empty if they come from a peer.",
+    description: "The datacenter where the instances were found. Empty if they come from a peer.",
   }),
   Failovers: int({
     description:
-      "The number of other datacenters and peers that were tried. It is 0 if the query did not fail over.",
+      "The number of other datacenters and peers tried, or 0 if the query didn't fail over.",
   }),
   PeerName: text({
-    description:
-      "The name of the peer in which the instances were found. It is empty for instances of this cluster.",
+    description: "The peer where the instances were found. Empty for instances in this cluster.",
   }),
   ...META_FIELDS,
 });
 const EXPLAINED = struct("PreparedQueryExplainResponse", {
   Query: described(
-    "The query that the name selects. If it is a template, its variables are filled in.",
+    "The query that the name resolves to, with any template variables filled in.",
     PreparedQuery,
   ),
   ...META_FIELDS,
@@ -237,7 +235,7 @@ export const queryRoutes = [
       permission: "by-server",
       query: DC_PARAMETERS,
       requestBody: { description: "The query, without an ID", schema: PreparedQuery },
-      responses: { 200: { description: "ID of the query", schema: CREATED } },
+      responses: { 200: { description: "The query's ID", schema: CREATED } },
       handle: create,
     },
   }),
@@ -248,9 +246,9 @@ export const queryRoutes = [
       scope: "namespace",
       audit: auditQuery,
       GET: {
-        summary: "Get a prepared query; with the suffix /execute or /explain, run or render it",
+        summary: "Get a prepared query, or append `/execute` to run it or `/explain` to render it",
         description:
-          "Get a query by its ID. Run a query by its ID, its name, or a name that matches a template.",
+          "Reading a query requires its ID. To run one, you can use its ID, its name or a name that matches a template.",
         permission: "by-server",
         query: {
           ...READ_PARAMETERS,
@@ -258,12 +256,12 @@ export const queryRoutes = [
           ...CACHED_PARAMETERS,
           limit: {
             description:
-              "With `/execute`, the largest number of instances to return. Default: all.",
+              "With `/execute`, the maximum number of instances to return. Default: all.",
             type: "integer",
           },
           connect: {
             description:
-              "With `/execute`, returns what accepts mesh connections for the service: its proxies and its native instances.",
+              "With `/execute`, returns the service's mesh-capable instances: its proxies and native instances.",
             type: "boolean",
           },
         },
@@ -271,7 +269,7 @@ export const queryRoutes = [
         responses: {
           200: {
             description:
-              "The query; with /execute, the instances; with /explain, the rendered query",
+              "The query, the matching instances (`/execute`) or the rendered query (`/explain`)",
             alternatives: [QUERIES, EXECUTED, EXPLAINED],
           },
           404: { description: "Unknown query" },

@@ -38,47 +38,47 @@ const ServiceSummary = struct(
   {
     Kind: omitEmpty(text({ description: SERVICE_MEANINGS.Kind })),
     Name: text({ description: SERVICE_MEANINGS.Service }),
-    Tags: list(text(), { description: "All tags that at least one instance of the service has." }),
-    Nodes: list(text(), { description: "The names of the nodes on which the instances run." }),
+    Tags: list(text(), { description: "The combined tags of all the service's instances." }),
+    Nodes: list(text(), { description: "The names of the nodes that the instances run on." }),
     InstanceCount: int({ description: "The number of registered instances of the service." }),
     ChecksPassing: int({
       description:
-        "The number of passing checks of the instances, of their nodes and of their proxies.",
+        "The number of passing checks across the instances, their nodes and their proxies.",
     }),
     ChecksWarning: int({
       description:
-        "The number of checks with a warning among those of the instances, their nodes and their proxies.",
+        "The number of warning checks across the instances, their nodes and their proxies.",
     }),
     ChecksCritical: int({
       description:
-        "The number of critical checks of the instances, of their nodes and of their proxies.",
+        "The number of critical checks across the instances, their nodes and their proxies.",
     }),
     ExternalSources: list(text(), {
       description:
-        "The values of the metadata `external-source` of the instances, which name the tools that registered them.",
+        "The instances' `external-source` metadata values, which identify the tools that registered them.",
     }),
     GatewayConfig: described(
       "Details that apply only if the service is a gateway.",
       struct("GatewayConfig", {
         AssociatedServiceCount: omitEmpty(
           int({
-            description: "The number of services to which this gateway forwards connections.",
+            description: "The number of services behind this gateway.",
           }),
         ),
       }),
     ),
-    Datacenter: text({ description: "The name of the datacenter in which the instances run." }),
+    Datacenter: text({ description: "The datacenter where the instances run." }),
     TransparentProxy: bool({
-      description: "True if the service has proxies, and all of them have the mode `transparent`.",
+      description: "True if the service has proxies and they all use `transparent` mode.",
     }),
     ConnectNative: bool({
-      description: "True if the service takes part in the service mesh without a proxy.",
+      description: "True if the service participates in the service mesh without a proxy.",
     }),
     ConnectedWithProxy: bool({
-      description: "True if the service has at least one proxy of the service mesh.",
+      description: "True if the service has at least one mesh proxy.",
     }),
     ConnectedWithGateway: bool({
-      description: "True if the service has instances, and a gateway forwards connections to it.",
+      description: "True if the service has instances and a gateway forwards connections to it.",
     }),
   },
   { PeerName: omitEmpty(text({ description: COMMON_MEANINGS.PeerName })) },
@@ -219,7 +219,7 @@ function distinct(texts: readonly string[]): readonly string[] | null {
 
 export const serviceSummaryRoute = defineRoute("/v1/internal/ui/services", "Web interface", {
   GET: {
-    summary: "List all services with the numbers of their instances and checks",
+    summary: "List all services with instance and check counts",
     permission: "by-server",
     query: CATALOG_PARAMETERS,
     responseHeaders: "index",
@@ -233,12 +233,12 @@ export const exportedSummaryRoute = defineRoute(
   "Web interface",
   {
     GET: {
-      summary: "List the names of the services that are exported to a peer",
+      summary: "List the names of the services exported to a peer",
       permission: "by-server",
       query: {
         ...READ_PARAMETERS,
         peer: {
-          description: "The name of the peer (another cluster) whose exported services are listed.",
+          description: "The peer cluster to list exported services for.",
           type: "text",
         },
       },

@@ -18,8 +18,7 @@ import { defineRoute } from "../route.ts";
 const SESSIONS = list(Session);
 const CREATED = struct("sessionCreateResponse", {
   ID: text({
-    description:
-      "The UUID of the new session, with which the client acquires locks and renews the session.",
+    description: "The new session's UUID, used to acquire locks and renew the session.",
   }),
 });
 type Sessions = { readonly Sessions: readonly Session[] };
@@ -158,7 +157,7 @@ export const sessionRoutes = [
     isVital: true,
     audit: auditId("session"),
     PUT: {
-      summary: "Destroy a session, and release its locks or delete its keys",
+      summary: "Destroy a session and release its locks or delete its keys",
       permission: "by-server",
       query: DC_PARAMETERS,
       responses: {
@@ -171,7 +170,7 @@ export const sessionRoutes = [
     priority: "liveness",
     audit: auditId("session"),
     PUT: {
-      summary: "Renew the TTL of a session",
+      summary: "Renew a session's TTL",
       permission: "by-server",
       query: READ_PARAMETERS,
       responses: { ...SESSIONS_RESPONSE, 404: { description: "Unknown session" } },
@@ -190,7 +189,7 @@ export const sessionRoutes = [
   }),
   defineRoute("/v1/session/node/:node", TAG, {
     GET: {
-      summary: "List the sessions of a node",
+      summary: "List a node's sessions",
       permission: "by-server",
       query: READ_PARAMETERS,
       responseHeaders: "index",

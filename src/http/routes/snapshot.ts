@@ -77,7 +77,7 @@ const PARAMETERS: Parameters = {
   ...DC_PARAMETERS,
   stale: {
     description:
-      "When a snapshot is saved, lets any server provide it, also without a leader. The snapshot can then lack the latest writes.",
+      "Lets any server provide the snapshot when saving, even without a leader. The snapshot may be missing the latest writes.",
     type: "flag",
   },
 };
@@ -87,20 +87,20 @@ export const snapshotRoutes = [
     scope: "cluster",
     audit: auditKind("state"),
     GET: {
-      summary: "Save a snapshot of the state of the servers",
+      summary: "Save a snapshot of the cluster state",
       permission: "by-server",
       query: PARAMETERS,
       responseHeaders: "index",
       responses: {
-        200: { description: "A tar archive, compressed with gzip", contentType: ARCHIVE_TYPE },
+        200: { description: "A gzipped tar archive", contentType: ARCHIVE_TYPE },
       },
       handle: save,
     },
     PUT: {
-      summary: "Restore a snapshot, which replaces the state of the servers",
+      summary: "Restore a snapshot, replacing the cluster state",
       permission: "by-server",
       query: PARAMETERS,
-      requestBody: { description: "A snapshot from GET", contentType: ARCHIVE_TYPE },
+      requestBody: { description: "A previously saved snapshot", contentType: ARCHIVE_TYPE },
       responses: { ...EMPTY_SUCCESS, 500: { description: "Invalid archive; nothing was changed" } },
       handle: restore,
     },

@@ -25,10 +25,15 @@ export const statusRoutes = [
     scope: "cluster",
     priority: "liveness",
     GET: {
-      summary: "Get the address of the Raft leader",
+      summary: "Get the Raft leader's address",
       permission: "none",
       query: READ_PARAMETERS,
-      responses: { 200: { description: "host:port, or empty without a leader", schema: ADDRESS } },
+      responses: {
+        200: {
+          description: "The address as `host:port`, or empty if there's no leader",
+          schema: ADDRESS,
+        },
+      },
       handle: getLeader,
     },
   }),
@@ -36,10 +41,10 @@ export const statusRoutes = [
     scope: "cluster",
     priority: "liveness",
     GET: {
-      summary: "List the addresses of the Raft peers",
+      summary: "List Raft peer addresses",
       permission: "none",
       query: READ_PARAMETERS,
-      responses: { 200: { description: "Each as host:port", schema: ADDRESSES } },
+      responses: { 200: { description: "The addresses as `host:port`", schema: ADDRESSES } },
       handle: listPeers,
     },
   }),

@@ -56,7 +56,7 @@ async function recordAgent(request: HttpRequest): Promise<HttpResponse> {
 const PARAMETERS: Parameters = {
   by: {
     description:
-      "How calls are grouped into rows: by `source` address (the default), by `token` (needs `acl:read`), by `method`, or by `subject`, such as the service or key.",
+      "How calls are grouped into rows: by `source` address (the default), by `token` (requires `acl:read`), by `method`, or by `subject`, such as the service or key.",
     type: "text",
   },
   source: {
@@ -64,19 +64,18 @@ const PARAMETERS: Parameters = {
     type: "text",
   },
   duration: {
-    description:
-      "How long calls are recorded before the response is sent. Default: `5s`; at most `60s`.",
+    description: "How long to record calls before responding. Default: `5s`; at most `60s`.",
     type: "duration",
   },
 };
-const responses = { 200: { description: "The calls during that time", schema: Top } };
+const responses = { 200: { description: "The recorded calls", schema: Top } };
 
 export const topRoutes = [
   defineRoute("/v1/operator/top", "Operator", {
     scope: "cluster",
     priority: "liveness",
     GET: {
-      summary: "Record which callers cause the most load on the servers, also without a leader",
+      summary: "Record which callers put the most load on the servers, even without a leader",
       permission: "by-server",
       query: { ...DC_PARAMETERS, ...PARAMETERS },
       responses,
@@ -87,7 +86,7 @@ export const topRoutes = [
     scope: "cluster",
     isVital: true,
     GET: {
-      summary: "Record which callers cause the most HTTP and DNS load on this agent",
+      summary: "Record which callers put the most HTTP and DNS load on this agent",
       permission: ownNode("agent", "read"),
       query: { ...TOKEN_PARAMETERS, ...PARAMETERS },
       responses,

@@ -42,7 +42,7 @@ export const troubleshootRoute = defineRoute("/v1/connect/troubleshoot", "Servic
   GET: {
     summary: "Find the first step at which requests from one service to another fail",
     description:
-      "Reads with the caller's token: a step that it may not read is `unknown`. Consul does not have this endpoint, but it works with its servers.",
+      "Uses your token, and reports any step that the token can't read as `unknown`. Consul agents don't provide this endpoint, but it works with Consul servers.",
     permission: "by-server",
     query: {
       ...DC_PARAMETERS,
@@ -59,7 +59,7 @@ export const troubleshootRoute = defineRoute("/v1/connect/troubleshoot", "Servic
       },
       peer: {
         description:
-          "The name of the peer that exports the destination. Default: the peer that the upstream of the source names.",
+          "The name of the peer that exports the destination. Default: the peer specified in the source's upstream.",
         type: "text",
       },
     },

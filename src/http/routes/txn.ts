@@ -192,18 +192,17 @@ export const txnRoutes = [
     PUT: {
       summary: "Read and write keys, nodes, services and checks in one transaction",
       description:
-        "At most 128 operations. Each is an object with one of KV, Node, Service and Check.",
+        "Accepts up to 128 operations, each an object containing one of `KV`, `Node`, `Service` or `Check`.",
       permission: "by-server",
       query: { ...READ_PARAMETERS, ...DC_PARAMETERS },
       requestBody: { description: "The operations", schema: ApiTxnOps },
       responses: {
         200: {
-          description:
-            "The results of the operations; transactions without writes have more fields",
+          description: "The operation results; read-only transactions include additional fields",
           alternatives: [TxnResponse, TxnReadResponse],
         },
         409: {
-          description: "The errors of all failed operations; nothing was changed",
+          description: "The errors from all failed operations; nothing was changed",
           alternatives: [TxnResponse, TxnReadResponse],
         },
         413: { description: "Too many operations, or a value or body that is too large" },

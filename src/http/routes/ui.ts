@@ -105,7 +105,7 @@ export const uiRoutes = [
     GET: {
       summary: "Get the state of all services and nodes, and the failing checks",
       description:
-        "Has about 100 bytes for each service and node. Consul does not have this endpoint; if its servers respond, the times of checks are missing.",
+        "Returns about 100 bytes per service and node. Not available in Consul; if a Consul server responds, check timestamps are omitted.",
       permission: "by-server",
       query: READ_PARAMETERS,
       responseHeaders: "index",
@@ -116,15 +116,15 @@ export const uiRoutes = [
   defineRoute("/v1/internal/ui/agent/:node", TAG, {
     audit: auditAgentChange,
     PUT: {
-      summary: "Start or end maintenance, or deregister a service, at the agent of any node",
+      summary: "Start or end maintenance, or deregister a service, on any node's agent",
       description:
-        "Returns when that agent has made the change. Needs `service:write`, or `node:write` without a service. Consul does not have this endpoint, and its agents and servers do not support it.",
+        "Returns once that agent has applied the change. Requires `service:write`, or `node:write` if no service is specified. Not supported by Consul agents or servers.",
       permission: "by-server",
       query: DC_PARAMETERS,
       requestBody: { description: "The change", schema: AgentChange },
       responses: {
         ...EMPTY_SUCCESS,
-        500: { description: "The agent has not confirmed the change" },
+        500: { description: "The agent didn't confirm the change" },
       },
       handle: changeAgent,
     },
@@ -158,9 +158,9 @@ export const uiRoutes = [
   defineRoute("/v1/internal/service-virtual-ip", "Catalog", {
     audit: ({ body }) => [serviceObject(body)],
     PUT: {
-      summary: "Set further addresses at which transparent proxies reach a service",
+      summary: "Set additional addresses that transparent proxies can use to reach a service",
       description:
-        "Replaces the previous ones, and takes them from other services. Needs `mesh:write`.",
+        "Replaces the previous list and unassigns these addresses from any other services. Requires `mesh:write`.",
       permission: "by-server",
       query: TOKEN_PARAMETERS,
       requestBody: { description: "The service and its addresses", schema: ManualVirtualIps },
@@ -179,7 +179,7 @@ export const uiRoutes = [
       summary: "Count the healthy and unhealthy nodes, service instances and checks",
       permission: "by-server",
       query: READ_PARAMETERS,
-      responses: { 200: { description: "The numbers, by name", schema: CatalogOverview } },
+      responses: { 200: { description: "The counts, by name", schema: CatalogOverview } },
       handle: getOverview,
     },
   }),

@@ -63,7 +63,7 @@ function usageRoute(path: string, summary: string, needs: string, more: Paramete
   return defineRoute(`/v1/usage/${path}`, "Usage", {
     GET: {
       summary,
-      description: `${needs} The report names other tokens only if your token has \`acl:read\`, and a node only if your token has \`node:read\` for it. Consul does not have this endpoint.`,
+      description: `${needs} The report identifies other tokens only if you have \`acl:read\`, and nodes only if you have \`node:read\` on them. Not available in Consul.`,
       permission: "by-server",
       query: {
         ...DC_PARAMETERS,
@@ -76,7 +76,7 @@ function usageRoute(path: string, summary: string, needs: string, more: Paramete
       },
       responses: {
         200: {
-          description: "The report, from the records of all servers that have answered",
+          description: "The report, compiled from all servers that responded",
           schema: UsageReport,
         },
       },
@@ -93,23 +93,19 @@ export const usageReportRoutes = [
   ),
   usageRoute(
     "key/:name",
-    "List who has read or written the keys with a prefix",
-    "The servers record keys by the first two segments of their names, so a report on `app/config/db/` covers all of `app/config/`. Your token needs `key:read` for all those keys.",
+    "List who has read or written keys under a prefix",
+    "The servers track keys by their first two path segments, so a report on `app/config/db/` covers all of `app/config/`. Your token needs `key:read` for all those keys.",
   ),
-  usageRoute(
-    "token/:id",
-    "List the uses of the token with an accessor ID",
-    "Your token needs `acl:read`.",
-  ),
+  usageRoute("token/:id", "List a token's usage by accessor ID", "Your token needs `acl:read`."),
   usageRoute(
     "policy/:id",
-    "List the uses of the tokens that have a policy, directly or through a role",
+    "List usage for tokens linked to a policy, directly or through a role",
     "Your token needs `acl:read`.",
   ),
   usageRoute(
     "list",
-    "List tokens, services and keys with their last use, and say which are unused",
-    "The list has only the records that your token may read.",
+    "List tokens, services and keys with their last use, and flag unused ones",
+    "The list includes only records that your token can read.",
     {
       kind: {
         description:
@@ -118,7 +114,7 @@ export const usageReportRoutes = [
       },
       prefix: {
         description:
-          "Lists only the keys that start with this text, of which only the first two segments count. It does not affect tokens and services. Default: all keys.",
+          "Lists only keys under this prefix. Only the first two path segments are used, and tokens and services aren't affected. Default: all keys.",
         type: "text",
       },
     },
@@ -126,6 +122,6 @@ export const usageReportRoutes = [
   usageRoute(
     "graph",
     "List which services and nodes look up which services",
-    "The graph has only the services that your token may read.",
+    "The graph includes only services that your token can read.",
   ),
 ];

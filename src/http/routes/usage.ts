@@ -11,7 +11,7 @@ import { defineRoute } from "../route.ts";
 
 const USAGE = struct("Usage", {
   Usage: map(ServiceUsage, {
-    description: "The numbers of nodes, services and instances, by the name of the datacenter.",
+    description: "Node, service and instance counts, keyed by datacenter.",
   }),
   ...META_FIELDS,
 });
@@ -46,18 +46,18 @@ export const usageRoutes = [
     priority: "liveness",
     GET: {
       summary: "Count the nodes, services and instances",
-      description: "With global, a blocking query waits only for changes in one datacenter.",
+      description:
+        "With `global`, a blocking query still waits for changes in only one datacenter.",
       permission: "by-server",
       query: {
         ...READ_PARAMETERS,
         global: {
-          description:
-            "Also returns the numbers of all other datacenters. Default: only those of one datacenter.",
+          description: "Includes counts for all datacenters instead of just one.",
           type: "flag",
         },
       },
       responseHeaders: "index and consistency",
-      responses: { 200: { description: "The numbers of each datacenter", schema: USAGE } },
+      responses: { 200: { description: "The counts for each datacenter", schema: USAGE } },
       handle: getUsage,
     },
   }),

@@ -223,16 +223,16 @@ const COMMON: Parameters = {
   ...DATACENTERS_PARAMETERS,
   index: {
     description:
-      "The index of the last event that the client has received, which the header `Last-Event-ID` can give too. If nothing has changed since, the stream does not start with the whole state.",
+      "The index of the last event you received, which you can also send in the `Last-Event-ID` header. If nothing has changed since then, the stream skips the initial full state.",
     type: "integer",
   },
 };
 const DESCRIPTION = [
-  'The response is a stream of events. The first is a "state" event with all objects in Set.',
-  'Each later "change" event has the new and changed objects in Set, and the keys of deleted ones in Removed.',
-  'Another "state" event replaces all earlier data; it follows if the client reads too slowly, or a snapshot is restored.',
-  'A "heartbeat" event is sent every 15 s, with an Error if the servers cannot be reached.',
-  'The format is server-sent events, or one JSON object per line with "Accept: application/x-ndjson".',
+  "The response is an event stream that starts with a `state` event listing all objects in `Set`.",
+  "Each subsequent `change` event lists new and changed objects in `Set` and the keys of deleted objects in `Removed`.",
+  "If the client reads too slowly or a snapshot is restored, a new `state` event replaces all earlier data.",
+  "A `heartbeat` event is sent every 15 seconds and includes an `Error` if the servers are unreachable.",
+  "The stream uses server-sent events, or newline-delimited JSON if you send `Accept: application/x-ndjson`.",
 ].join(" ");
 
 const operation = (summary: string, query: Parameters, handle: Operation["handle"]): Operation => ({
@@ -254,7 +254,7 @@ export const watchRoutes = [
   }),
   defineRoute("/v1/watch/service/:service", TAG, {
     GET: operation(
-      "Watch the instances of a service, with their nodes and checks",
+      "Watch a service's instances with their nodes and checks",
       {
         ...COMMON,
         ...FILTER_PARAMETERS,
@@ -262,7 +262,7 @@ export const watchRoutes = [
         ...NODE_META_PARAMETERS,
         passing: {
           description:
-            "Returns only the instances whose checks all pass, including those of their nodes. `?passing` without a value means true. Default: all instances.",
+            "Returns only instances whose service and node checks are all passing. `?passing` without a value means true. Default: all instances.",
           type: "text",
         },
       },
@@ -270,6 +270,6 @@ export const watchRoutes = [
     ),
   }),
   defineRoute("/v1/watch/kv/:prefix", TAG, {
-    GET: operation("Watch the keys with a prefix, and their values", COMMON, watchKeys),
+    GET: operation("Watch the keys and values under a prefix", COMMON, watchKeys),
   }),
 ];

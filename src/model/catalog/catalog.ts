@@ -47,8 +47,7 @@ export const Locality = struct("Locality", {
  * returned without change.
  */
 export const ServiceAi = map(any(), {
-  description:
-    "The role of the service among AI workloads, with its settings. It is only stored and returned.",
+  description: "The service's AI workload role and settings. Informational only.",
 });
 
 /** Marks a record that was imported from another cluster. */
@@ -76,10 +75,9 @@ export type Node = Static<typeof Node>;
 
 export const ServiceAddress = struct("ServiceAddress", {
   Address: text({
-    description:
-      "The IP address or host name at which the instance is reached from the network that the tag names.",
+    description: "The instance's IP address or hostname on the network identified by the tag.",
   }),
-  Port: int({ description: "The port on which the instance is reached at this tagged address." }),
+  Port: int({ description: "The instance's port at this tagged address." }),
 });
 export type ServiceAddress = Static<typeof ServiceAddress>;
 
@@ -89,10 +87,10 @@ export const ServicePort = struct("ServicePort", {
     description:
       "The name of the port, such as `http` or `metrics`. It must be unique within the instance.",
   }),
-  Port: int({ description: "The number of the port, which must be greater than 0." }),
+  Port: int({ description: "The port number, which must be greater than 0." }),
   Default: bool({
     description:
-      "If true, clients that ask for no named port get this one. Exactly one port must have it.",
+      "If true, this port is used when a client doesn't request one by name. Exactly one port must be the default.",
   }),
 });
 export type ServicePort = Static<typeof ServicePort>;
@@ -111,7 +109,7 @@ export const MeshGatewayConfig = struct("MeshGatewayConfig", {
   Mode: omitEmpty(
     text({
       description:
-        "With `local`, connections pass a mesh gateway of the caller's datacenter first. With `remote`, they go straight to a mesh gateway of the destination's datacenter. With `none`, they go straight to the instance. If it is empty, a more general setting applies, and finally `none`.",
+        "With `local`, connections go through a mesh gateway in the caller's datacenter first. With `remote`, they go straight to a mesh gateway in the destination's datacenter. With `none`, they go straight to the instance. If empty, the mode is inherited from a broader setting, falling back to `none`.",
     }),
   ),
 });
@@ -130,7 +128,7 @@ export const Upstream = struct(
     DestinationName: alias(
       text({
         description:
-          "The name of the service, or of the prepared query, to which the proxy forwards the connections. Required.",
+          "The name of the service or prepared query to forward connections to. Required.",
       }),
       "destination_name",
     ),
@@ -148,7 +146,7 @@ export const Upstream = struct(
       omitEmpty(
         int({
           description:
-            "The local port to which the service connects to reach this upstream. Either this field or `LocalBindSocketPath` is required.",
+            "The local port that the service uses to reach this upstream. Either this field or `LocalBindSocketPath` is required.",
         }),
       ),
       "local_bind_port",
@@ -156,32 +154,32 @@ export const Upstream = struct(
     Config: omitEmpty(
       map(any(), {
         description:
-          "Further settings of the proxy for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. The [reference of proxy settings](../reference/proxy-config.md#upstreams) explains each key.",
+          "Additional proxy settings for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. The [proxy settings reference](../reference/proxy-config.md#upstreams) explains each key.",
       }),
     ),
     MeshGateway: described(MESH_MEANINGS.MeshGateway, alias(MeshGatewayConfig, "mesh_gateway")),
     DestinationPeer: described(
-      "The name of the peer (another cluster) that exports the destination. It cannot be combined with `Datacenter`.",
+      "The name of the peer cluster that exports the destination. Can't be combined with `Datacenter`.",
       newText("destination_peer"),
     ),
     DestinationPort: described(
-      "Named ports are not supported in the mesh. The field is stored, but a proxy that has it gets no configuration.",
+      "Named ports aren't supported in the mesh. The field is stored, but a proxy that sets it receives no configuration.",
       newText("destination_port"),
     ),
     DestinationPartition: described(COMMON_MEANINGS.Partition, newText("destination_partition")),
     LocalBindSocketPath: described(
-      "The path of a Unix socket on which the proxy listens for this upstream, in place of `LocalBindPort`.",
+      "The path of a Unix socket on which the proxy listens for this upstream, instead of `LocalBindPort`.",
       newText("local_bind_socket_path"),
     ),
     LocalBindSocketMode: described(
-      "The file mode of `LocalBindSocketPath` as an octal number, such as `0600`.",
+      "The file mode for `LocalBindSocketPath`, in octal, such as `0600`.",
       newText("local_bind_socket_mode"),
     ),
     CentrallyConfigured: extension(
       omitEmpty(
         bool({
           description:
-            "True if the upstream comes from a config entry, and not from the registration of the proxy. Do not set it yourself.",
+            "True if the upstream comes from a config entry rather than the proxy's registration. Don't set it yourself.",
         }),
       ),
     ),
@@ -195,7 +193,7 @@ export const ExposePath = struct("ExposePath", {
     omitEmpty(
       int({
         description:
-          "The port on which the proxy serves this path. Required, and each exposed path needs another port.",
+          "The port on which the proxy serves this path. Each exposed path needs its own port. Required.",
       }),
     ),
     "listener_port",
@@ -221,7 +219,7 @@ export const ExposeConfig = struct("ExposeConfig", {
   Checks: omitEmpty(
     bool({
       description:
-        "If true, the agent runs the HTTP and gRPC checks of the service through the proxy, on ports from `ports.expose_min_port` on. Checks with TLS still run directly. Default: false.",
+        "If true, the agent runs the service's HTTP and gRPC checks through the proxy, on ports starting at `ports.expose_min_port`. TLS checks still run directly. Default: false.",
     }),
   ),
   Paths: omitEmpty(list(ExposePath, { description: SERVICE_MEANINGS.ExposePaths })),
@@ -232,7 +230,7 @@ export const ConnectProxyConfig = struct("ConnectProxyConfig", {
     omitEmpty(
       text({
         description:
-          "The name of the service that this proxy represents in the mesh. Required for a `connect-proxy`; a sidecar gets the name of its service by default.",
+          "The name of the service that this proxy represents in the mesh. Required for a `connect-proxy`. For a sidecar, defaults to its service's name.",
       }),
     ),
     "destination_service_name",
@@ -241,7 +239,7 @@ export const ConnectProxyConfig = struct("ConnectProxyConfig", {
     omitEmpty(
       text({
         description:
-          "The ID of the instance, on the same node, that this proxy represents. A sidecar gets the ID of its service by default.",
+          "The ID of the local instance that this proxy represents. For a sidecar, defaults to its service's ID.",
       }),
     ),
     "destination_service_id",
@@ -249,8 +247,7 @@ export const ConnectProxyConfig = struct("ConnectProxyConfig", {
   LocalServiceAddress: alias(
     omitEmpty(
       text({
-        description:
-          "The address to which the proxy forwards incoming connections. Default: `127.0.0.1`.",
+        description: "The address to forward incoming connections to. Default: `127.0.0.1`.",
       }),
     ),
     "local_service_address",
@@ -259,7 +256,7 @@ export const ConnectProxyConfig = struct("ConnectProxyConfig", {
     omitEmpty(
       int({
         description:
-          "The port to which the proxy forwards incoming connections. A sidecar gets the port of its service by default.",
+          "The port to forward incoming connections to. For a sidecar, defaults to its service's port.",
       }),
     ),
     "local_service_port",
@@ -267,14 +264,14 @@ export const ConnectProxyConfig = struct("ConnectProxyConfig", {
   Config: omitEmpty(
     map(any(), {
       description:
-        "Further settings that the proxy reads, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override those of config entries. The [reference of proxy settings](../reference/proxy-config.md) explains each key.",
+        "Additional proxy settings, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override config entries. The [proxy settings reference](../reference/proxy-config.md) explains each key.",
     }),
   ),
   Upstreams: omitEmpty(list(Upstream, { description: SERVICE_MEANINGS.Upstreams })),
   MeshGateway: described(MESH_MEANINGS.MeshGateway, alias(MeshGatewayConfig, "mesh_gateway")),
   Expose: described(SERVICE_MEANINGS.Expose, ExposeConfig),
   LocalServiceSocketPath: described(
-    "The path of the Unix socket to which the proxy forwards incoming connections, in place of an address and a port.",
+    "The path of a Unix socket to forward incoming connections to, instead of an address and port.",
     newText("local_service_socket_path"),
   ),
   Mode: extension(text({ description: MESH_MEANINGS.Mode })),
@@ -385,27 +382,26 @@ export const HealthCheckDefinition = struct("HealthCheckDefinition", {
     duration({
       output: "string",
       description:
-        "The time between two runs of the check of an external node. Default: 30 seconds; the minimum is 1 second.",
+        "How often to run an external node's check. Default: 30 seconds; the minimum is 1 second.",
     }),
   ),
   OutputMaxSize: omitEmpty(
     int({
       description:
-        "Only stored. The servers limit the output of the checks of external nodes by their own `check_output_max_size`.",
+        "Stored but unused. The servers apply their own `check_output_max_size` to external node checks.",
     }),
   ),
   Timeout: omitEmpty(
     duration({
       output: "string",
-      description:
-        "The time after which a run of the check counts as critical. Default: 10 seconds.",
+      description: "How long the check can run before it's marked critical. Default: 10 seconds.",
     }),
   ),
   DeregisterCriticalServiceAfter: omitEmpty(
     duration({
       output: "string",
       description:
-        "If the check of an external node stays critical for this long, the servers deregister its service instance. Default: never.",
+        "If an external node's check stays critical for this long, the servers deregister its service instance. Default: never.",
     }),
   ),
   HTTP: omitEmpty(text({ description: CHECK_MEANINGS.HTTP })),
@@ -433,7 +429,7 @@ export const HealthCheckDefinition = struct("HealthCheckDefinition", {
     omitEmpty(
       text({
         description:
-          "For a check with the `Type` `session`: the servers keep the check passing while its node has a session with this name, and critical otherwise.",
+          "For a `session` check, the servers keep the check passing while its node has a session with this name, and critical otherwise.",
       }),
     ),
   ),
@@ -471,49 +467,48 @@ export const HealthCheck = stored(
       Name: text({ description: CHECK_MEANINGS.Name }),
       Status: text({
         description:
-          "The result of the check: `passing`, `warning` or `critical`. DNS leaves out instances with a critical check.",
+          "The check's result: `passing`, `warning` or `critical`. DNS excludes instances with a critical check.",
       }),
       Notes: text({ description: CHECK_MEANINGS.Notes }),
       Output: text({
         description:
-          "The text that the last run of the check produced, such as the response of the service or an error. While the status stays the same, the catalog gets a new output only every `check_update_interval`.",
+          "The output from the check's last run, such as the service's response or an error. While the status is unchanged, output is synced to the catalog only once per `check_update_interval`.",
       }),
       ServiceID: text({
         description:
-          "The ID of the service instance that the check tests. If it is empty, the check tests the node, and counts for all instances on that node.",
+          "The ID of the service instance being checked. If empty, this is a node check, which affects every instance on the node.",
       }),
       ServiceName: text({
         description:
-          "The name of the service that the check tests. It is copied from the instance, and is empty for a check of the node.",
+          "The name of the service being checked, copied from the instance. Empty for node checks.",
       }),
       ServiceTags: list(text(), {
-        description:
-          "The tags of the instance that the check tests. They are copied from the instance.",
+        description: "The tags copied from the instance being checked.",
       }),
       Type: text({
         description:
-          "How the check works: `http`, `tcp`, `udp`, `grpc`, `h2ping`, `ttl`, `script`, `docker`, `os_service`, `alias`, `maintenance` or `session`. It is empty for `serfHealth`, the check that says whether the node's agent is alive.",
+          "The check type: `http`, `tcp`, `udp`, `grpc`, `h2ping`, `ttl`, `script`, `docker`, `os_service`, `alias`, `maintenance` or `session`. Empty for `serfHealth`, which reports whether the node's agent is alive.",
       }),
       Interval: extension(
         text({
           description:
-            "The time between two runs of the check, such as `10s`, for information. It is empty or `0s` if no agent runs the check at intervals.",
+            "How often the check runs, such as `10s`. Informational only. Empty or `0s` if no agent runs the check periodically.",
         }),
       ),
       Timeout: extension(
         text({
           description:
-            "The time limit of one run of the check, such as `5s`, for information. It is empty or `0s` if the definition of the check sets none.",
+            "The timeout for each run, such as `5s`. Informational only. Empty or `0s` if the check definition doesn't set one.",
         }),
       ),
       ExposedPort: extension(
         int({
           description:
-            "The port of the proxy through which the agent runs this check, if the proxy has `Expose.Checks`. Otherwise it is 0.",
+            "The proxy port that the agent runs this check through if `Expose.Checks` is set, otherwise 0.",
         }),
       ),
       Definition: described(
-        "How to run a check that was registered directly in the catalog. The servers run it only if the node has the metadata `external-node` with the value `true`. It is empty for the checks of agents.",
+        "How to run a check that was registered directly in the catalog. The servers run it only if the node's `external-node` metadata is `true`. Empty for agent checks.",
         HealthCheckDefinition,
       ),
       ...RAFT_INDEXES,
@@ -526,28 +521,25 @@ export const ZERO_CHECK = zeroValue(HealthCheck);
 
 /** A service instance with its node and checks: an item of `/v1/health/service/:name`. */
 export const CheckServiceNode = struct("CheckServiceNode", {
-  Node: described("The node on which the instance runs.", Node),
+  Node: described("The node that the instance runs on.", Node),
   Service: described("The service instance, with its address, port and tags.", NodeService),
   Checks: list(HealthCheck, {
     description:
-      "The checks of the instance and those of its node. The worst status among them is the health of the instance.",
+      "The instance's service and node checks. The worst status determines the instance's health.",
   }),
 });
 export type CheckServiceNode = Static<typeof CheckServiceNode>;
 
 export const NodeServices = struct("NodeServices", {
-  Node: described("The node that the request names.", Node),
-  Services: map(NodeService, { description: "The service instances on the node, by their IDs." }),
+  Node: described("The requested node.", Node),
+  Services: map(NodeService, { description: "The service instances on the node, keyed by ID." }),
 });
 export type NodeServices = Static<typeof NodeServices>;
 
 export const NodeServiceList = struct("NodeServiceList", {
-  Node: described(
-    "The node that the request names, or null if the catalog does not have it.",
-    pointer(Node),
-  ),
+  Node: described("The requested node, or null if it isn't in the catalog.", pointer(Node)),
   Services: list(NodeService, {
-    description: "The service instances that are registered on the node.",
+    description: "The service instances registered on the node.",
   }),
 });
 export type NodeServiceList = Static<typeof NodeServiceList>;
@@ -562,10 +554,10 @@ export const NodeInfo = struct(
     TaggedAddresses: map(text(), { description: NODE_MEANINGS.TaggedAddresses }),
     Meta: map(text(), { description: NODE_MEANINGS.Meta }),
     Services: list(NodeService, {
-      description: "The service instances that are registered on the node.",
+      description: "The service instances registered on the node.",
     }),
     Checks: list(HealthCheck, {
-      description: "The checks of the node and of all its service instances.",
+      description: "The checks for the node and all of its service instances.",
     }),
   },
   imported,
@@ -586,12 +578,11 @@ export const RegisterRequest = stored(
     {
       Datacenter: text({ description: COMMON_MEANINGS.Datacenter }),
       ID: text({
-        description:
-          "The UUID of the node. It is optional, and lets the catalog recognize a node that has changed its name.",
+        description: "The node's UUID. Optional, but it lets the catalog recognize a renamed node.",
       }),
       Node: text({ description: "The name of the node to create or update. Required." }),
       Address: text({
-        description: `${NODE_MEANINGS.Address} Required, unless \`SkipNodeUpdate\` is set.`,
+        description: `${NODE_MEANINGS.Address} Required unless \`SkipNodeUpdate\` is set.`,
       }),
       TaggedAddresses: map(text(), { description: NODE_MEANINGS.TaggedAddresses }),
       NodeMeta: map(text(), { description: NODE_MEANINGS.Meta }),
@@ -600,16 +591,16 @@ export const RegisterRequest = stored(
         pointer(NodeService),
       ),
       Check: described(
-        "One check to create or replace on the node. This only stores the check: no agent starts to run it.",
+        "A check to create or replace on the node. This only stores the check; no agent runs it.",
         pointer(HealthCheck),
       ),
       Checks: list(HealthCheck, {
-        description: "Several checks to create or replace on the node, in addition to `Check`.",
+        description: "A list of checks to create or replace on the node, in addition to `Check`.",
       }),
       Locality: described(NODE_MEANINGS.Locality, extension(omitEmpty(pointer(Locality)))),
       SkipNodeUpdate: bool({
         description:
-          "If true, a node that exists keeps its address and metadata, and only the service and the checks are written. Default: false.",
+          "If true, an existing node keeps its address and metadata, and only the service and checks are written. Default: false.",
       }),
     },
     { Token: text(), ...RAFT_INDEXES, PeerName: extension(text()), ...FROM_CALLER },
@@ -631,8 +622,7 @@ export const DeregisterRequest = struct(
         "The ID of the service instance to remove from the node, together with its checks.",
     }),
     CheckID: text({
-      description:
-        "The ID of the check to remove from the node. It is ignored if `ServiceID` is set.",
+      description: "The ID of the check to remove from the node. Ignored if `ServiceID` is set.",
     }),
   },
   { Token: text(), PeerName: extension(text()), ...FROM_CALLER },

@@ -9,7 +9,7 @@ import { described, float, list, pointer, struct, text, type Static } from "../s
 export const NetworkCoordinate = struct("Coordinate", {
   Vec: list(float(), {
     description:
-      "The position of the node in a space of 8 dimensions, in seconds. The distance between two positions estimates the round-trip time between the nodes.",
+      "The node's position in 8-dimensional space, in seconds. The distance between two positions estimates the round-trip time between the nodes.",
   }),
   Error: float({
     description:
@@ -21,7 +21,7 @@ export const NetworkCoordinate = struct("Coordinate", {
   }),
   Height: float({
     description:
-      "The delay of the node's own link to the network, in seconds, which is added to each distance from this node.",
+      "The latency of the node's own network link, in seconds, which is added to each distance from this node.",
   }),
 });
 export type NetworkCoordinate = Static<typeof NetworkCoordinate>;
@@ -30,7 +30,7 @@ export const NodeCoordinate = struct("NodeCoordinate", {
   Node: text({ description: NODE_MEANINGS.Node }),
   Segment: text({ description: COMMON_MEANINGS.Segment }),
   Coord: described(
-    "The network coordinate of the node, from which round-trip times to other nodes are estimated.",
+    "The node's network coordinate, used to estimate round-trip times to other nodes.",
     pointer(NetworkCoordinate),
   ),
 });

@@ -33,35 +33,34 @@ import {
 export const CheckDefinition = struct("CheckDefinition", {
   CheckID: alias(
     text({
-      description: `${CHECK_MEANINGS.CheckID} Default: the name of the check; within a service, \`service:ID\`, followed by \`:1\`, \`:2\` and so on if the service has several checks.`,
+      description: `${CHECK_MEANINGS.CheckID} Defaults to the check's name. Within a service, it defaults to \`service:ID\`, followed by \`:1\`, \`:2\` and so on if the service has several checks.`,
     }),
     "ID",
     "id",
     "check_id",
   ),
   Name: text({
-    description: `${CHECK_MEANINGS.Name} A check outside a service definition needs one. Within a service, the default is \`Service 'NAME' check\`.`,
+    description: `${CHECK_MEANINGS.Name} Required for standalone checks. Within a service, the default is \`Service 'NAME' check\`.`,
   }),
   Notes: text({ description: CHECK_MEANINGS.Notes }),
   ServiceID: alias(
     text({
       description:
-        "The ID of the instance on this agent that the check tests. If it is empty, the check tests the node, and counts for all its instances. A check within a service definition always tests that service.",
+        "The ID of the local instance being checked. If empty, this is a node check, which affects every instance on the node. A check inside a service definition always belongs to that service.",
     }),
     "service_id",
   ),
   Token: text({
     description:
-      "The ACL token with which the agent writes the check to the catalog. A check within a service uses the token of the service by default. In a registration over HTTP, a token that the request sends takes precedence.",
+      "The ACL token used to sync the check to the catalog. A check inside a service defaults to the service's token. When you register over HTTP, the request's token takes precedence.",
   }),
   Status: text({
-    description:
-      "The status of the check until its first result: `passing`, `warning` or `critical` (the default).",
+    description: "The check's initial status: `passing`, `warning` or `critical` (the default).",
   }),
   ScriptArgs: alias(
     list(text(), {
       description:
-        "Makes this a script check, which runs this program with these arguments, without a shell. Exit code 0 is passing, 1 is a warning, and any other is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files.",
+        "Makes this a script check, which runs this command and its arguments without a shell. Exit code 0 is passing, 1 is a warning, and anything else is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files.",
     }),
     "Args",
     "args",
@@ -81,13 +80,13 @@ export const CheckDefinition = struct("CheckDefinition", {
   TCP: text({ description: CHECK_MEANINGS.TCP }),
   TCPUseTLS: alias(
     bool({
-      description: "If true, a TCP check also needs a successful TLS handshake. Default: false.",
+      description: "If true, a TCP check also requires a successful TLS handshake. Default: false.",
     }),
     "tcp_use_tls",
   ),
   UDP: text({
     description:
-      "Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. It passes with any response, and also without one.",
+      "Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. Otherwise it passes, whether or not there's a response.",
   }),
   Interval: duration({
     description:
@@ -96,33 +95,33 @@ export const CheckDefinition = struct("CheckDefinition", {
   AliasNode: alias(
     text({
       description:
-        "Makes this an alias check, which copies the worst status of the checks of this node in the catalog. With `AliasService`, the checks of that instance count too.",
+        "Makes this an alias check, which mirrors the worst status among this node's checks in the catalog. With `AliasService`, that instance's checks are included too.",
     }),
     "alias_node",
   ),
   AliasService: alias(
     text({
       description:
-        "Makes this an alias check, which copies the worst status of the checks of the instance with this ID, and of its node. The instance is on this agent, unless `AliasNode` is set.",
+        "Makes this an alias check, which mirrors the worst check status of the instance with this ID and its node. The instance is on this agent unless `AliasNode` is set.",
     }),
     "alias_service",
   ),
   DockerContainerID: alias(
     text({
       description:
-        "Makes this a Docker check, which runs the program of `ScriptArgs` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST`, or at its default socket.",
+        "Makes this a Docker check, which runs `ScriptArgs` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST` or its default socket.",
     }),
     "docker_container_id",
   ),
   Shell: text({
     description:
-      "Has no effect, because a Docker check runs `ScriptArgs` without a shell. It is accepted so that existing definitions work.",
+      "Has no effect, because a Docker check runs `ScriptArgs` without a shell. Accepted for compatibility with existing definitions.",
   }),
   GRPC: text({ description: CHECK_MEANINGS.GRPC }),
   GRPCUseTLS: alias(bool({ description: CHECK_MEANINGS.GRPCUseTLS }), "grpc_use_tls"),
   H2PING: text({
     description:
-      "Makes this an HTTP/2 ping check, which connects to this `host:port`, and passes if the server acknowledges a PING frame.",
+      "Makes this an HTTP/2 ping check, which connects to this `host:port` and passes if the server acknowledges a PING frame.",
   }),
   H2PingUseTLS: alias(
     nullableBool({
@@ -133,72 +132,72 @@ export const CheckDefinition = struct("CheckDefinition", {
   OSService: alias(
     text({
       description:
-        "Makes this a check of the systemd unit or Windows service with this name. A running service is passing, one that starts or stops is a warning, and any other is critical.",
+        "Checks the systemd unit or Windows service with this name. A running service is passing, one that's starting or stopping is a warning, and anything else is critical.",
     }),
     "os_service",
   ),
   TLSServerName: alias(
     text({
       description:
-        "The name that a check with TLS requests, and expects in the certificate of its target. Default: the host of the target.",
+        "The server name that a TLS check sends and expects in the target's certificate. Default: the target's host.",
     }),
     "tls_server_name",
   ),
   TLSSkipVerify: alias(bool({ description: CHECK_MEANINGS.TLSSkipVerify }), "tls_skip_verify"),
   Timeout: duration({
     description:
-      "The time after which a run is stopped and counts as failed. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks.",
+      "How long a run can take before it's stopped and treated as a failure. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks.",
   }),
   TTL: duration({
     description:
-      "Makes this a TTL check, such as `30s`. The application itself reports its status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives for this long. It cannot be combined with `Interval`.",
+      "Makes this a TTL check with the given duration, such as `30s`. The app reports its own status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives in time. Can't be combined with `Interval`.",
   }),
   SuccessBeforePassing: alias(
     int({
       description:
-        "The number of successful runs in a row after which the check takes their status. A warning counts as a success. Default: 0, so the first success counts. It has no effect on TTL and alias checks.",
+        "The number of consecutive successful runs required before the status changes. Warnings are treated as successes. Default: 0, so the first success takes effect. Doesn't apply to TTL or alias checks.",
     }),
     "success_before_passing",
   ),
   FailuresBeforeWarning: alias(
     int({
       description:
-        "The number of failed runs in a row after which the check becomes a warning, until it becomes critical. It cannot exceed `FailuresBeforeCritical`. Default: the same number, so there is no warning.",
+        "The number of consecutive failures before the check enters the warning state. Can't exceed `FailuresBeforeCritical`, and defaults to that value, which skips the warning state.",
     }),
     "failures_before_warning",
   ),
   FailuresBeforeCritical: alias(
     int({
       description:
-        "The number of failed runs in a row after which the check becomes critical. Default: 0, so the first failure counts. It has no effect on TTL and alias checks.",
+        "The number of consecutive failures before the check becomes critical. Default: 0, so the first failure takes effect. Doesn't apply to TTL or alias checks.",
     }),
     "failures_before_critical",
   ),
   StartPeriod: alias(
     duration({
       description:
-        "The time after the start of the check in which failures are ignored, so that a slow service can start. The first success ends the period. A TTL check does not expire for the first time before its end. Default: none.",
+        "A startup grace period during which failures are ignored, giving a slow service time to start. The first success ends the period. A TTL check's first expiry is deferred until the period is over. Default: none.",
     }),
     "start_period",
   ),
   InitialDelay: alias(
     duration({
       description:
-        "The time before the first run of a check with an `Interval`. Default: a time within the first interval, chosen so that checks do not all run at once.",
+        "The delay before the first run of a check with an `Interval`. Default: a time within the first interval, chosen so that checks don't all run at once.",
     }),
     "initial_delay",
   ),
   DeregisterCriticalServiceAfter: alias(
     duration({
       description:
-        "If the check stays critical for this long, the agent deregisters its service instance with all its checks. The minimum is 1 minute, and the agent looks for such checks every 30 seconds. Default: never.",
+        "If the check stays critical for this long, the agent deregisters its service instance and all its checks. The minimum is 1 minute, and the agent looks for these checks every 30 seconds. Default: never.",
     }),
     "deregister_critical_service_after",
   ),
   OutputMaxSize: alias(
     int({
       description:
-        "The number of bytes of the check's output that are kept. It can only lower the agent's `check_output_max_size`, which is also the default (4096).",
+        "The maximum check output to keep, in bytes. It can only lower the agent's `check_output_max_size`, which is also the default (4096).",
     }),
     "output_max_size",
   ),
@@ -215,7 +214,7 @@ const serviceFields = {
   Kind: text({ description: SERVICE_MEANINGS.Kind }),
   ID: text({ description: SERVICE_MEANINGS.ID }),
   Name: text({
-    description: `${SERVICE_MEANINGS.Service} Required. Use only letters, digits and \`-\`, so that DNS can find it.`,
+    description: `${SERVICE_MEANINGS.Service} Required. Use only letters, digits and \`-\` so the name is valid in DNS.`,
   }),
   Tags: list(text(), { description: SERVICE_MEANINGS.Tags }),
   Address: text({ description: SERVICE_MEANINGS.Address }),
@@ -228,17 +227,17 @@ const serviceFields = {
   Ports: list(ServicePort, { description: SERVICE_MEANINGS.Ports }),
   SocketPath: alias(text({ description: SERVICE_MEANINGS.SocketPath }), "socket_path"),
   Check: described(
-    "One health check of the instance, which the agent runs.",
+    "A health check for the agent to run on the instance.",
     pointer(CheckDefinition),
   ),
   Checks: list(CheckDefinition, {
     description:
-      "Several health checks of the instance, in addition to `Check`. The worst status among them is the health of the instance.",
+      "A list of health checks to run in addition to `Check`. The worst status determines the instance's health.",
   }),
   Weights: described(SERVICE_MEANINGS.Weights, pointer(Weights)),
   Token: text({
     description:
-      "The ACL token with which the agent writes the instance to the catalog. It needs `service:write` for the name of the service. In a registration over HTTP, a token that the request sends takes precedence.",
+      "The ACL token used to sync the instance to the catalog. It needs `service:write` on the service. When you register over HTTP, the request's token takes precedence.",
   }),
   EnableTagOverride: alias(
     bool({ description: SERVICE_MEANINGS.EnableTagOverride }),
@@ -257,11 +256,11 @@ const SidecarService = struct("SidecarService", {
     pointer(
       struct("SidecarConnect", {
         Native: bool({
-          description: "Must be false, because a proxy cannot be a native service of the mesh.",
+          description: "Must be false, because a proxy can't be a mesh-native service.",
         }),
         SidecarService: alias(
           any({
-            description: "Must be absent, because a sidecar cannot have a sidecar of its own.",
+            description: "Must be omitted, because a sidecar can't have its own sidecar.",
           }),
           "sidecar_service",
         ),
@@ -278,7 +277,7 @@ export const ServiceDefinition = struct("ServiceDefinition", {
       struct("ServiceConnect", {
         Native: bool({ description: SERVICE_MEANINGS.Native }),
         SidecarService: described(
-          "Registers a sidecar proxy together with the service. An empty block is enough: the proxy gets the name `NAME-sidecar-proxy`, a port from `ports.sidecar_min_port` on, the address, tags and metadata of the service, and two checks. The block has the fields of a service, except `ID`.",
+          "Registers a sidecar proxy along with the service. An empty block is enough: the proxy is named `NAME-sidecar-proxy`, inherits the service's address, tags and metadata, and gets two checks and a port starting at `ports.sidecar_min_port`. The block accepts all service fields except `ID`.",
           alias(pointer(SidecarService), "sidecar_service"),
         ),
       }),

@@ -18,15 +18,15 @@ import { zeroValue } from "../schema/zero-value.ts";
 const QueryTemplateOptions = struct("QueryTemplateOptions", {
   Type: text({
     description:
-      "With `name_prefix_match`, the query is a template that answers for every name that starts with its `Name`. It is empty for an ordinary query.",
+      "Set to `name_prefix_match` to make the query a template that matches any name starting with its `Name`. Empty for an ordinary query.",
   }),
   Regexp: text({
     description:
-      "A regular expression (RE2) that is applied to the requested name. The fields of `Service` can use its groups as `${match(1)}`, `${match(2)}` and so on.",
+      "A regular expression (RE2) applied to the requested name. Fields in `Service` can reference its capture groups as `${match(1)}`, `${match(2)}` and so on.",
   }),
   RemoveEmptyTags: bool({
     description:
-      "If true, tags that are empty after the variables were filled in are dropped, so that they do not exclude all instances. Default: false.",
+      "If true, drops tags that are empty after interpolation, so they don't filter out every instance. Default: false.",
   }),
 });
 
@@ -35,10 +35,9 @@ const QueryTemplateOptions = struct("QueryTemplateOptions", {
  */
 const FailoverTarget = struct("QueryFailoverTarget", {
   Peer: text({
-    description:
-      "The name of a peer (another cluster) whose exported instances are tried. Set either this field or `Datacenter`.",
+    description: "The peer cluster to fail over to. Set either this field or `Datacenter`.",
   }),
-  Datacenter: text({ description: "The name of a datacenter whose instances are tried." }),
+  Datacenter: text({ description: "The datacenter to fail over to." }),
   Partition: omitEmpty(text({ description: COMMON_MEANINGS.Partition })),
   Namespace: omitEmpty(text({ description: COMMON_MEANINGS.Namespace })),
 });
@@ -46,59 +45,56 @@ const FailoverTarget = struct("QueryFailoverTarget", {
 const QueryDatacenterOptions = struct("QueryDatacenterOptions", {
   NearestN: int({
     description:
-      "The number of other datacenters to try, in the order of their estimated round-trip time. Default: 0.",
+      "The number of other datacenters to try, ordered by estimated round-trip time. Default: 0.",
   }),
   Datacenters: list(text(), {
     description:
-      "The datacenters to try, in this order, after those of `NearestN`. Unknown datacenters are skipped.",
+      "The datacenters to try, in order, after those selected by `NearestN`. Unknown datacenters are skipped.",
   }),
   Targets: extension(
     list(FailoverTarget, {
       description:
-        "The datacenters and peers to try, in this order. It cannot be combined with `NearestN` or `Datacenters`.",
+        "The datacenters and peers to try, in order. Can't be combined with `NearestN` or `Datacenters`.",
     }),
   ),
 });
 
 const ServiceQuery = struct("ServiceQuery", {
   Service: text({
-    description: "The name of the service whose instances the query returns. Required.",
+    description: "The name of the service to look up. Required.",
   }),
   Failover: described(
-    "Where the query looks if this datacenter has no healthy instance. The first place that has one provides the result.",
+    "Where to look if this datacenter has no healthy instances. The query returns results from the first location that has any.",
     QueryDatacenterOptions,
   ),
   OnlyPassing: bool({
     description:
-      "If true, instances with a warning are left out too. By default, only those with a critical check are left out.",
+      "If true, also excludes instances in the warning state. By default, only critical instances are excluded.",
   }),
   IgnoreCheckIDs: list(text(), {
-    description:
-      "The IDs of checks whose status does not count when the query decides whether an instance is healthy.",
+    description: "The IDs of checks to ignore when determining an instance's health.",
   }),
   Near: text({
     description:
-      "Sorts the instances by their estimated round-trip time from the node with this name. `_agent` is the agent that got the request, and `_ip` is the node with the client's address. Default: a random order.",
+      "Sorts instances by estimated round-trip time from this node. Use `_agent` for the agent that received the request, or `_ip` for the node with the client's address. Default: random order.",
   }),
   Tags: list(text(), {
     description:
-      "The tags that an instance must all have. A tag that starts with `!` is one that the instance must not have.",
+      "An instance must have all of these tags. Prefix a tag with `!` to exclude instances that have it.",
   }),
   NodeMeta: map(text(), {
-    description:
-      "The pairs of keys and values that the metadata of an instance's node must contain.",
+    description: "Key/value pairs that must be present in the node's metadata.",
   }),
   ServiceMeta: map(text(), {
-    description: "The pairs of keys and values that the metadata of an instance must contain.",
+    description: "Key/value pairs that must be present in the instance's metadata.",
   }),
   Connect: bool({
     description:
-      "If true, the query returns what accepts mesh connections for the service: its proxies and its native instances. Default: false.",
+      "If true, the query returns the service's mesh-capable instances: its proxies and native instances. Default: false.",
   }),
   Peer: extension(
     text({
-      description:
-        "The name of the peer (another cluster) whose exported instances the query returns. Default: the instances of this cluster.",
+      description: "The peer cluster to return instances from. Default: this cluster.",
     }),
   ),
   SamenessGroup: extension(text({ description: COMMON_MEANINGS.SamenessGroup })),
@@ -107,34 +103,34 @@ const ServiceQuery = struct("ServiceQuery", {
 export const QueryDnsOptions = struct("QueryDNSOptions", {
   TTL: text({
     description:
-      "How long resolvers may cache the DNS answers of the query, such as `10s`. Default: the `dns_config.service_ttl` of the service.",
+      "How long resolvers can cache the query's DNS responses, such as `10s`. Default: the service's `dns_config.service_ttl`.",
   }),
 });
 
 export const PreparedQuery = stored(
   struct("PreparedQuery", {
-    ID: text({ description: "The UUID of the query, which the servers choose." }),
+    ID: text({ description: "The UUID of the query, generated by the servers." }),
     Name: text({
       description:
-        "A unique name by which clients can run the query in place of its ID, also as `NAME.query.consul` in DNS. For a template, it is the prefix of the names that the template answers.",
+        "A unique name that clients can use instead of the ID to run the query, including over DNS as `NAME.query.consul`. For a template, this is the name prefix to match.",
     }),
     Session: text({
       description:
-        "The ID of a session. The query is deleted when this session ends. Default: the query stays until it is deleted.",
+        "The ID of a session to tie the query to. The query is deleted when the session ends. By default, it persists until you delete it.",
     }),
     Token: text({
       description:
-        "An ACL token with whose permissions the query runs, whoever calls it. Default: the token of the caller. Responses show `<hidden>` to callers without `acl:write`.",
+        "The ACL token that the query runs with, regardless of who calls it. Default: the caller's token. Responses show `<hidden>` to callers without `acl:write`.",
     }),
     Template: described(
-      "Makes the query a template, which answers for many names.",
+      "Makes the query a template, which can match many names.",
       QueryTemplateOptions,
     ),
     Service: described(
-      "Says which instances the query returns, and where it looks if there are none.",
+      "Which instances the query returns, and where it fails over to if there are none.",
       ServiceQuery,
     ),
-    DNS: described("The settings for answers to this query over DNS.", QueryDnsOptions),
+    DNS: described("Settings for the query's DNS responses.", QueryDnsOptions),
     ...RAFT_INDEXES,
   }),
 );

@@ -24,24 +24,24 @@ import {
 /** The fields that gateways and several kinds of routes have. */
 const MEANINGS = {
   Status:
-    "Says whether the entry was accepted and is in use, and why not. The leader sets it, and a write does not change it.",
-  Parents: "The API gateways, or single listeners of them, to which the route attaches.",
-  ServiceName: "The name of the service in the mesh that gets the traffic.",
+    "Whether the entry is accepted and in use and, if not, why. Set by the leader and ignored in writes.",
+  Parents: "The API gateways or individual listeners that the route attaches to.",
+  ServiceName: "The name of the mesh service that receives the traffic.",
   NoJwt:
-    "Not supported: API gateways cannot verify JSON Web Tokens. An entry that sets this block is refused.",
+    "Not supported: API gateways can't verify JSON Web Tokens. An entry that sets this block is rejected.",
   NoExtAuthz:
-    "Not supported: API gateways cannot use external authorization. An entry that sets this block is refused.",
+    "Not supported: API gateways can't use external authorization. An entry that sets this block is rejected.",
 };
 
 const Reference = struct("ResourceReference", {
   Kind: text({
     description:
-      "The kind of the config entry that is referred to. Default: `api-gateway` for the parent of a route, and `inline-certificate` for a certificate.",
+      "The kind of the referenced config entry. Default: `api-gateway` for a route's parent, and `inline-certificate` for a certificate.",
   }),
-  Name: text({ description: "The name of the config entry that is referred to." }),
+  Name: text({ description: "The name of the referenced config entry." }),
   SectionName: text({
     description:
-      "For the parent of a route, the name of one listener of the gateway. If it is empty, the route attaches to all listeners that fit.",
+      "For a route's parent, the name of a gateway listener. If empty, the route attaches to all compatible listeners.",
   }),
 });
 export type ResourceReference = Static<typeof Reference>;
@@ -58,21 +58,21 @@ const Status = struct("Status", {
           "The aspect that was checked: `Accepted`, `Bound`, `Conflicted` or `ResolvedRefs`.",
       }),
       Status: text({
-        description: "Is `True` if the statement in `Type` holds, and `False` otherwise.",
+        description: "`True` if the condition in `Type` holds, otherwise `False`.",
       }),
       Reason: text({
-        description: "The cause of the status as one word for programs, such as `GatewayNotFound`.",
+        description: "A machine-readable reason for the status, such as `GatewayNotFound`.",
       }),
-      Message: text({ description: "The cause of the status as a text for people." }),
+      Message: text({ description: "A human-readable explanation of the status." }),
       Resource: described(
-        "The listener of this gateway, or the parent of this route, that the condition is about. Its fields are empty if the condition is about the whole entry.",
+        "The gateway listener or route parent that the condition applies to. Its fields are empty if the condition applies to the whole entry.",
         pointer(Reference),
       ),
       LastTransitionTime: nullableTime({
-        description: "The time at which the condition last changed.",
+        description: "When the condition last changed.",
       }),
     }),
-    { description: "The results of the leader's checks of this entry, one for each aspect." },
+    { description: "The leader's validation results for this entry, one per condition type." },
   ),
 });
 
@@ -104,25 +104,25 @@ export const ApiGateway = struct("APIGatewayConfigEntry", {
     struct("APIGatewayListener", {
       Name: text({
         description:
-          "The name of the listener, which is unique in the gateway, and which routes give as `SectionName`. It has lower-case letters, digits, `-` and dots.",
+          "The listener's name, which routes reference in `SectionName`. Must be unique within the gateway and contain only lowercase letters, digits, hyphens and dots.",
       }),
       Hostname: text({
         description:
-          "The host name that the listener serves, which can start with `*.`. Default: all names. Not allowed for `tcp`.",
+          "The hostname that the listener serves, which can start with `*.`. Default: all names. Not allowed for `tcp`.",
       }),
       Port: int({
         description: "The port on which the gateway listens, from 1 to 65535. Required.",
       }),
       Protocol: text({
         description:
-          "The protocol of the listener: `tcp` for a `tcp-route`, or `http`, `http2` or `grpc` for an `http-route`. Required.",
+          "The listener's protocol: `tcp` for a `tcp-route`, or `http`, `http2` or `grpc` for an `http-route`. Required.",
       }),
       TLS: described(
-        "The TLS settings of the listener. Setting any of them makes the listener serve TLS.",
+        "The listener's TLS settings. Setting any of them makes the listener serve TLS.",
         struct("APIGatewayTLSConfiguration", {
           Certificates: list(Reference, {
             description:
-              "The `inline-certificate` or `file-system-certificate` entries whose certificates the listener shows to clients.",
+              "The `inline-certificate` or `file-system-certificate` entries whose certificates the listener presents to clients.",
           }),
           MaxVersion: alias(text({ description: MESH_MEANINGS.TLSMaxVersion }), "tls_max_version"),
           MinVersion: alias(text({ description: MESH_MEANINGS.TLSMinVersion }), "tls_min_version"),
@@ -136,7 +136,7 @@ export const ApiGateway = struct("APIGatewayConfigEntry", {
         uint32(
           nullableInt({
             description:
-              "The largest size of the headers of a request, in KiB, from 1 to 8192. Not allowed for `tcp`. Default: Envoy's 60.",
+              "The maximum request header size, in KiB, from 1 to 8192. Not allowed for `tcp`. Default: 60 (set by Envoy).",
           }),
         ),
       ),
@@ -147,11 +147,11 @@ export const ApiGateway = struct("APIGatewayConfigEntry", {
     },
   ),
   TLS: described(
-    "The TLS settings that apply to each listener that does not set its own.",
+    "Default TLS settings for listeners that don't specify their own.",
     newest(pointer(GatewayTlsConfig)),
   ),
   Defaults: described(
-    "The limits for all services behind the gateway. The `Limits` of a service in a route override them.",
+    "Default limits for all services behind the gateway. A service's `Limits` in a route override them.",
     Limits,
   ),
   ExtAuthz: described(MEANINGS.NoExtAuthz, Refused),
@@ -166,14 +166,14 @@ export const BoundApiGateway = struct("BoundAPIGatewayConfigEntry", {
   Listeners: list(
     struct("BoundAPIGatewayListener", {
       Name: text({ description: "The name of the listener in the `api-gateway` entry." }),
-      Routes: list(Reference, { description: "The routes that are attached to the listener." }),
+      Routes: list(Reference, { description: "The routes attached to the listener." }),
       Certificates: list(Reference, {
         description: "The certificate entries that the listener uses.",
       }),
     }),
     {
       description:
-        "The listeners of the API gateway with the same name, each with what is attached to it. Only the leader writes this entry.",
+        "The listeners of the API gateway of the same name, with their attached routes and certificates. Only the leader writes this entry.",
     },
   ),
   Services: map(list(Reference), {
@@ -193,22 +193,22 @@ const HeaderFilters = list(
 
 const FILTERS = {
   Filters: described(
-    "Changes to the requests, and their retries and timeouts. The filters of a service take precedence over those of its rule.",
+    "Request modifications, retries and timeouts. A service's filters take precedence over its rule's filters.",
     struct("HTTPFilters", {
       Headers: described(
-        "Changes to the headers of each request. If several change one header, the last one applies.",
+        "Request header modifications. If several modify the same header, the last one wins.",
         HeaderFilters,
       ),
       URLRewrite: described(
-        "Changes the path of each request before the gateway forwards it.",
+        "Rewrites the request path before forwarding.",
         pointer(
           struct("URLRewrite", {
-            Path: text({ description: "The text that replaces the matched prefix of the path." }),
+            Path: text({ description: "The replacement for the matched path prefix." }),
           }),
         ),
       ),
       RetryFilter: described(
-        "Says which failed requests the gateway repeats, and how often.",
+        "Which failed requests the gateway retries, and how many times.",
         newest(
           pointer(
             struct("RetryFilter", {
@@ -223,7 +223,7 @@ const FILTERS = {
         ),
       ),
       TimeoutFilter: described(
-        "Limits how long a request may take.",
+        "Limits how long a request can take.",
         newest(
           pointer(
             struct("TimeoutFilter", {
@@ -238,18 +238,18 @@ const FILTERS = {
       ExtProc: newest(
         list(map(any()), {
           description:
-            "Not supported: API gateways cannot use external processing. An entry that sets this list is refused.",
+            "Not supported: API gateways can't use external processing. An entry that sets this list is rejected.",
         }),
       ),
     }),
   ),
   ResponseFilters: described(
-    "Changes to the responses, before the gateway returns them to the client.",
+    "Modifications to apply to responses before returning them to the client.",
     newest(
       pointer(
         struct("HTTPResponseFilters", {
           Headers: described(
-            "Changes to the headers of each response. If several change one header, the last one applies.",
+            "Response header modifications. If several modify the same header, the last one wins.",
             HeaderFilters,
           ),
         }),
@@ -261,22 +261,22 @@ const FILTERS = {
 const NAMED_MATCH = {
   Match: text({
     description:
-      "How the value is compared: `exact`, `regex`, or `present` for any value. For a header, also `prefix` or `suffix`. Required.",
+      "How the value is compared: `exact`, `regex`, or `present` for any value. Headers also support `prefix` and `suffix`. Required.",
   }),
   Name: text({
-    description: "The name of the header or query parameter that this condition tests. Required.",
+    description: "The name of the header or query parameter to test. Required.",
   }),
   Value: text({
-    description: "The text or regular expression with which the value of the request is compared.",
+    description: "The string or regular expression to compare against.",
   }),
 };
 const SERVICE_SETTINGS = {
   TLS: described(
-    "Gives the gateway a certificate from an SDS server for the clients of this service.",
+    "The SDS certificate that the gateway presents to this service's clients.",
     newest(pointer(ServiceTlsConfig)),
   ),
   Limits: described(
-    "Limits for the connections and requests that the gateway sends to this service.",
+    "Limits on the connections and requests that the gateway sends to this service.",
     Limits,
   ),
 };
@@ -297,15 +297,14 @@ export const HttpRoute = struct("HTTPRouteConfigEntry", {
             { description: MESH_MEANINGS.Header },
           ),
           Method: text({
-            description:
-              "The HTTP method that a request must have, such as `GET`. Default: any method.",
+            description: "The HTTP method to match, such as `GET`. Default: any method.",
           }),
           Path: described(
-            "The condition for the path of a request. Default: any path.",
+            "The condition that the request path must meet. Default: any path.",
             struct("HTTPPathMatch", {
               Match: text({
                 description:
-                  "How the path is compared: `exact`, `prefix` or `regex`. If it is empty, every path matches.",
+                  "How the path is compared: `exact`, `prefix` or `regex`. If empty, every path matches.",
               }),
               Value: text({
                 description:
@@ -314,13 +313,12 @@ export const HttpRoute = struct("HTTPRouteConfigEntry", {
             }),
           ),
           Query: list(struct("HTTPQueryMatch", NAMED_MATCH), {
-            description:
-              "Conditions for the query parameters of a request. A request must meet all of them.",
+            description: "Query parameter conditions, all of which must match.",
           }),
         }),
         {
           description:
-            "The rule applies to a request that meets one of these. Without any, it applies to all requests.",
+            "The rule applies to requests that meet any of these conditions. If empty, it applies to all requests.",
         },
       ),
       Services: list(
@@ -328,25 +326,25 @@ export const HttpRoute = struct("HTTPRouteConfigEntry", {
           Name: text({ description: MEANINGS.ServiceName }),
           Weight: int({
             description:
-              "The share of the rule's requests that this service gets, relative to the weights of the other services. The default is also the minimum: 1.",
+              "This service's share of the rule's requests, relative to the other services' weights. The default and minimum is 1.",
           }),
           ...FILTERS,
           ...SERVICE_SETTINGS,
         }),
         {
           description:
-            "The services among which the matching requests are divided by their weights. Without one, the gateway responds with 503.",
+            "The services to split matching requests across, by weight. If empty, the gateway responds with 503.",
         },
       ),
     }),
     {
       description:
-        "Say which requests go to which services. If several rules match, the one with the longest path wins, then the one with the most conditions for headers, and then for query parameters.",
+        "The rules that route requests to services. If several match, the longest path wins. Ties go to the rule with the most header conditions, then the most query parameter conditions.",
     },
   ),
   Hostnames: list(text(), {
     description:
-      "The host names to which the route applies, without wildcards. Default: the `Hostname` of the listener.",
+      "The hostnames that the route applies to, without wildcards. Default: the listener's `Hostname`.",
   }),
   Status: described(MEANINGS.Status, Status),
   ...ENTRY_TAIL,
@@ -362,7 +360,7 @@ export const TcpRoute = struct("TCPRouteConfigEntry", {
       Name: text({ description: MEANINGS.ServiceName }),
       ...SERVICE_SETTINGS,
     }),
-    { description: "The service that gets the connections. The list can have only one." },
+    { description: "The service that receives the connections. Only one is allowed." },
   ),
   Status: described(MEANINGS.Status, Status),
   ...ENTRY_TAIL,
@@ -373,11 +371,11 @@ const CERTIFICATE = {
   ...ENTRY_HEAD,
   Certificate: text({
     description:
-      "In an `inline-certificate`, the certificate as PEM text. In a `file-system-certificate`, the path of its file on the gateway's machine. Required.",
+      "In an `inline-certificate`, the PEM-encoded certificate. In a `file-system-certificate`, the file path on the gateway's machine. Required.",
   }),
   PrivateKey: text({
     description:
-      "In an `inline-certificate`, the private key as PEM text; an RSA key needs at least 2048 bits. In a `file-system-certificate`, the path of its file on the gateway's machine. Required.",
+      "In an `inline-certificate`, the PEM-encoded private key (at least 2048 bits for RSA). In a `file-system-certificate`, the file path on the gateway's machine. Required.",
   }),
   ...ENTRY_TAIL,
 };

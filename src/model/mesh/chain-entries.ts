@@ -24,12 +24,11 @@ import {
 /** The fields that say where requests go. */
 const MEANINGS = {
   Service:
-    "The name of the service that gets the requests. Default: the service that this entry is named after.",
+    "The name of the service that receives the requests. Default: the service that this entry is named after.",
   ServiceSubset:
-    "The name of a subset that the `service-resolver` of the receiving service defines. Default: its `DefaultSubset`, or all instances.",
-  Datacenter:
-    "The datacenter whose instances get the requests. Default: the datacenter of the caller.",
-  Peer: "The name of the peer whose exported service gets the requests. It cannot be combined with `Datacenter` or `ServiceSubset`.",
+    "The name of a subset defined in the destination's `service-resolver`. Default: its `DefaultSubset`, or all instances.",
+  Datacenter: "The datacenter to send requests to. Default: the caller's datacenter.",
+  Peer: "The peer to send requests to. Can't be combined with `Datacenter` or `ServiceSubset`.",
 };
 
 const goDuration = omitEmpty(duration({ output: "string" }));
@@ -45,7 +44,7 @@ const RouteHeader = struct("ServiceRouteHTTPMatchHeader", {
 });
 
 const RouteQueryParam = struct("ServiceRouteHTTPMatchQueryParam", {
-  Name: text({ description: "The name of the query parameter that this condition tests." }),
+  Name: text({ description: "The name of the query parameter to test." }),
   Present: omitEmpty(bool({ description: MESH_MEANINGS.Present })),
   Exact: omitEmpty(text({ description: MESH_MEANINGS.Exact })),
   Regex: omitEmpty(text({ description: MESH_MEANINGS.Regex })),
@@ -54,12 +53,12 @@ const RouteQueryParam = struct("ServiceRouteHTTPMatchQueryParam", {
 /** A route for some requests: to which service they go, and how often they are retried. */
 export const ServiceRoute = struct("ServiceRoute", {
   Match: described(
-    "Says which requests take this route. Without it, all requests do.",
+    "Which requests take this route. If omitted, all requests do.",
     omitEmpty(
       pointer(
         struct("ServiceRouteMatch", {
           HTTP: described(
-            "The conditions for the path, headers, query and method. A request must meet all of them.",
+            "Path, header, query and method conditions, all of which must match.",
             omitEmpty(
               pointer(
                 struct("ServiceRouteHTTPMatch", {
@@ -69,14 +68,13 @@ export const ServiceRoute = struct("ServiceRoute", {
                   CaseInsensitive: newest(
                     bool({
                       description:
-                        "If true, `PathExact` and `PathPrefix` ignore the difference between upper and lower case. Default: false.",
+                        "If true, `PathExact` and `PathPrefix` are case-insensitive. Default: false.",
                     }),
                   ),
                   Header: omitEmpty(list(RouteHeader, { description: MESH_MEANINGS.Header })),
                   QueryParam: omitEmpty(
                     list(RouteQueryParam, {
-                      description:
-                        "Conditions for the query parameters of a request. A request must meet all of them.",
+                      description: "Query parameter conditions, all of which must match.",
                     }),
                   ),
                   Methods: omitEmpty(list(text(), { description: MESH_MEANINGS.Methods })),
@@ -89,7 +87,7 @@ export const ServiceRoute = struct("ServiceRoute", {
     ),
   ),
   Destination: described(
-    "Says where the matching requests go, with which timeouts and retries. Default: the service that this entry is named after.",
+    "Where to send matching requests, and which timeouts and retries to use. Default: the service that this entry is named after.",
     omitEmpty(
       pointer(
         struct("ServiceRouteDestination", {
@@ -100,7 +98,7 @@ export const ServiceRoute = struct("ServiceRoute", {
           PrefixRewrite: omitEmpty(
             text({
               description:
-                "Replaces the part of the path that `PathPrefix` or `PathExact` has matched, before the request is forwarded.",
+                "Replaces the part of the path matched by `PathPrefix` or `PathExact` before forwarding the request.",
             }),
           ),
           RequestTimeout: described(MESH_MEANINGS.RequestTimeout, goDuration),
@@ -127,7 +125,7 @@ export const ServiceRouter = struct("ServiceRouterConfigEntry", {
   ...ENTRY_HEAD,
   Routes: list(ServiceRoute, {
     description:
-      "The routes for requests to the service. The first route that matches decides. A request that matches none goes to the service itself.",
+      "The routes for requests to the service. The first matching route wins. Unmatched requests go to the service itself.",
   }),
   ...ENTRY_TAIL,
 });
@@ -136,7 +134,7 @@ export type ServiceRouter = Static<typeof ServiceRouter>;
 export const ServiceSplit = struct("ServiceSplit", {
   Weight: float32({
     description:
-      "The share of the requests that this split gets, in percent, in steps of 0.01. The weights of all splits must add up to 100.",
+      "The percentage of requests to send to this split, in increments of 0.01. The weights of all splits must add up to 100.",
   }),
   Service: omitEmpty(text({ description: MEANINGS.Service })),
   ServiceSubset: omitEmpty(text({ description: MEANINGS.ServiceSubset })),
@@ -148,7 +146,7 @@ export const ServiceSplitter = struct("ServiceSplitterConfigEntry", {
   ...ENTRY_HEAD,
   Splits: list(ServiceSplit, {
     description:
-      "The destinations among which the requests to the service are divided. At least one is required.",
+      "The destinations to split the service's traffic across. At least one is required.",
   }),
   ...ENTRY_TAIL,
 });
@@ -158,13 +156,13 @@ export const ServiceResolverSubset = struct("ServiceResolverSubset", {
   Filter: omitEmpty(
     text({
       description:
-        "A filter expression that selects the instances of the subset, such as `Service.Meta.version == v2`. If it is empty, all instances belong to the subset.",
+        "A filter expression that selects the subset's instances, such as `Service.Meta.version == v2`. If empty, all instances belong to the subset.",
     }),
   ),
   OnlyPassing: omitEmpty(
     bool({
       description:
-        "If true, instances with a warning get no requests. By default, only those with a critical check get none.",
+        "If true, also excludes instances in the warning state. By default, only critical instances are excluded.",
     }),
   ),
 });
@@ -174,24 +172,24 @@ export const LoadBalancer = struct("LoadBalancer", {
   Policy: omitEmpty(
     text({
       description:
-        "How a proxy picks an instance: `round_robin` (the default), `random`, `least_request`, or by a hash of the request with `ring_hash` or `maglev`.",
+        "The load balancing policy: `round_robin` (the default), `random`, `least_request`, or the hash-based `ring_hash` and `maglev`.",
     }),
   ),
   RingHashConfig: described(
-    "The settings of the policy `ring_hash`. Other policies must not have them.",
+    "Settings for the `ring_hash` policy. Not allowed with other policies.",
     omitEmpty(
       pointer(
         struct("RingHashConfig", {
           MinimumRingSize: omitEmpty(
             int({
               description:
-                "The smallest number of entries in the hash ring. A larger ring distributes requests more evenly. Default: 1024.",
+                "The minimum number of entries in the hash ring. A larger ring distributes requests more evenly. Default: 1024.",
             }),
           ),
           MaximumRingSize: omitEmpty(
             int({
               description:
-                "The largest number of entries in the hash ring. The default is also the maximum: 8,388,608.",
+                "The maximum number of entries in the hash ring. Defaults to 8,388,608, the highest allowed value.",
             }),
           ),
         }),
@@ -199,7 +197,7 @@ export const LoadBalancer = struct("LoadBalancer", {
     ),
   ),
   LeastRequestConfig: described(
-    "The settings of the policy `least_request`. Other policies must not have them.",
+    "Settings for the `least_request` policy. Not allowed with other policies.",
     omitEmpty(
       pointer(
         struct("LeastRequestConfig", {
@@ -207,7 +205,7 @@ export const LoadBalancer = struct("LoadBalancer", {
             uint32(
               int({
                 description:
-                  "The number of random instances among which the proxy picks the one with the fewest active requests. The default is also the minimum: 2.",
+                  "The number of random instances to compare when picking the one with the fewest active requests. The default and minimum is 2.",
               }),
             ),
           ),
@@ -221,7 +219,7 @@ export const LoadBalancer = struct("LoadBalancer", {
         Field: omitEmpty(
           text({
             description:
-              "The kind of value that is hashed: `header`, `cookie` or `query_parameter`. It cannot be combined with `SourceIP`.",
+              "The kind of value to hash: `header`, `cookie` or `query_parameter`. Can't be combined with `SourceIP`.",
           }),
         ),
         FieldValue: omitEmpty(
@@ -231,20 +229,20 @@ export const LoadBalancer = struct("LoadBalancer", {
           }),
         ),
         CookieConfig: described(
-          "Makes the proxy create the cookie if a request lacks it. Only for the `Field` `cookie`.",
+          "Makes the proxy generate the cookie if it's missing from a request. Valid only when `Field` is `cookie`.",
           omitEmpty(
             pointer(
               struct("CookieConfig", {
                 Session: omitEmpty(
                   bool({
                     description:
-                      "If true, the proxy creates a cookie that lasts until the browser closes. It cannot be combined with `TTL`.",
+                      "If true, the proxy creates a cookie that lasts until the browser closes. Can't be combined with `TTL`.",
                   }),
                 ),
                 TTL: omitEmpty(
                   duration({
                     description:
-                      "The lifetime of the cookie that the proxy creates. Without this field or `Session`, the proxy creates no cookie.",
+                      "The lifetime of the cookie that the proxy creates. Without this field or `Session`, the proxy doesn't create one.",
                   }),
                 ),
                 Path: omitEmpty(
@@ -257,18 +255,18 @@ export const LoadBalancer = struct("LoadBalancer", {
           ),
         ),
         SourceIP: omitEmpty(
-          bool({ description: "If true, the IP address of the caller is hashed. Default: false." }),
+          bool({ description: "If true, hashes the caller's IP address. Default: false." }),
         ),
         Terminal: omitEmpty(
           bool({
             description:
-              "If true, the later hash policies are skipped when this one has produced a hash. Default: false.",
+              "If true, skips the remaining hash policies once this one produces a hash. Default: false.",
           }),
         ),
       }),
       {
         description:
-          "The parts of a request from which `ring_hash` and `maglev` compute the hash. Requests with the same hash go to the same instance.",
+          "The request attributes that `ring_hash` and `maglev` hash on. Requests with the same hash go to the same instance.",
       },
     ),
   ),
@@ -284,7 +282,7 @@ export const FailoverPolicy = struct("ServiceResolverFailoverPolicy", {
   ),
   Regions: omitEmpty(
     list(text(), {
-      description: "Only stored, because Rollcall does not order failover targets by region.",
+      description: "Stored but unused, because Rollcall does not order failover targets by region.",
     }),
   ),
 });
@@ -298,17 +296,17 @@ export const ServiceResolver = struct("ServiceResolverConfigEntry", {
   DefaultSubset: omitEmpty(
     text({
       description:
-        "The subset that gets the requests that name no subset. Default: all instances of the service.",
+        "The subset to use when a request doesn't specify one. Default: all instances of the service.",
     }),
   ),
   Subsets: omitEmpty(
     map(ServiceResolverSubset, {
       description:
-        "Named groups of the service's instances, such as `v1` and `v2`, to which routes and splits can send requests. A name has up to 63 lower-case letters, digits and `-`.",
+        "Named groups of the service's instances, such as `v1` and `v2`, to which routes and splits can send requests. Names can contain up to 63 lowercase letters, digits and hyphens.",
     }),
   ),
   Redirect: described(
-    "Sends all requests for this service to another service, subset, datacenter or peer. It cannot be combined with `Failover`.",
+    "Sends all requests for this service to another service, subset, datacenter or peer. Can't be combined with `Failover`.",
     omitEmpty(
       pointer(
         struct("ServiceResolverRedirect", {
@@ -331,8 +329,7 @@ export const ServiceResolver = struct("ServiceResolverConfigEntry", {
         Namespace: omitEmpty(text({ description: COMMON_MEANINGS.Namespace })),
         Datacenters: omitEmpty(
           list(text(), {
-            description:
-              "The datacenters to try, in this order. Default: the datacenter of the caller.",
+            description: "The datacenters to try, in order. Default: the caller's datacenter.",
           }),
         ),
         Targets: later(
@@ -347,19 +344,19 @@ export const ServiceResolver = struct("ServiceResolverConfigEntry", {
             }),
             {
               description:
-                "The services, subsets, datacenters or peers to try, in this order. It cannot be combined with `Service`, `ServiceSubset` or `Datacenters`.",
+                "The services, subsets, datacenters or peers to try, in order. Can't be combined with `Service`, `ServiceSubset` or `Datacenters`.",
             },
           ),
         ),
         Policy: described(
-          "Choosing the order of the targets is not supported, so the `Mode` in this block must be empty.",
+          "Reordering targets isn't supported, so `Mode` must be empty.",
           later(pointer(FailoverPolicy)),
         ),
         SamenessGroup: later(text({ description: COMMON_MEANINGS.SamenessGroup })),
       }),
       {
         description:
-          "Says where requests go when no healthy instance is left. The key is the name of a subset, or `*` for all others.",
+          "Where to send requests when no healthy instances remain. Keyed by subset name, with `*` matching all other subsets.",
       },
     ),
   ),
@@ -368,14 +365,14 @@ export const ServiceResolver = struct("ServiceResolverConfigEntry", {
     later(pointer(PrioritizeByLocality)),
   ),
   ConnectTimeout: described(
-    "The longest time for a proxy to open a connection to an instance of the service. Default: 5 seconds.",
+    "The timeout for connecting to an instance of the service. Default: 5 seconds.",
     goDuration,
   ),
   RequestTimeout: later(
     duration({
       output: "string",
       description:
-        "The longest time for an HTTP request to the service and its whole response. A route can set its own. Default: Envoy's 15 seconds.",
+        "The timeout for an HTTP request to the service, including the full response. Routes can override it. Default: 15 seconds (set by Envoy).",
     }),
   ),
   LoadBalancer: described(MESH_MEANINGS.LoadBalancer, later(pointer(LoadBalancer))),

@@ -53,23 +53,23 @@ const UpstreamConfig = struct("UpstreamConfig", {
   ),
   Peer: text({
     description:
-      "The name of the peer that exports the upstream service. It is empty for a service of this cluster.",
+      "The name of the peer that exports the upstream service. Empty for services in this cluster.",
   }),
   Protocol: omitEmpty(
     text({
       description:
-        "The protocol with which the proxy speaks to the upstream: `tcp`, `http`, `http2` or `grpc`. Default: the protocol of the upstream service.",
+        "The protocol used to connect to the upstream: `tcp`, `http`, `http2` or `grpc`. Default: the upstream service's protocol.",
     }),
   ),
   ConnectTimeoutMs: omitEmpty(
     int({
       description:
-        "The longest time to open a connection to an instance of the upstream, in milliseconds. Default: `ConnectTimeout` of its `service-resolver`, or 5000.",
+        "The timeout for connecting to an upstream instance, in milliseconds. Default: `ConnectTimeout` from its `service-resolver`, or 5000.",
     }),
   ),
   MeshGateway: described(MESH_MEANINGS.MeshGateway, MeshGatewayConfig),
   Limits: described(
-    "Limits for the connections and requests that each proxy sends to the upstream.",
+    "Limits on the connections and requests that each proxy sends to the upstream.",
     omitEmpty(
       pointer(
         struct("UpstreamLimits", {
@@ -91,19 +91,19 @@ const UpstreamConfig = struct("UpstreamConfig", {
   BalanceOutboundConnections: omitEmpty(
     text({
       description:
-        "With `exact_balance`, Envoy spreads the connections to this upstream evenly over its threads. Default: the operating system distributes them.",
+        "Set to `exact_balance` to make Envoy spread the connections to this upstream evenly across its threads. By default, the operating system distributes them.",
     }),
   ),
   EnvoyListenerJSON: omitEmpty(
     text({
       description:
-        "A complete listener of Envoy, as JSON text, that replaces the generated listener for this upstream. Setting it needs `mesh:write`.",
+        "A complete Envoy listener, as a JSON string, that replaces the generated listener for this upstream. Setting it requires `mesh:write`.",
     }),
   ),
   EnvoyClusterJSON: omitEmpty(
     text({
       description:
-        "A complete cluster of Envoy, as JSON text, that replaces the generated cluster for this upstream. Setting it needs `mesh:write`.",
+        "A complete Envoy cluster, as a JSON string, that replaces the generated cluster for this upstream. Setting it requires `mesh:write`.",
     }),
   ),
 });
@@ -123,10 +123,10 @@ export const DestinationConfig = struct("DestinationConfig", {
   Addresses: omitEmpty(
     list(text(), {
       description:
-        "The host names and IP addresses of the destination, without wildcards. At least one is required.",
+        "The hostnames and IP addresses of the destination, without wildcards. At least one is required.",
     }),
   ),
-  Port: omitEmpty(int({ description: "The port of the destination, from 1 to 65535. Required." })),
+  Port: omitEmpty(int({ description: "The destination port, from 1 to 65535. Required." })),
 });
 export type DestinationConfig = Static<typeof DestinationConfig>;
 /** The addresses of a destination that are no IP addresses. */
@@ -137,7 +137,7 @@ export const ServiceDefaults = struct("ServiceConfigEntry", {
   ...ENTRY_HEAD,
   Protocol: text({
     description:
-      "The protocol that the service speaks: `tcp`, `http`, `http2` or `grpc`. Routes, splits and intentions for single requests need one of the last three. Default: `protocol` in the `Config` of `proxy-defaults`, or `tcp`.",
+      "The protocol that the service speaks: `tcp`, `http`, `http2` or `grpc`. Routes, splits and per-request intentions require one of the last three. Default: `protocol` in the `Config` of `proxy-defaults`, or `tcp`.",
   }),
   ...PROXY_MODE,
   MeshGateway: described(MESH_MEANINGS.MeshGateway, MeshGatewayConfig),
@@ -145,22 +145,22 @@ export const ServiceDefaults = struct("ServiceConfigEntry", {
   ExternalSNI: omitEmpty(
     text({
       description:
-        "The server name that proxies request in TLS connections to this service, in place of its name in the mesh. Set it for a service whose TLS is managed outside the mesh.",
+        "The TLS server name that proxies send when connecting to this service, instead of its mesh name. Set it for a service whose TLS is managed outside the mesh.",
     }),
   ),
   UpstreamConfig: described(
-    "Says how the proxies of this service reach the services that it calls.",
+    "How this service's proxies connect to its upstreams.",
     later(
       pointer(
         struct("UpstreamConfiguration", {
           Overrides: omitEmpty(
             list(UpstreamConfig, {
               description:
-                "Settings for single upstreams, each selected by its `Name`. They take precedence over `Defaults`.",
+                "Settings for individual upstreams, matched by `Name`. They take precedence over `Defaults`.",
             }),
           ),
           Defaults: described(
-            "The settings for all upstreams of the service.",
+            "Default settings for all of the service's upstreams.",
             omitEmpty(pointer(UpstreamConfig)),
           ),
         }),
@@ -168,31 +168,31 @@ export const ServiceDefaults = struct("ServiceConfigEntry", {
     ),
   ),
   Destination: described(
-    "Gives this name to addresses outside the catalog. Transparent proxies reach them through a terminating gateway. It cannot be combined with `UpstreamConfig`.",
+    "Maps this service name to addresses outside the catalog. Transparent proxies reach them through a terminating gateway. Can't be combined with `UpstreamConfig`.",
     later(pointer(DestinationConfig)),
   ),
   MaxInboundConnections: later(
     int({
       description:
-        "The largest number of connections that each proxy of the service accepts at one time. It closes further connections. Default: no limit.",
+        "The maximum number of concurrent connections that each of the service's proxies accepts. Additional connections are closed. Default: no limit.",
     }),
   ),
   LocalConnectTimeoutMs: later(
     int({
       description:
-        "The longest time for a proxy to connect to its own service instance, in milliseconds. Default: 5000 with Envoy.",
+        "The timeout for a proxy to connect to its local service instance, in milliseconds. Default: 5000 with Envoy.",
     }),
   ),
   LocalRequestTimeoutMs: later(
     int({
       description:
-        "The longest time for the service instance to answer an HTTP request from its proxy, in milliseconds. Default: Envoy's 15000.",
+        "The timeout for HTTP requests from a proxy to its local service instance, in milliseconds. Default: 15000 (set by Envoy).",
     }),
   ),
   BalanceInboundConnections: later(
     text({
       description:
-        "With `exact_balance`, Envoy spreads incoming connections evenly over its threads. Default: the operating system distributes them.",
+        "Set to `exact_balance` to make Envoy spread incoming connections evenly across its threads. By default, the operating system distributes them.",
     }),
   ),
   EnvoyExtensions: later(list(EnvoyExtension, { description: MESH_MEANINGS.EnvoyExtensions })),
@@ -200,7 +200,7 @@ export const ServiceDefaults = struct("ServiceConfigEntry", {
     uint32(
       nullableInt({
         description:
-          "The largest size of the headers of a request that the proxies of the service accept, in KiB, up to 8192. Default: Envoy's 60.",
+          "The maximum request header size that the service's proxies accept, in KiB, up to 8192. Default: 60 (set by Envoy).",
       }),
     ),
   ),
@@ -215,7 +215,7 @@ export const ProxyDefaults = struct(
     ...ENTRY_HEAD,
     Config: map(any(), {
       description:
-        "Settings that all proxies get in their `Config`, such as `protocol`. The registration of a proxy can override each of them. The [reference of proxy settings](../reference/proxy-config.md) explains each key.",
+        "Default `Config` settings for all proxies, such as `protocol`. A proxy's registration can override any of them. The [proxy settings reference](../reference/proxy-config.md) explains each key.",
     }),
     ...PROXY_MODE,
     MeshGateway: described(MESH_MEANINGS.MeshGateway, MeshGatewayConfig),
@@ -223,7 +223,7 @@ export const ProxyDefaults = struct(
     AccessLogs: described(MESH_MEANINGS.AccessLogs, later(AccessLogsConfig)),
     EnvoyExtensions: later(list(EnvoyExtension, { description: MESH_MEANINGS.EnvoyExtensions })),
     FailoverPolicy: described(
-      "Only stored. Proxies always try failover targets in the order in which they are listed.",
+      "Stored but unused. Proxies always try failover targets in the order in which they are listed.",
       later(pointer(FailoverPolicy)),
     ),
     PrioritizeByLocality: described(
@@ -244,14 +244,14 @@ const MeshTlsConfig = struct("MeshDirectionalTLSConfig", {
   ECDHCurves: newest(
     list(text(), {
       description:
-        "The permitted key exchanges, the preferred one first: `X25519MLKEM768`, `X25519`, `P-256`, `P-384` or `P-521`.",
+        "The allowed key exchanges, in order of preference: `X25519MLKEM768`, `X25519`, `P-256`, `P-384` or `P-521`.",
     }),
   ),
 });
 
 const MeshHttpConfig = struct("MeshDirectionalHTTPConfig", {
   RequestNormalization: described(
-    "Says how proxies clean up the path and headers of a request before they apply intentions, so that an unusual spelling cannot bypass a rule.",
+    "How proxies normalize request paths and headers before applying intentions, so that an unusual encoding can't bypass a rule.",
     omitEmpty(
       pointer(
         struct("RequestNormalizationMeshConfig", {
@@ -264,7 +264,7 @@ const MeshHttpConfig = struct("MeshDirectionalHTTPConfig", {
           MergeSlashes: omitEmpty(
             bool({
               description:
-                "If true, proxies replace several slashes in a row with one. Without it, they do so only for services whose intentions have `Permissions`.",
+                "If true, proxies merge consecutive slashes into one. Otherwise, they do so only for services whose intentions have `Permissions`.",
             }),
           ),
           PathWithEscapedSlashesAction: omitEmpty(
@@ -289,37 +289,37 @@ const MeshHttpConfig = struct("MeshDirectionalHTTPConfig", {
 export const Mesh = struct("MeshConfigEntry", {
   ...ENTRY_HEAD,
   TransparentProxy: described(
-    "The settings of all proxies with the mode `transparent`.",
+    "Settings for all proxies in `transparent` mode.",
     struct("TransparentProxyMeshConfig", {
       MeshDestinationsOnly: bool({
         description:
-          "If true, transparent proxies close connections to addresses outside the mesh. By default, they pass such connections on unchanged.",
+          "If true, transparent proxies close connections to addresses outside the mesh. By default, they pass these connections through unchanged.",
       }),
     }),
   ),
   AllowEnablingPermissiveMutualTLS: omitEmpty(
     bool({
       description:
-        "If true, services may use the `MutualTLSMode` `permissive`, which admits clients without a certificate. Default: false.",
+        "If true, services can set `MutualTLSMode` to `permissive`, which admits clients without a certificate. Default: false.",
     }),
   ),
   ValidateClusters: newest(
     bool({
       description:
-        "If true, Envoy refuses a set of routes in which one leads to a destination that it does not know. Default: false.",
+        "If true, Envoy rejects a route configuration that references an unknown destination. Default: false.",
     }),
   ),
   TLS: described(
-    "The versions and cipher suites of TLS that proxies use with each other.",
+    "The TLS versions and cipher suites that proxies use with each other.",
     omitEmpty(
       pointer(
         struct("MeshTLSConfig", {
           Incoming: described(
-            "The TLS settings for the connections that proxies accept from the mesh.",
+            "TLS settings for inbound connections from the mesh.",
             omitEmpty(pointer(MeshTlsConfig)),
           ),
           Outgoing: described(
-            "The TLS settings for the connections that proxies open to their upstreams.",
+            "TLS settings for outbound connections to upstreams.",
             omitEmpty(pointer(MeshTlsConfig)),
           ),
         }),
@@ -327,30 +327,27 @@ export const Mesh = struct("MeshConfigEntry", {
     ),
   ),
   HTTP: described(
-    "Says how all proxies treat HTTP requests.",
+    "How all proxies handle HTTP requests.",
     omitEmpty(
       pointer(
         struct("MeshHTTPConfig", {
           SanitizeXForwardedClientCert: bool({
             description:
-              "If true, proxies do not pass the header `X-Forwarded-Client-Cert`, which describes the certificate of the caller, to their services. Default: false.",
+              "If true, proxies don't send their services the `X-Forwarded-Client-Cert` header, which describes the caller's certificate. Default: false.",
           }),
-          Incoming: described(
-            "The settings for the requests that proxies receive.",
-            newest(pointer(MeshHttpConfig)),
-          ),
+          Incoming: described("Settings for inbound requests.", newest(pointer(MeshHttpConfig))),
         }),
       ),
     ),
   ),
   Peering: described(
-    "Says how the servers connect to those of peers.",
+    "How this cluster's servers connect to peer clusters.",
     omitEmpty(
       pointer(
         struct("PeeringMeshConfig", {
           PeerThroughMeshGateways: bool({
             description:
-              "If true, the connections between the servers of this cluster and those of its peers pass through mesh gateways. Default: false.",
+              "If true, connections between this cluster's servers and its peers' servers go through mesh gateways. Default: false.",
           }),
         }),
       ),
@@ -376,25 +373,24 @@ const ExportedServices = struct("ExportedServicesConfigEntry", {
               Partition: omitEmpty(
                 text({
                   description:
-                    "Only stored. Rollcall has no admin partitions, so a consumer with this field gets nothing.",
+                    "Stored but unused. Rollcall has no admin partitions, so nothing is exported to a consumer that sets this field.",
                 }),
               ),
               Peer: alias(
                 omitEmpty(
                   text({
-                    description:
-                      "The name of the peering whose cluster gets the service. `*` is not allowed.",
+                    description: "The peer to export the service to. `*` is not allowed.",
                   }),
                 ),
                 "peer_name",
               ),
               SamenessGroup: omitEmpty(text({ description: COMMON_MEANINGS.SamenessGroup })),
             }),
-            { description: "The peers that get the service. At least one is required." },
+            { description: "The peers to export the service to. At least one is required." },
           ),
         ),
       }),
-      { description: "The services that peers may discover and call." },
+      { description: "The services that peers can discover and call." },
     ),
   ),
   ...ENTRY_TAIL,

@@ -27,27 +27,27 @@ export const CaRoot = struct(
   "CARoot",
   {
     ID: text({
-      description: "The SHA-1 fingerprint of the root certificate, which identifies it.",
+      description: "The SHA-1 fingerprint that identifies the root certificate.",
     }),
-    Name: text({ description: "A name of the root certificate for people to read." }),
-    SerialNumber: uint64({ description: "The serial number in the root certificate." }),
+    Name: text({ description: "A human-readable name for the root certificate." }),
+    SerialNumber: uint64({ description: "The root certificate's serial number." }),
     SigningKeyID: text({
       description:
-        "The ID of the key with which this datacenter signs the certificates of services, in hexadecimal.",
+        "The hexadecimal ID of the key that this datacenter uses to sign service certificates.",
     }),
     ExternalTrustDomain: text({
-      description: "The ID of the cluster, from which its trust domain is formed.",
+      description: "The cluster ID used to build the trust domain.",
     }),
-    NotBefore: time({ description: "The time from which the root certificate is valid." }),
-    NotAfter: time({ description: "The time at which the root certificate expires." }),
-    RootCert: text({ description: "The root certificate itself, as PEM text." }),
+    NotBefore: time({ description: "When the root certificate becomes valid." }),
+    NotAfter: time({ description: "When the root certificate expires." }),
+    RootCert: text({ description: "The PEM-encoded root certificate." }),
     IntermediateCerts: list(text(), {
       description:
-        "The certificates that link those of services to this root, or this root to the previous one, as PEM texts.",
+        "The PEM-encoded certificates that chain service certificates to this root, or this root to the previous one.",
     }),
     Active: bool({
       description:
-        "True for the one root under which new certificates are signed. The others are still trusted during a rotation.",
+        "True for the root that new certificates are issued under. The others are still trusted during a rotation.",
     }),
     PrivateKeyType: text({ description: "The type of the root's key: `ec` or `rsa`." }),
     PrivateKeyBits: int({ description: "The length of the root's key, in bits." }),
@@ -60,7 +60,7 @@ export const ZERO_CA_ROOT = zeroValue(CaRoot);
 
 export const CaRoots = struct("IndexedCARoots", {
   ActiveRootID: text({
-    description: "The `ID` of the root under which new certificates are signed.",
+    description: "The `ID` of the root that new certificates are issued under.",
   }),
   TrustDomain: text({
     description:
@@ -78,18 +78,18 @@ export const CaConfiguration = struct(
   {
     Provider: text({
       description:
-        "The authority that keeps the keys and signs certificates: `consul` for the built-in authority, or `vault` for Vault and OpenBao.",
+        "The CA that holds the keys and signs certificates: `consul` for the built-in CA, or `vault` for Vault and OpenBao.",
     }),
     Config: map(any(), {
       description:
-        "The settings of the provider, such as `LeafCertTTL`. They are those of the configuration key `connect.ca_config`, with names in CamelCase.",
+        "The provider's settings, such as `LeafCertTTL`. These match the `connect.ca_config` settings, with CamelCase names.",
     }),
     State: map(text(), {
-      description: "Data that the provider keeps for itself. A request cannot change it.",
+      description: "The provider's internal state. Read-only.",
     }),
     ForceWithoutCrossSigning: bool({
       description:
-        "If true, the root is replaced even if the old root cannot sign the new one. Connections can then fail until all services have new certificates. Default: false.",
+        "If true, the root is replaced even if the old root can't cross-sign the new one. Connections can then fail until all services have new certificates. Default: false.",
     }),
     ...RAFT_INDEXES,
   },
@@ -129,20 +129,18 @@ export type CaRequest = Static<typeof CaRequest>;
 export const IssuedCertificate = struct("IssuedCert", {
   SerialNumber: text({ description: "The serial number of the certificate, in hexadecimal." }),
   CertPEM: text({
-    description: "The certificate, followed by its intermediate certificates, as PEM text.",
+    description: "The PEM-encoded certificate, followed by its intermediates.",
   }),
   PrivateKeyPEM: omitEmpty(
     text({
       description:
-        "The private key of the certificate, as PEM text. The agent creates the key, and never sends it to the servers.",
+        "The certificate's PEM-encoded private key. The agent generates the key and never sends it to the servers.",
     }),
   ),
   Service: omitEmpty(
     text({ description: "The name of the service that the certificate identifies." }),
   ),
-  ServiceURI: omitEmpty(
-    text({ description: "The SPIFFE URI by which the certificate identifies the service." }),
-  ),
+  ServiceURI: omitEmpty(text({ description: "The SPIFFE URI that identifies the service." })),
   Agent: omitEmpty(text({ description: "The node name, if the certificate identifies an agent." })),
   AgentURI: omitEmpty(
     text({ description: "The SPIFFE URI in the certificate, if it identifies an agent." }),
@@ -154,7 +152,7 @@ export const IssuedCertificate = struct("IssuedCert", {
   ),
   Kind: extension(
     omitEmpty(
-      text({ description: "Is `mesh-gateway` if the certificate identifies a mesh gateway." }),
+      text({ description: "Set to `mesh-gateway` if the certificate identifies a mesh gateway." }),
     ),
   ),
   KindURI: extension(
@@ -162,10 +160,9 @@ export const IssuedCertificate = struct("IssuedCert", {
       text({ description: "The SPIFFE URI in the certificate, if it identifies a mesh gateway." }),
     ),
   ),
-  ValidAfter: time({ description: "The time from which the certificate is valid." }),
+  ValidAfter: time({ description: "When the certificate becomes valid." }),
   ValidBefore: time({
-    description:
-      "The time at which the certificate expires. The agent replaces the certificate before then.",
+    description: "When the certificate expires. The agent renews it before then.",
   }),
   ...RAFT_INDEXES,
 });

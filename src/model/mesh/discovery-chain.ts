@@ -37,23 +37,23 @@ const MEANINGS = {
 export const DiscoveryNode = struct("DiscoveryGraphNode", {
   Type: text<"router" | "splitter" | "resolver">({
     description:
-      "The kind of this step: a `router` selects by the content of a request, a `splitter` divides requests by weight, and a `resolver` selects instances.",
+      "The step type: a `router` matches on request content, a `splitter` divides requests by weight, and a `resolver` selects instances.",
   }),
   Name: text({
-    description: "The name of the step, which is derived from its service or its target.",
+    description: "The step's name, derived from its service or target.",
   }),
   Routes: omitEmpty(
     list(
       struct("DiscoveryRoute", {
         Definition: described(
-          "The route as the `service-router` entry defines it.",
+          "The route as defined in the `service-router` entry.",
           omitEmpty(pointer(ServiceRoute)),
         ),
         NextNode: omitEmpty(text({ description: MEANINGS.NextNode })),
       }),
       {
         description:
-          "For a router, its routes in the order in which they are tried. The last one matches all requests.",
+          "For a router, its routes in evaluation order. The last one matches all requests.",
       },
     ),
   ),
@@ -61,58 +61,59 @@ export const DiscoveryNode = struct("DiscoveryGraphNode", {
     list(
       struct("DiscoverySplit", {
         Definition: described(
-          "The split as the `service-splitter` entry defines it.",
+          "The split as defined in the `service-splitter` entry.",
           later(pointer(ServiceSplit)),
         ),
         Weight: omitEmpty(
           float32({
             description:
-              "The share of the requests that this split gets, in percent. Nested splitters are already multiplied out.",
+              "The percentage of requests sent to this split, after flattening nested splitters.",
           }),
         ),
         NextNode: omitEmpty(text({ description: MEANINGS.NextNode })),
       }),
-      { description: "For a splitter, the shares into which it divides the requests." },
+      { description: "For a splitter, its weighted destinations." },
     ),
   ),
   Resolver: described(
-    "For a resolver, the target that gets the requests, and the targets for failover.",
+    "For a resolver, the target that receives the requests, and the targets for failover.",
     omitEmpty(
       pointer(
         struct("DiscoveryResolver", {
           Default: omitEmpty(
             bool({
               description:
-                "True if no `service-resolver` entry sets anything for the service, so that the defaults apply.",
+                "True if no `service-resolver` entry sets anything for the service, so the defaults apply.",
             }),
           ),
           ConnectTimeout: duration({
             output: "string",
-            description:
-              "The longest time for a proxy to open a connection to an instance of the target.",
+            description: "The timeout for connecting to an instance of the target.",
           }),
           RequestTimeout: later(
             duration({
               description:
-                "The longest time for an HTTP request to the target, in nanoseconds. It is absent if no entry sets one.",
+                "The timeout for HTTP requests to the target, in nanoseconds. Omitted if no entry sets one.",
             }),
           ),
           Target: omitEmpty(
-            text({ description: "The key in `Targets` of the instances that get the requests." }),
+            text({
+              description: "The key in `Targets` of the instances that receive the requests.",
+            }),
           ),
           Failover: described(
-            "Says where the requests go if the target has no healthy instance.",
+            "Where requests go if the target has no healthy instances.",
             omitEmpty(
               pointer(
                 struct("DiscoveryFailover", {
                   Targets: omitEmpty(
                     list(text(), {
                       description:
-                        "The keys in the chain's `Targets` of the instances to try, in this order.",
+                        "The targets to try, in order, as keys in the chain's `Targets`.",
                     }),
                   ),
                   Policy: described(
-                    "The failover policy of the config entries, which has no effect.",
+                    "The failover policy from the config entries. Has no effect.",
                     later(pointer(FailoverPolicy)),
                   ),
                 }),
@@ -131,8 +132,7 @@ export type DiscoveryNode = Static<typeof DiscoveryNode>;
 export const DiscoveryTarget = struct("DiscoveryTarget", {
   ID: omitEmpty(
     text({
-      description:
-        "The key of this target in `Targets`, which is made of its subset, service and location.",
+      description: "This target's key in `Targets`, built from its subset, service and location.",
     }),
   ),
   Service: omitEmpty(
@@ -141,55 +141,54 @@ export const DiscoveryTarget = struct("DiscoveryTarget", {
   ServiceSubset: omitEmpty(
     text({
       description:
-        "The name of the subset that selects the instances. It is absent if all instances count.",
+        "The name of the subset that selects the instances. Omitted if all instances are included.",
     }),
   ),
   Namespace: omitEmpty(
     text({
       description:
-        "Always `default` if it is present, because Rollcall has no namespaces and no admin partitions.",
+        "Always `default` if present, because Rollcall has no namespaces or admin partitions.",
     }),
   ),
   Partition: later(
     text({
       description:
-        "Always `default` if it is present, because Rollcall has no namespaces and no admin partitions.",
+        "Always `default` if present, because Rollcall has no namespaces or admin partitions.",
     }),
   ),
-  Datacenter: omitEmpty(text({ description: "The datacenter in which the instances run." })),
+  Datacenter: omitEmpty(text({ description: "The datacenter where the instances run." })),
   Peer: later(
     text({
       description:
-        "The name of the peer that exports the instances. It is absent for instances of this cluster.",
+        "The name of the peer that exports the instances. Omitted for instances in this cluster.",
     }),
   ),
   MeshGateway: described(MESH_MEANINGS.MeshGateway, MeshGatewayConfig),
   Subset: described(
-    "The definition of the subset that `ServiceSubset` names.",
+    "The definition of the subset specified by `ServiceSubset`.",
     ServiceResolverSubset,
   ),
   TransparentProxy: described(MESH_MEANINGS.TransparentProxy, later(TransparentProxyConfig)),
   ConnectTimeout: later(
     duration({
       output: "string",
-      description: "The longest time for a proxy to open a connection to one of the instances.",
+      description: "The timeout for connecting to one of the instances.",
     }),
   ),
   External: omitEmpty(
     bool({
       description:
-        "True if the `service-defaults` of the service has an `ExternalSNI`, so that its TLS is managed outside the mesh.",
+        "True if the service's `service-defaults` entry sets `ExternalSNI`, meaning its TLS is managed outside the mesh.",
     }),
   ),
   SNI: omitEmpty(
     text({
-      description: "The server name that proxies request in their TLS connections to this target.",
+      description: "The TLS server name that proxies send when connecting to this target.",
     }),
   ),
   Name: omitEmpty(
     text({
-      description:
-        "The name of the cluster that represents this target in Envoy, as it appears in Envoy's metrics.",
+      description: "The target's Envoy cluster name, as it appears in Envoy's metrics.",
     }),
   ),
   PrioritizeByLocality: described(
@@ -209,26 +208,25 @@ export const DiscoveryChain = struct("CompiledDiscoveryChain", {
   ServiceName: text({ description: "The name of the service whose requests the chain describes." }),
   Namespace: text({
     description:
-      "Always `default` if it is present, because Rollcall has no namespaces and no admin partitions.",
+      "Always `default` if present, because Rollcall has no namespaces or admin partitions.",
   }),
   Partition: extension(
     text({
       description:
-        "Always `default` if it is present, because Rollcall has no namespaces and no admin partitions.",
+        "Always `default` if present, because Rollcall has no namespaces or admin partitions.",
     }),
   ),
   Datacenter: text({
-    description: "The datacenter of the callers for which the chain was computed.",
+    description: "The calling datacenter that the chain was compiled for.",
   }),
   CustomizationHash: omitEmpty(
     text({
-      description:
-        "A hash of the overrides in the request that have changed the chain. It is absent if none has.",
+      description: "A hash of the request overrides that changed the chain. Omitted if none did.",
     }),
   ),
   Default: later(
     bool({
-      description: "True if no router, splitter or resolver entry changes the way to the service.",
+      description: "True if no router, splitter or resolver entry affects routing to the service.",
     }),
   ),
   Protocol: omitEmpty(
@@ -242,21 +240,19 @@ export const DiscoveryChain = struct("CompiledDiscoveryChain", {
   ),
   EnvoyExtensions: later(
     list(EnvoyExtension, {
-      description: "The extensions of Envoy that the config entries define for the service.",
+      description: "The Envoy extensions that config entries define for the service.",
     }),
   ),
-  StartNode: omitEmpty(
-    text({ description: "The key in `Nodes` of the step at which each request starts." }),
-  ),
+  StartNode: omitEmpty(text({ description: "The key in `Nodes` of the chain's first step." })),
   Nodes: omitEmpty(
     map(DiscoveryNode, {
       description:
-        "The steps of the chain (routers, splitters and resolvers), by their keys. They are not the nodes of the catalog.",
+        "A map of the chain's steps (routers, splitters and resolvers). These are unrelated to catalog nodes.",
     }),
   ),
   Targets: omitEmpty(
     map(DiscoveryTarget, {
-      description: "The groups of instances at which requests can end, by their IDs.",
+      description: "The groups of instances that requests can be routed to, keyed by ID.",
     }),
   ),
   AutoVirtualIPs: extension(
@@ -267,7 +263,7 @@ export const DiscoveryChain = struct("CompiledDiscoveryChain", {
   ),
   ManualVirtualIPs: extension(
     list(text(), {
-      description: "The further virtual IP addresses that a client has assigned to the service.",
+      description: "Additional virtual IP addresses manually assigned to the service.",
     }),
   ),
 });

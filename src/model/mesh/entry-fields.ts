@@ -23,11 +23,11 @@ import {
 export const ENTRY_HEAD = {
   Kind: text({
     description:
-      "The kind of the config entry, such as `service-defaults`. It decides which other fields the entry has. Required.",
+      "The kind of config entry, such as `service-defaults`. It determines which other fields the entry has. Required.",
   }),
   Name: text({
     description:
-      "The name of the entry, which is unique within its kind. An entry that configures a service or a gateway has the name of that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`.",
+      "The name of the entry, which is unique within its kind. An entry that configures a service or gateway is named after that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`.",
   }),
 };
 
@@ -41,13 +41,13 @@ export const ENTRY_TAIL = {
   Meta: omitEmpty(
     map(text(), {
       description:
-        "Up to 64 pairs of keys and values for your own use. In `service-defaults`, `fail-open` with the value `true` makes lookups return failing instances while the service has no healthy one.",
+        "Up to 64 arbitrary key/value pairs. In `service-defaults`, setting `fail-open` to `true` makes lookups return failing instances when none are healthy.",
     }),
   ),
   Hash: later(
     uint64({
       description:
-        "A hash of the entry's content. The servers compute it at each write, and ignore a given value.",
+        "A hash of the entry's content. The servers compute it on every write and ignore any value you provide.",
     }),
   ),
   ...RAFT_INDEXES,
@@ -58,14 +58,14 @@ export const PassiveHealthCheck = struct("PassiveHealthCheck", {
   Interval: omitEmpty(
     duration({
       description:
-        "The time between two rounds in which the proxy reviews which instances are excluded. Default: Envoy's 10 seconds.",
+        "How often the proxy reevaluates which instances to eject. Default: 10 seconds (set by Envoy).",
     }),
   ),
   MaxFailures: omitEmpty(
     uint32(
       int({
         description:
-          "The number of failures in a row (5xx responses or failed connections) after which the proxy excludes an instance. Default: Envoy's 5.",
+          "The number of consecutive failures (5xx responses or failed connections) before the proxy ejects an instance. Default: 5 (set by Envoy).",
       }),
     ),
   ),
@@ -73,7 +73,7 @@ export const PassiveHealthCheck = struct("PassiveHealthCheck", {
     uint32(
       nullableInt({
         description:
-          "The probability, in percent, that an instance is really excluded when it reaches `MaxFailures`. Default: Envoy's 100.",
+          "The percentage chance that an instance is ejected when it reaches `MaxFailures`. Default: 100 (set by Envoy).",
       }),
     ),
   ),
@@ -81,7 +81,7 @@ export const PassiveHealthCheck = struct("PassiveHealthCheck", {
     uint32(
       nullableInt({
         description:
-          "The probability, in percent, that an instance is really excluded when it reaches `ConsecutiveGatewayFailure`. Default: Envoy's 0.",
+          "The percentage chance that an instance is ejected when it reaches `ConsecutiveGatewayFailure`. Default: 0 (set by Envoy).",
       }),
     ),
   ),
@@ -89,7 +89,7 @@ export const PassiveHealthCheck = struct("PassiveHealthCheck", {
     uint32(
       nullableInt({
         description:
-          "The number of 5xx responses in a row after which the proxy excludes an instance. If it is set, it replaces `MaxFailures`.",
+          "The number of consecutive 5xx responses before the proxy ejects an instance. Overrides `MaxFailures`.",
       }),
     ),
   ),
@@ -97,7 +97,7 @@ export const PassiveHealthCheck = struct("PassiveHealthCheck", {
     uint32(
       nullableInt({
         description:
-          "The number of responses with status 502, 503 or 504 in a row after which the proxy can exclude an instance. Default: Envoy's 5.",
+          "The number of consecutive 502, 503 or 504 responses before the proxy can eject an instance. Default: 5 (set by Envoy).",
       }),
     ),
   ),
@@ -105,12 +105,12 @@ export const PassiveHealthCheck = struct("PassiveHealthCheck", {
     uint32(
       nullableInt({
         description:
-          "The largest share of the instances, in percent, that can be excluded at one time. Default: Envoy's 10. For the service of a peer, it is always 100.",
+          "The maximum percentage of instances that can be ejected at a time. Default: 10 (set by Envoy). Always 100 for a peer's service.",
       }),
     ),
   ),
   BaseEjectionTime: described(
-    "How long an instance is excluded, multiplied by the number of times that it was excluded. Default: Envoy's 30 seconds.",
+    "How long an instance stays ejected, multiplied by the number of times it's been ejected. Default: 30 seconds (set by Envoy).",
     omitEmpty(nullableDuration()),
   ),
 });
@@ -128,11 +128,11 @@ export type HeaderModifiers = Static<typeof HeaderModifiers>;
 
 export const HEADER_CHANGES = {
   RequestHeaders: described(
-    "Changes to the headers of each request, before the proxy forwards it. Values can contain Envoy's variables, such as `%DOWNSTREAM_REMOTE_ADDRESS%`.",
+    "Header modifications to apply before the proxy forwards a request. Values can contain Envoy's variables, such as `%DOWNSTREAM_REMOTE_ADDRESS%`.",
     later(pointer(HeaderModifiers)),
   ),
   ResponseHeaders: described(
-    "Changes to the headers of each response, before the proxy returns it to the caller.",
+    "Header modifications to apply before the proxy returns a response to the caller.",
     later(pointer(HeaderModifiers)),
   ),
 };

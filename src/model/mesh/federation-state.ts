@@ -11,14 +11,13 @@ export const FederationState = struct("FederationState", {
   Datacenter: text({ description: "The name of the datacenter that this record describes." }),
   MeshGateways: omitEmpty(
     list(CheckServiceNode, {
-      description:
-        "The instances of the mesh gateways through which other datacenters reach this one.",
+      description: "The mesh gateway instances that other datacenters use to reach this one.",
     }),
   ),
-  UpdatedAt: time({ description: "The time at which the datacenter last reported its gateways." }),
+  UpdatedAt: time({ description: "When the datacenter last reported its gateways." }),
   PrimaryModifyIndex: int({
     description:
-      "The `ModifyIndex` that this record has in the primary datacenter, from which the others copy it.",
+      "This record's `ModifyIndex` in the primary datacenter, which the others replicate it from.",
   }),
   ...RAFT_INDEXES,
 });

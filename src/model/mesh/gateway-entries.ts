@@ -26,7 +26,7 @@ export const SdsConfig = struct("GatewayTLSSDSConfig", {
   ClusterName: omitEmpty(
     text({
       description:
-        "The name of the Envoy cluster that leads to the SDS server. Define it in `envoy_extra_static_clusters_json` before Envoy starts.",
+        "The name of the Envoy cluster for the SDS server. Define it in `envoy_extra_static_clusters_json` before Envoy starts.",
     }),
   ),
   CertResource: omitEmpty(
@@ -39,7 +39,7 @@ export const SdsConfig = struct("GatewayTLSSDSConfig", {
 export const GatewayTlsConfig = struct("GatewayTLSConfig", {
   Enabled: bool({
     description:
-      "If true, the gateway serves TLS, with a certificate from the certificate authority of the mesh unless it has another one. Default: false.",
+      "If true, the gateway serves TLS, using a certificate from the mesh CA unless another is configured. Default: false.",
   }),
   SDS: described(MESH_MEANINGS.SDS, later(pointer(SdsConfig))),
   TLSMinVersion: later(text({ description: MESH_MEANINGS.TLSMinVersion })),
@@ -72,45 +72,45 @@ export type IngressLimits = Static<typeof IngressLimits>;
 
 export const IngressGateway = struct("IngressGatewayConfigEntry", {
   ...ENTRY_HEAD,
-  TLS: described("The TLS settings for all listeners of the gateway.", GatewayTlsConfig),
+  TLS: described("TLS settings for all of the gateway's listeners.", GatewayTlsConfig),
   Listeners: list(
     struct("IngressListener", {
       Port: int({
-        description: "The port on which the gateway listens. Each listener needs another port.",
+        description: "The port on which the gateway listens. Each listener needs its own port.",
       }),
       Protocol: text({
         description:
-          "The protocol of the listener: `tcp` (the default), `http`, `http2` or `grpc`. Its services must have the same protocol.",
+          "The listener's protocol: `tcp` (the default), `http`, `http2` or `grpc`. Its services must use the same protocol.",
       }),
       TLS: described(
-        "The TLS settings of this listener, which override those of the gateway. They cannot disable TLS if the gateway enables it.",
+        "This listener's TLS settings, which override the gateway's. They can't disable TLS if the gateway enables it.",
         later(pointer(GatewayTlsConfig)),
       ),
       Services: list(
         struct("IngressService", {
           Name: text({
             description:
-              "The name of the service. On a listener that is not `tcp`, `*` stands for all services with the protocol of the listener.",
+              "The service name. On a non-`tcp` listener, `*` matches all services that use the listener's protocol.",
           }),
           Hosts: list(text(), {
             description:
-              "The values of the `Host` header that select this service. A name can start with `*.`. Default: `NAME.ingress.*`. Not allowed for `tcp`, or with the name `*`.",
+              "The `Host` header values that route to this service. A name can start with `*.`. Default: `NAME.ingress.*`. Not allowed for `tcp`, or when the service name is `*`.",
           }),
           TLS: described(
-            "Gives this service a certificate of its own. The service then needs `Hosts`.",
+            "Gives this service its own certificate. Requires `Hosts`.",
             later(pointer(ServiceTlsConfig)),
           ),
           ...HEADER_CHANGES,
           ...INGRESS_LIMITS,
           Meta: omitEmpty(
             map(text(), {
-              description: "Pairs of keys and values for your own use. They are only stored.",
+              description: "Arbitrary key/value pairs. Informational only.",
             }),
           ),
         }),
         {
           description:
-            "The services to which the listener forwards. A `tcp` listener has exactly one; the others select a service by the `Host` header.",
+            "The services that the listener forwards to. A `tcp` listener has exactly one; the others select a service by the `Host` header.",
         },
       ),
     }),
@@ -120,7 +120,7 @@ export const IngressGateway = struct("IngressGatewayConfigEntry", {
     },
   ),
   Defaults: described(
-    "The limits for all services of the gateway. A service can override each of them.",
+    "Default limits for all of the gateway's services. Each service can override them.",
     later(pointer(IngressLimits)),
   ),
   ...ENTRY_TAIL,
@@ -134,7 +134,7 @@ export const TerminatingGateway = struct("TerminatingGatewayConfigEntry", {
       Name: omitEmpty(
         text({
           description:
-            "The name of the service in the catalog, or of a `Destination` in `service-defaults`. `*` stands for all services.",
+            "The name of the service in the catalog, or of a `Destination` in `service-defaults`. `*` matches all services.",
         }),
       ),
       CAFile: omitEmpty(text({ description: MESH_MEANINGS.CAFile })),
@@ -144,13 +144,12 @@ export const TerminatingGateway = struct("TerminatingGatewayConfigEntry", {
       DisableAutoHostRewrite: newest(
         bool({
           description:
-            "If true, requests keep their `Host` header. By default, the gateway replaces it if the address of the instance is a host name.",
+            "If true, requests keep their `Host` header. By default, the gateway rewrites it if the instance's address is a hostname.",
         }),
       ),
     }),
     {
-      description:
-        "The services outside the mesh that the services of the mesh reach through this gateway.",
+      description: "The external services that mesh services can reach through this gateway.",
     },
   ),
   ...ENTRY_TAIL,

@@ -17,14 +17,14 @@ import {
 } from "../schema/schema.ts";
 
 export const ServiceName = struct("ServiceName", {
-  Name: text({ description: "The name under which the service is registered in the catalog." }),
+  Name: text({ description: "The service's name in the catalog." }),
 });
 
 export const GatewayService = struct("GatewayService", {
-  Gateway: described("The gateway whose config entry names the service.", ServiceName),
+  Gateway: described("The gateway whose config entry lists the service.", ServiceName),
   Service: described("The service to which the gateway forwards connections.", ServiceName),
   GatewayKind: text({
-    description: "The kind of the gateway, such as `ingress-gateway` or `terminating-gateway`.",
+    description: "The kind of gateway, such as `ingress-gateway` or `terminating-gateway`.",
   }),
   Port: omitEmpty(
     int({ description: "The port on which an ingress gateway listens for this service." }),
@@ -37,8 +37,7 @@ export const GatewayService = struct("GatewayService", {
   ),
   Hosts: omitEmpty(
     list(text(), {
-      description:
-        "The host names by which an ingress gateway recognizes the HTTP requests for this service.",
+      description: "The hostnames that an ingress gateway routes to this service.",
     }),
   ),
   CAFile: omitEmpty(text({ description: MESH_MEANINGS.CAFile })),
@@ -48,14 +47,14 @@ export const GatewayService = struct("GatewayService", {
   FromWildcard: omitEmpty(
     bool({
       description:
-        "True if the config entry of the gateway includes the service with `*`, and not by its name.",
+        "True if the gateway's config entry matches the service with `*` rather than by name.",
     }),
   ),
   ServiceKind: extension(
     omitEmpty(
       text({
         description:
-          "Is `service` for a service in the catalog, `destination` for addresses outside the catalog that `service-defaults` defines, and empty if neither exists yet.",
+          "`service` for a service in the catalog, `destination` for addresses outside the catalog defined in `service-defaults`, or empty if neither exists yet.",
       }),
     ),
   ),

@@ -30,8 +30,8 @@ import { zeroValue } from "../schema/zero-value.ts";
 
 /** The fields that an intention and a source in a config entry share. */
 const MEANINGS = {
-  Description: "A free text that tells people why the intention exists.",
-  Unused: "Only stored, for clients of early versions of Consul. It has no effect.",
+  Description: "A human-readable explanation of why the intention exists.",
+  Unused: "Has no effect. Stored for compatibility with early Consul clients.",
 };
 
 /** A condition for a header of an HTTP request. Exactly one of `Present` and the texts is set. */
@@ -41,19 +41,19 @@ const HeaderMatch = struct("IntentionHTTPHeaderPermission", {
   Exact: omitEmpty(text({ description: MESH_MEANINGS.Exact })),
   Prefix: omitEmpty(text({ description: MESH_MEANINGS.Prefix })),
   Suffix: omitEmpty(text({ description: MESH_MEANINGS.Suffix })),
-  Contains: newest(text({ description: "The condition is met if the value contains this text." })),
+  Contains: newest(text({ description: "Matches if the value contains this string." })),
   Regex: omitEmpty(text({ description: MESH_MEANINGS.Regex })),
   Invert: omitEmpty(bool({ description: MESH_MEANINGS.Invert })),
   IgnoreCase: newest(
     bool({
       description:
-        "If true, the comparison ignores the difference between upper and lower case. It cannot be combined with `Present` or `Regex`.",
+        "If true, the comparison is case-insensitive. Can't be combined with `Present` or `Regex`.",
     }),
   ),
 });
 
 const JWT = described(
-  "Requires a valid JSON Web Token in each request that is allowed. Only Envoy verifies tokens, and only for HTTP services.",
+  "Requires a valid JSON Web Token on every allowed request. Only Envoy verifies tokens, and only for HTTP services.",
   omitEmpty(
     pointer(
       struct("IntentionJWTRequirement", {
@@ -72,18 +72,20 @@ const JWT = described(
                     Path: omitEmpty(
                       list(text(), {
                         description:
-                          'The keys that lead to the claim in the token\'s payload, such as `["perms", "role"]` for a nested claim.',
+                          'The path to the claim in the token\'s payload, such as `["perms", "role"]` for a nested claim.',
                       }),
                     ),
-                    Value: omitEmpty(text({ description: "The text that the claim must equal." })),
+                    Value: omitEmpty(
+                      text({ description: "The string that the claim must equal." }),
+                    ),
                   }),
-                  { description: "The claims that the token must all have, with their values." },
+                  { description: "The claims and values that the token must contain." },
                 ),
               ),
             }),
             {
               description:
-                "The accepted issuers of tokens. A request needs a valid token from one of them.",
+                "The accepted token issuers. A request needs a valid token from one of them.",
             },
           ),
         ),
@@ -96,10 +98,10 @@ export type JwtRequirement = Static<typeof JWT>;
 /** Allows or denies some HTTP requests. */
 export const IntentionPermission = struct("IntentionPermission", {
   Action: text<"allow" | "deny">({
-    description: "Decides about the requests that match: `allow` or `deny`. Required.",
+    description: "Whether to `allow` or `deny` matching requests. Required.",
   }),
   HTTP: described(
-    "The conditions for the path, headers and method. A request matches if it meets all of them.",
+    "Path, header and method conditions, all of which must match.",
     omitEmpty(
       pointer(
         struct("IntentionHTTPPermission", {
@@ -120,30 +122,29 @@ const SOURCE_NAME = text({
   description: "The name of the service that opens the connections, or `*` for all services.",
 });
 const TYPE = text({
-  description:
-    "The kind of the source. It is always `consul`, which stands for a service in the catalog.",
+  description: "The source type. Always `consul`, meaning a service in the catalog.",
 });
 const PEER = omitEmpty(
   text({
     description:
-      "The name of the peer (another cluster) in which the calling service runs. It is absent for a service of this cluster.",
+      "The peer cluster where the calling service runs. Omitted for services in this cluster.",
   }),
 );
 const ACTION = omitEmpty(
   text<"allow" | "deny" | "">({
     description:
-      "Decides about all connections from the source: `allow` or `deny`. Set either this field or `Permissions`.",
+      "Whether to `allow` or `deny` all connections from the source. Set either this field or `Permissions`.",
   }),
 );
 const PERMISSIONS = omitEmpty(
   list(IntentionPermission, {
     description:
-      "Rules for single HTTP requests, in place of `Action`. The first rule that matches a request decides. If none matches, the default policy for intentions decides.",
+      "Per-request HTTP rules, used instead of `Action`. The first matching rule wins. If none match, the default intention policy applies.",
   }),
 );
 const PRECEDENCE = int({
   description:
-    "The rank of the intention, which the servers compute: exact names rank higher than `*`. If several intentions apply to a connection, the one with the highest number decides.",
+    "The intention's precedence, computed by the servers. Exact names rank higher than `*`. If several intentions match a connection, the highest precedence wins.",
 });
 
 /**
@@ -158,25 +159,24 @@ export const SourceIntention = struct("SourceIntention", {
   LegacyID: omitEmpty(
     text({
       description:
-        "The UUID of an intention that was created through the older API with IDs. A write of the whole entry removes it.",
+        "The UUID of an intention created through the legacy ID-based API. Writing the whole entry removes it.",
     }),
   ),
   Type: TYPE,
   Description: omitEmpty(text({ description: MEANINGS.Description })),
   LegacyMeta: omitEmpty(
     map(text(), {
-      description: "The metadata of an intention that was created through the older API with IDs.",
+      description: "The metadata of an intention created through the legacy ID-based API.",
     }),
   ),
   LegacyCreateTime: omitEmpty(
     nullableTime({
-      description: "The time at which the intention was created through the older API with IDs.",
+      description: "When the intention was created through the legacy ID-based API.",
     }),
   ),
   LegacyUpdateTime: omitEmpty(
     nullableTime({
-      description:
-        "The time at which the intention was last changed through the older API with IDs.",
+      description: "When the intention was last changed through the legacy ID-based API.",
     }),
   ),
   Peer: PEER,
@@ -190,7 +190,7 @@ export const ServiceIntentions = struct("ServiceIntentionsConfigEntry", {
   ...ENTRY_HEAD,
   Sources: list(SourceIntention, {
     description:
-      "The services that may, or may not, call the service that this entry is named after. An entry named `*` applies to all services.",
+      "The services that are allowed or denied access to the service that this entry is named after. An entry named `*` applies to all services.",
   }),
   JWT,
   ...ENTRY_TAIL,
@@ -217,20 +217,19 @@ export type IntentionMutation = Static<typeof IntentionMutation>;
 export const Intention = struct("Intention", {
   CreatedAt: omitEmpty(
     time({
-      description:
-        "The time at which the intention was created. Only intentions with an `ID` have a meaningful one.",
+      description: "When the intention was created. Meaningful only for intentions with an `ID`.",
     }),
   ),
   UpdatedAt: omitEmpty(
     time({
       description:
-        "The time at which the intention was last changed. Only intentions with an `ID` have a meaningful one.",
+        "When the intention was last changed. Meaningful only for intentions with an `ID`.",
     }),
   ),
   ID: omitEmpty(
     text({
       description:
-        "The UUID of the intention. Only intentions that were created with `POST /v1/connect/intentions` have one.",
+        "The intention's UUID. Only intentions created with `POST /v1/connect/intentions` have one.",
     }),
   ),
   Description: omitEmpty(text({ description: MEANINGS.Description })),
@@ -252,7 +251,7 @@ export const Intention = struct("Intention", {
   DefaultPort: omitEmpty(int({ description: MEANINGS.Unused })),
   Meta: omitEmpty(
     map(text(), {
-      description: "Pairs of keys and values for your own use. They are only stored.",
+      description: "Arbitrary key/value pairs. Informational only.",
     }),
   ),
   Precedence: PRECEDENCE,

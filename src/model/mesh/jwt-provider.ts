@@ -21,44 +21,40 @@ const optional = <F extends Record<string, TSchema>>(name: string, fields: F) =>
 
 const Cluster = optional("JWKSCluster", {
   DiscoveryType: described(
-    "How Envoy finds the address of the key server: `STRICT_DNS` (the default), `LOGICAL_DNS`, or `STATIC` for an IP address. With `EDS` or `ORIGINAL_DST`, the provider accepts no token.",
+    "How Envoy resolves the key server's address: `STRICT_DNS` (the default), `LOGICAL_DNS`, or `STATIC` for an IP address. With `EDS` or `ORIGINAL_DST`, the provider rejects all tokens.",
     optionalText,
   ),
   TLSCertificates: described(
-    "Says how Envoy verifies the certificate of the key server. Without it, Envoy accepts any certificate.",
+    "How Envoy verifies the key server's certificate. If omitted, Envoy accepts any certificate.",
     optional("JWKSTLSCertificate", {
       CaCertificateProviderInstance: described(
-        "Envoy does not implement this block, so a provider that has it accepts no token. Use `TrustedCA`.",
+        "Envoy doesn't implement this block, so a provider that sets it rejects all tokens. Use `TrustedCA` instead.",
         optional("JWKSTLSCertProviderInstance", {
           InstanceName: described(
-            "Only stored, because Envoy does not implement certificate provider instances.",
+            "Stored but unused, because Envoy does not implement certificate provider instances.",
             optionalText,
           ),
           CertificateName: described(
-            "Only stored, because Envoy does not implement certificate provider instances.",
+            "Stored but unused, because Envoy does not implement certificate provider instances.",
             optionalText,
           ),
         }),
       ),
       TrustedCA: described(
-        "The authorities that sign the certificate of the key server. Set exactly one of the fields in this block.",
+        "The CAs used to verify the key server's certificate. Set exactly one of the fields in this block.",
         optional("JWKSTLSCertTrustedCA", {
           Filename: described(
-            "The path of a PEM file with the authorities, on the machine of each proxy.",
+            "The path to a PEM file of CA certificates on each proxy's machine.",
             optionalText,
           ),
           EnvironmentVariable: described(
-            "The name of an environment variable of Envoy that contains the authorities as PEM text.",
+            "The name of a variable in Envoy's environment that contains PEM-encoded CA certificates.",
             optionalText,
           ),
-          InlineString: described(
-            "The certificates of the authorities, as PEM text.",
-            optionalText,
-          ),
+          InlineString: described("The CA certificates in PEM format.", optionalText),
           InlineBytes: omitEmpty(
             bytes({
-              description:
-                "The certificates of the authorities, as PEM text that is encoded in Base64.",
+              description: "The CA certificates in PEM format, encoded as Base64.",
             }),
           ),
         }),
@@ -67,21 +63,21 @@ const Cluster = optional("JWKSCluster", {
   ),
   ConnectTimeout: omitEmpty(
     duration({
-      description: "The longest time for Envoy to connect to the key server. Default: 5 seconds.",
+      description: "The timeout for connecting to the key server. Default: 5 seconds.",
     }),
   ),
 });
 
 const KeySet = optional("JSONWebKeySet", {
   Local: described(
-    "A key set that is given in the entry, or in a file. Set either this block or `Remote`.",
+    "A key set provided inline or in a file. Set either this block or `Remote`.",
     optional("LocalJWKS", {
       JWKS: described(
         "The JSON Web Key Set, encoded in Base64. Set either this field or `Filename`.",
         optionalText,
       ),
       Filename: described(
-        "The path of a file with the JSON Web Key Set, on the machine of each proxy.",
+        "The path to a JSON Web Key Set file on each proxy's machine.",
         optionalText,
       ),
     }),
@@ -95,63 +91,61 @@ const KeySet = optional("JSONWebKeySet", {
       ),
       RequestTimeoutMs: omitEmpty(
         int({
-          description:
-            "The longest time for a request for the key set, in milliseconds. Default: 5000.",
+          description: "The timeout for fetching the key set, in milliseconds. Default: 5000.",
         }),
       ),
       CacheDuration: omitEmpty(
         duration({
           description:
-            "How long Envoy uses a key set before it fetches the set again. Default: that of Envoy.",
+            "How long Envoy caches a key set before fetching it again. If unset, Envoy's default applies.",
         }),
       ),
       FetchAsynchronously: omitEmpty(
         bool({
           description:
-            "If true, a listener of Envoy starts without waiting for the first fetch of the key set. Default: false.",
+            "If true, Envoy starts its listeners without waiting for the initial key set fetch. Default: false.",
         }),
       ),
       UseSNI: newest(
         bool({
           description:
-            "If true, Envoy sends the host of `URI` as the server name in its TLS handshake, which many servers need. Default: false.",
+            "If true, Envoy sends the host from `URI` as the server name in its TLS handshake, which many servers require. Default: false.",
         }),
       ),
       RetryPolicy: described(
-        "Says how Envoy repeats a fetch of the key set that failed. Default: it does not repeat it.",
+        "How Envoy retries a failed key set fetch. By default, it doesn't retry.",
         optional("JWKSRetryPolicy", {
           NumRetries: omitEmpty(
             int({
-              description: "How often Envoy repeats a failed fetch of the key set. Default: 0.",
+              description: "How many times Envoy retries a failed key set fetch. Default: 0.",
             }),
           ),
           RetryPolicyBackOff: described(
-            "The pauses between the attempts, which grow with each failure.",
+            "The delay between retries, which increases with each failure.",
             optional("RetryPolicyBackOff", {
               BaseInterval: omitEmpty(
                 duration({
-                  description:
-                    "The pause from which the growing pauses between attempts start. Default: 1 second.",
+                  description: "The initial delay between retries. Default: 1 second.",
                 }),
               ),
               MaxInterval: omitEmpty(
                 duration({
                   description:
-                    "The longest pause between two attempts. Default: Envoy's, ten times `BaseInterval`.",
+                    "The maximum delay between retries. Default: ten times `BaseInterval` (set by Envoy).",
                 }),
               ),
             }),
           ),
         }),
       ),
-      JWKSCluster: described("Says how Envoy connects to the server of the key set.", Cluster),
+      JWKSCluster: described("How Envoy connects to the key server.", Cluster),
     }),
   ),
 });
 
 const Location = optional("JWTLocation", {
   Header: described(
-    "Takes the token from a header. Each location sets exactly one of `Header`, `QueryParam` and `Cookie`.",
+    "Reads the token from a header. Each location sets exactly one of `Header`, `QueryParam` and `Cookie`.",
     optional("JWTLocationHeader", {
       Name: described("The name of the header that contains the token. Required.", optionalText),
       ValuePrefix: described(
@@ -161,13 +155,13 @@ const Location = optional("JWTLocation", {
       Forward: omitEmpty(
         bool({
           description:
-            "If true, the service gets the header with the token too. By default, Envoy removes it. The value of the last header location applies to all.",
+            "If true, forwards the token's header to the service. By default, Envoy removes it. The setting on the last header location applies to all of them.",
         }),
       ),
     }),
   ),
   QueryParam: described(
-    "Takes the token from a query parameter of the request.",
+    "Reads the token from a query parameter.",
     optional("JWTLocationQueryParam", {
       Name: described(
         "The name of the query parameter that contains the token. Required.",
@@ -176,7 +170,7 @@ const Location = optional("JWTLocation", {
     }),
   ),
   Cookie: described(
-    "Takes the token from a cookie of the request.",
+    "Reads the token from a cookie.",
     optional("JWTLocationCookie", {
       Name: described("The name of the cookie that contains the token. Required.", optionalText),
     }),
@@ -185,53 +179,55 @@ const Location = optional("JWTLocation", {
 
 export const JwtProvider = struct("JWTProviderConfigEntry", {
   Kind: ENTRY_HEAD.Kind,
-  Name: described("The name by which intentions refer to this provider. Required.", optionalText),
+  Name: described(
+    "The name that intentions use to reference this provider. Required.",
+    optionalText,
+  ),
   JSONWebKeySet: described(
-    "The public keys with which proxies verify the signatures of tokens. Required.",
+    "The public keys that proxies use to verify token signatures. Required.",
     KeySet,
   ),
   Issuer: described(
-    "The value that the claim `iss` of a token must have. Default: any issuer.",
+    "The required value of the token's `iss` claim. Default: any issuer.",
     optionalText,
   ),
   Audiences: omitEmpty(
     list(text(), {
       description:
-        "The claim `aud` of a token must contain one of these values. Default: any audience.",
+        "The token's `aud` claim must contain one of these values. Default: any audience.",
     }),
   ),
   Locations: omitEmpty(
     list(Location, {
       description:
-        "The places in a request where proxies look for the token. Default: the header `Authorization: Bearer`, and the query parameter `access_token`.",
+        "Where proxies look for the token in a request. Default: the `Authorization: Bearer` header and the `access_token` query parameter.",
     }),
   ),
   Forwarding: described(
-    "Passes the payload of a verified token to the service, in a header.",
+    "Forwards a verified token's payload to the service in a header.",
     optional("JWTForwardingConfig", {
       HeaderName: described(
-        "The name of the header in which the service gets the payload, encoded in Base64 for URLs. Required.",
+        "The header that carries the Base64URL-encoded payload to the service. Required.",
         optionalText,
       ),
       PadForwardPayloadHeader: bool({
-        description:
-          "If true, the encoded payload ends with the padding of Base64 (`=`). Default: false.",
+        description: "If true, the encoded payload includes Base64 padding (`=`). Default: false.",
       }),
     }),
   ),
   ClockSkewSeconds: omitEmpty(
     int({
       description:
-        "The difference between clocks that is tolerated when the times in a token are checked, in seconds. Default: 30.",
+        "The clock skew to tolerate when validating a token's timestamps, in seconds. Default: 30.",
     }),
   ),
   CacheConfig: described(
-    "Makes Envoy remember verified tokens, so that it does not verify them at each request.",
+    "Makes Envoy cache verified tokens instead of verifying them on every request.",
     optional("JWTCacheConfig", {
       Size: omitEmpty(
         int({
           description:
-            "The number of verified tokens that Envoy remembers. Default: 0, which disables the cache.",
+            "The number of verified tokens to cache. Default: 0, which disables the cache.",
         }),
       ),
     }),

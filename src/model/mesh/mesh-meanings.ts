@@ -2,68 +2,64 @@
 
 /** The description of each shared field, by its name. */
 export const MESH_MEANINGS = {
-  MeshGateway:
-    "Says whether connections to other datacenters and peers pass through mesh gateways.",
+  MeshGateway: "Whether connections to other datacenters and peers pass through mesh gateways.",
   Mode: "How the service reaches other services. With `direct` (the default), it connects to the local ports of its upstreams. With `transparent`, firewall rules redirect all its connections to the proxy.",
-  TransparentProxy: "The settings that apply if the proxy has the mode `transparent`.",
+  TransparentProxy: "Settings that apply when the proxy is in `transparent` mode.",
   MutualTLSMode:
-    "With `strict` (the default), the proxy accepts only clients with a certificate of the mesh. With `permissive`, a transparent proxy also passes on connections without TLS and without intentions, if the `mesh` entry allows that.",
+    "With `strict` (the default), the proxy accepts only clients with a mesh certificate. With `permissive`, a transparent proxy also forwards plaintext connections without enforcing intentions, if the `mesh` entry allows it.",
   AccessLogs: "Makes Envoy log each connection or request.",
   EnvoyExtensions:
-    "Extensions that change the configuration of Envoy sidecars, in the order of this list. Setting them needs the permission `mesh:write`.",
+    "Extensions that modify the Envoy sidecar configuration, applied in order. Setting them requires `mesh:write`.",
   MaxConnections:
-    "The largest number of connections that one proxy opens to the instances of the destination. Default: Envoy's limit, 1024.",
+    "The maximum number of connections that each proxy opens to the destination's instances. Default: 1024 (set by Envoy).",
   MaxPendingRequests:
-    "The largest number of HTTP requests that wait in one proxy for a connection to the destination. Further requests fail. Default: Envoy's limit, 1024.",
+    "The maximum number of HTTP requests that each proxy queues while waiting for a connection to the destination. Additional requests fail. Default: 1024 (set by Envoy).",
   MaxConcurrentRequests:
-    "The largest number of HTTP requests that one proxy has in progress at the destination. Further requests fail. Default: Envoy's limit, 1024.",
+    "The maximum number of in-flight HTTP requests from each proxy to the destination. Additional requests fail. Default: 1024 (set by Envoy).",
   PassiveHealthCheck:
-    "Says when a proxy stops using an instance for a while, because requests to that instance have failed.",
+    "Controls when a proxy temporarily ejects an instance after failed requests (outlier detection).",
   TLSMinVersion:
-    "The oldest accepted version of TLS: `TLSv1_0`, `TLSv1_1`, `TLSv1_2`, `TLSv1_3`, or `TLS_AUTO` (the default), which leaves the choice to Envoy.",
+    "The minimum TLS version: `TLSv1_0`, `TLSv1_1`, `TLSv1_2`, `TLSv1_3`, or `TLS_AUTO` (the default), which leaves the choice to Envoy.",
   TLSMaxVersion:
-    "The newest accepted version of TLS: `TLSv1_0`, `TLSv1_1`, `TLSv1_2`, `TLSv1_3`, or `TLS_AUTO` (the default), which leaves the choice to Envoy.",
+    "The maximum TLS version: `TLSv1_0`, `TLSv1_1`, `TLSv1_2`, `TLSv1_3`, or `TLS_AUTO` (the default), which leaves the choice to Envoy.",
   CipherSuites:
-    "The permitted cipher suites for TLS 1.2 and older, such as `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`. Default: those of Envoy.",
-  SDS: "Makes the gateway fetch its certificate from a server of Envoy's secret discovery service (SDS).",
+    "The allowed cipher suites for TLS 1.2 and older, such as `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`. If unset, Envoy's defaults apply.",
+  SDS: "Makes the gateway fetch its certificate from an Envoy secret discovery service (SDS) server.",
   PathExact:
-    "Matches a request whose path equals this text. Set at most one of `PathExact`, `PathPrefix` and `PathRegex`.",
-  PathPrefix: "Matches a request whose path starts with this text, such as `/admin`.",
+    "Matches a request whose path equals this string. Set at most one of `PathExact`, `PathPrefix` and `PathRegex`.",
+  PathPrefix: "Matches a request whose path starts with this string, such as `/admin`.",
   PathRegex: "Matches a request whose whole path matches this regular expression (RE2).",
-  Header: "Conditions for the headers of a request. A request must meet all of them.",
+  Header: "Request header conditions, all of which must match.",
   Methods: "Matches a request with one of these HTTP methods, such as `GET`. Default: all methods.",
-  HeaderName: "The name of the header that this condition tests.",
-  Present: "If true, the condition is met by any value, as long as the request has one.",
-  Exact: "The condition is met if the value equals this text.",
-  Prefix: "The condition is met if the value starts with this text.",
-  Suffix: "The condition is met if the value ends with this text.",
-  Regex: "The condition is met if the whole value matches this regular expression (RE2).",
-  Invert: "If true, the result of the condition is reversed. Default: false.",
+  HeaderName: "The name of the header to test.",
+  Present: "If true, matches any value, as long as one is present in the request.",
+  Exact: "Matches if the value equals this string.",
+  Prefix: "Matches if the value starts with this string.",
+  Suffix: "Matches if the value ends with this string.",
+  Regex: "Matches the whole value against this regular expression (RE2).",
+  Invert: "If true, negates the condition. Default: false.",
   NumRetries:
-    "How often the proxy repeats a request that failed for one of the reasons in the other retry fields. Default: 1 if such a reason is set.",
+    "How many times the proxy retries a request that meets one of the retry conditions. Default: 1 if any condition is set.",
   RetryOn:
-    "The failures after which a request is repeated: `5xx`, `gateway-error`, `reset`, `connect-failure`, `envoy-ratelimited`, `retriable-4xx`, `refused-stream`, and for gRPC `cancelled`, `deadline-exceeded`, `internal`, `resource-exhausted` and `unavailable`.",
-  RetryOnStatusCodes: "The HTTP status codes after which a request is repeated, such as 503.",
+    "The failures that trigger a retry: `5xx`, `gateway-error`, `reset`, `connect-failure`, `envoy-ratelimited`, `retriable-4xx`, `refused-stream`, and for gRPC `cancelled`, `deadline-exceeded`, `internal`, `resource-exhausted` and `unavailable`.",
+  RetryOnStatusCodes: "The HTTP status codes that trigger a retry, such as 503.",
   RetryOnConnectFailure:
-    "If true, a request is repeated if the proxy could not connect to the instance. Default: false.",
+    "If true, retries a request when the proxy can't connect to the instance. Default: false.",
   RequestTimeout:
-    "The longest time for a request and its whole response, including retries. A negative duration disables the limit. Default: `RequestTimeout` of the `service-resolver`, or Envoy's 15 seconds.",
+    "The timeout for a request and its full response, including retries. A negative duration disables it. Default: `RequestTimeout` from the `service-resolver`, or 15 seconds (set by Envoy).",
   IdleTimeout:
-    "The longest time for which a request may transfer no data. A negative duration disables the limit. Default: Envoy's 5 minutes.",
-  Add: "Headers to add, as names and values. A header that exists keeps its values, and gets this one too.",
-  Set: "Headers to set, as names and values. The value replaces all values that the header had.",
+    "How long a request can go without transferring data. A negative duration disables the limit. Default: 5 minutes (set by Envoy).",
+  Add: "Headers to add, as name/value pairs. If a header already exists, the value is appended.",
+  Set: "Headers to set, as name/value pairs. Any existing values are replaced.",
   Remove: "The names of the headers to remove.",
   CAFile:
-    "The path of a PEM file on the terminating gateway's machine, with the authorities that sign the certificate of the service. If it is set, the gateway connects to the service with TLS.",
+    "The path to a PEM file on the terminating gateway's machine containing the CAs used to verify the service's certificate. If set, the gateway connects to the service over TLS.",
   CertFile:
-    "The path of a PEM file on the terminating gateway's machine, with the client certificate that the gateway shows to the service. It needs `KeyFile` and `CAFile`.",
+    "The path to a PEM file on the terminating gateway's machine containing the client certificate that the gateway presents to the service. Requires `KeyFile` and `CAFile`.",
   KeyFile:
-    "The path of a PEM file on the terminating gateway's machine, with the private key of `CertFile`.",
-  SNI: "The server name that the terminating gateway requests in its TLS handshake with the service.",
-  PrioritizeByLocality:
-    "Preferring nearby instances is not supported, so the `Mode` in this block must be empty.",
-  LocalityMode:
-    "Must be empty, because Rollcall does not prefer instances by their region or zone.",
-  LoadBalancer:
-    "Says how proxies distribute connections and requests over the instances of the service.",
+    "The path to a PEM file on the terminating gateway's machine containing the private key for `CertFile`.",
+  SNI: "The server name that the terminating gateway sends in its TLS handshake with the service.",
+  PrioritizeByLocality: "Locality-aware routing isn't supported, so `Mode` must be empty.",
+  LocalityMode: "Must be empty, because Rollcall doesn't prioritize instances by region or zone.",
+  LoadBalancer: "How proxies balance connections and requests across the service's instances.",
 };

@@ -16,7 +16,7 @@ export const TransparentProxyConfig = struct("TransparentProxyConfig", {
     omitEmpty(
       int({
         description:
-          "The port on which the proxy receives the redirected outgoing connections of its service. Default: 15001.",
+          "The port on which the proxy receives its service's redirected outbound connections. Default: 15001.",
       }),
     ),
     "outbound_listener_port",
@@ -25,7 +25,7 @@ export const TransparentProxyConfig = struct("TransparentProxyConfig", {
     omitEmpty(
       bool({
         description:
-          "If true, transparent proxies can reach a single instance of this service at its own IP address, and not only at the virtual IP of the service. Default: false.",
+          "If true, transparent proxies can dial individual instances by IP address, in addition to using the service's virtual IP. Default: false.",
       }),
     ),
     "dialed_directly",
@@ -45,7 +45,7 @@ export const AccessLogsConfig = struct("AccessLogsConfig", {
     omitEmpty(
       bool({
         description:
-          "If true, the proxy does not log the connections that it rejects because they match none of its destinations. Default: false.",
+          "If true, the proxy doesn't log connections it rejects because they match none of its destinations. Default: false.",
       }),
     ),
     "disable_listener_logs",
@@ -58,14 +58,14 @@ export const AccessLogsConfig = struct("AccessLogsConfig", {
   Path: omitEmpty(
     text({
       description:
-        "The path of the log file on the proxy's machine. Required with the `Type` `file`, and not allowed otherwise.",
+        "The path of the log file on the proxy's machine. Required when `Type` is `file`, and not allowed otherwise.",
     }),
   ),
   JSONFormat: alias(
     omitEmpty(
       text({
         description:
-          "A JSON object, as text, that defines the fields of each line with Envoy's variables, such as `%START_TIME%`. Default: a JSON line with 24 common fields.",
+          "A JSON object, as a string, that defines each line's fields using Envoy variables, such as `%START_TIME%`. Default: a JSON line with 24 common fields.",
       }),
     ),
     "json_format",
@@ -74,7 +74,7 @@ export const AccessLogsConfig = struct("AccessLogsConfig", {
     omitEmpty(
       text({
         description:
-          "The format of each line as plain text with Envoy's variables. It cannot be combined with `JSONFormat`.",
+          "A plain text format for each line, using Envoy variables. Can't be combined with `JSONFormat`.",
       }),
     ),
     "text_format",
@@ -91,19 +91,19 @@ export const EnvoyExtension = struct("EnvoyExtension", {
       "If true, the proxy denies all traffic while the extension cannot be applied, and `builtin/ext-authz` denies traffic while its service is down. Default: false.",
   }),
   Arguments: map(any(), {
-    description: "The settings of the extension, which depend on its `Name`.",
+    description: "The extension's settings, which depend on its `Name`.",
   }),
   ConsulVersion: alias(
     text({
       description:
-        "A constraint on the version of Consul, such as `>= 1.16.0`. Only its syntax is checked; it has no effect.",
+        "A Consul version constraint, such as `>= 1.16.0`. Only its syntax is checked; it has no effect.",
     }),
     "consul_version",
   ),
   EnvoyVersion: alias(
     text({
       description:
-        "A constraint on the version of Envoy, such as `>= 1.26.0`. Only its syntax is checked; it has no effect.",
+        "An Envoy version constraint, such as `>= 1.26.0`. Only its syntax is checked; it has no effect.",
     }),
     "envoy_version",
   ),

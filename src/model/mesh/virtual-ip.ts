@@ -18,7 +18,7 @@ import {
 export const PeeredServiceName = struct("PeeredServiceName", {
   Peer: text({
     description:
-      "The name of the peer that exports the service. It is empty for a service of this cluster.",
+      "The name of the peer that exports the service. Empty for services in this cluster.",
   }),
   ServiceName: described("An object that contains the name of the service.", ServiceName),
 });
@@ -44,10 +44,10 @@ export const ManualVirtualIps = struct(
   "AssignServiceManualVIPsRequest",
   {
     Datacenter: text({ description: COMMON_MEANINGS.Datacenter }),
-    Service: text({ description: "The name of the service that gets the addresses." }),
+    Service: text({ description: "The name of the service to assign the addresses to." }),
     ManualVIPs: list(text(), {
       description:
-        "Up to 8 IPv4 addresses at which transparent proxies reach the service, besides its automatic virtual IP. They replace the earlier list.",
+        "Up to 8 IPv4 addresses that transparent proxies can use to reach the service, in addition to its automatic virtual IP. They replace the previous list.",
     }),
   },
   { Token: text() },
@@ -57,10 +57,10 @@ export type ManualVirtualIps = Static<typeof ManualVirtualIps>;
 /** The result of log command 43. */
 export const ManualVirtualIpsResult = struct("AssignServiceManualVIPsResponse", {
   Found: bool({
-    description: "True if the service has a virtual IP, so that the addresses were assigned.",
+    description: "True if the service has a virtual IP, meaning the addresses were assigned.",
   }),
   UnassignedFrom: list(PeeredServiceName, {
-    description: "The services that had one of these addresses before, and have lost it.",
+    description: "The services that previously held any of these addresses.",
   }),
 });
 export type ManualVirtualIpsResult = Static<typeof ManualVirtualIpsResult>;

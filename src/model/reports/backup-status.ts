@@ -4,23 +4,23 @@ import { bool, duration, int, struct, text, type Static } from "../schema/schema
 export const BackupStatus = struct("BackupStatus", {
   Location: text({
     description:
-      "The directory or URL to which the leader writes backups. It is empty if the servers make none.",
+      "The directory or URL that the leader writes backups to. Empty if backups aren't configured.",
   }),
   Healthy: bool({
     description:
-      "True if the last attempt succeeded, and the newest backup is neither overdue nor from before a restore.",
+      "True if the last attempt succeeded and the newest backup is neither overdue nor older than the last restore.",
   }),
   Newest: text({
-    description: "The name of the newest verified backup. It is empty if there is none.",
+    description: "The name of the newest verified backup. Empty if there is none.",
   }),
   Index: int({ description: "The Raft index up to which the newest backup contains all writes." }),
   RestoredIndex: int({
     description:
-      "The Raft index of the last snapshot that has replaced the leader's data, in a restore or at its start. It is 0 if there is none. The leader saves a backup at once if `Index` is lower.",
+      "The Raft index of the last snapshot that replaced the leader's data, during a restore or at startup, or 0 if there wasn't one. If `Index` is lower, the leader takes a backup immediately.",
   }),
   Age: duration({ output: "string", description: "The time since the newest backup was made." }),
   LastError: text({
-    description: "The reason why the last attempt failed. It is empty if that attempt succeeded.",
+    description: "The error from the last attempt. Empty if it succeeded.",
   }),
 });
 export type BackupStatus = Static<typeof BackupStatus>;

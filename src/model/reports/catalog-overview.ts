@@ -9,27 +9,25 @@ import { int, list, omitEmpty, struct, text, type Static } from "../schema/schem
 const HealthSummary = struct("HealthSummary", {
   Name: omitEmpty(
     text({
-      description:
-        "The name of the service or check that is counted. It is absent in the item for nodes.",
+      description: "The name of the service or check being counted. Omitted for nodes.",
     }),
   ),
   Total: int({ description: "The number of nodes, instances or checks that this item counts." }),
   Passing: int({
     description:
-      "How many of them are passing. A node or an instance counts with the worst status of its own checks.",
+      "How many are passing. Each node or instance is counted under the worst status of its own checks.",
   }),
-  Warning: int({ description: "How many of them have a warning as their worst status." }),
-  Critical: int({ description: "How many of them have a critical status." }),
+  Warning: int({ description: "How many are in the warning state." }),
+  Critical: int({ description: "How many are in the critical state." }),
 });
 type HealthSummary = Static<typeof HealthSummary>;
 export const CATALOG_OVERVIEW = {
-  Nodes: list(HealthSummary, { description: "One item that counts all nodes by their health." }),
+  Nodes: list(HealthSummary, { description: "A single item with node counts by health." }),
   Services: list(HealthSummary, {
-    description: "One item for each service name, which counts its instances by their health.",
+    description: "Instance counts by health, with one item per service name.",
   }),
   Checks: list(HealthSummary, {
-    description:
-      "One item for each check name, which counts the checks with that name by their status.",
+    description: "Check counts by status, with one item per check name.",
   }),
 };
 export const CatalogOverview = struct("CatalogOverview", CATALOG_OVERVIEW);

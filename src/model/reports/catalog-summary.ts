@@ -47,7 +47,7 @@ const ServiceState = struct("ServiceState", {
   Name: text({ description: SERVICE_MEANINGS.Service }),
   Kind: omitEmpty(text({ description: SERVICE_MEANINGS.Kind })),
   Tags: omitEmpty(
-    list(text(), { description: "All tags that at least one instance of the service has." }),
+    list(text(), { description: "The combined tags of all the service's instances." }),
   ),
   ProxyFor: omitEmpty(
     list(text(), {
@@ -57,24 +57,24 @@ const ServiceState = struct("ServiceState", {
   ExternalSources: omitEmpty(
     list(text(), {
       description:
-        "The values of the metadata `external-source` of the instances, which name the tools that registered them.",
+        "The instances' `external-source` metadata values, which identify the tools that registered them.",
     }),
   ),
   Critical: instances(
-    "The number of instances with a critical check. The checks of their nodes and sidecar proxies count too.",
+    "The number of instances with a critical check, including node and sidecar proxy checks.",
   ),
-  Warning: instances("The number of instances whose worst check has a warning."),
+  Warning: instances("The number of instances whose worst check status is warning."),
   ByNode: instances(
-    "How many of the critical and warning instances fail only because of a check of their node.",
+    "How many of the critical and warning instances fail only because of a node check.",
   ),
-  Maintenance: instances("The number of instances that are in maintenance mode, or whose node is."),
+  Maintenance: instances("The number of instances in service or node maintenance mode."),
   Passing: instances("The number of instances whose checks all pass."),
-  Unchecked: instances("The number of instances that have no check, and whose node has none."),
+  Unchecked: instances("The number of instances with no service or node checks."),
   RolloutProblem: extension(
     omitEmpty(
       text({
         description:
-          "Why the rollout of new settings is rejected or stuck, from the `run-problem` metadata of an instance whose wrapper and agent are running.",
+          "Why a settings rollout is rejected or stuck, from the `run-problem` metadata of an instance whose wrapper and agent are running.",
       }),
     ),
   ),
@@ -86,16 +86,13 @@ const NodeState = struct("NodeState", {
   Address: text({ description: NODE_MEANINGS.Address }),
   Status: text<"unreachable" | "critical" | "warning" | "maintenance" | "passing">({
     description:
-      "The state of the node by its own checks: `unreachable` (its agent has failed), `critical`, `warning`, `maintenance` or `passing`.",
+      "The node's state, based on its own checks: `unreachable` (its agent has failed), `critical`, `warning`, `maintenance` or `passing`.",
   }),
   Instances: omitEmpty(int({ description: "The number of service instances on the node." })),
-  IsServer: omitEmpty(
-    bool({ description: "True if the node is one of the servers of the cluster." }),
-  ),
+  IsServer: omitEmpty(bool({ description: "True if the node is one of the cluster's servers." })),
   Services: omitEmpty(
     list(text(), {
-      description:
-        "The names of the services on the node. They are listed only if the node is not passing.",
+      description: "The names of the services on the node. Listed only if the node isn't passing.",
     }),
   ),
 });
@@ -108,14 +105,12 @@ const FailingCheck = struct("FailingCheck", {
   Status: text({ description: "The result of the check: `warning` or `critical`." }),
   ServiceName: omitEmpty(
     text({
-      description:
-        "The name of the service that the check tests. It is absent for a check of the node.",
+      description: "The name of the service being checked. Omitted for node checks.",
     }),
   ),
   ServiceID: omitEmpty(
     text({
-      description:
-        "The ID of the instance that the check tests. It is absent for a check of the node.",
+      description: "The ID of the instance being checked. Omitted for node checks.",
     }),
   ),
   Output: omitEmpty(
@@ -127,7 +122,7 @@ const FailingCheck = struct("FailingCheck", {
   Since: omitEmpty(
     nullableTime({
       description:
-        "The time at which the check got this status. It is absent if the history has not recorded it.",
+        "When the check entered this status. Omitted if the history has no record of it.",
     }),
   ),
 });
@@ -139,8 +134,7 @@ export const CATALOG_SUMMARY = {
   }),
   Nodes: list(NodeState, { description: "Each node with its state, sorted by name." }),
   FailingChecks: list(FailingCheck, {
-    description:
-      "The first 1,000 checks that are critical or have a warning. The checks of nodes come first.",
+    description: "The first 1,000 critical or warning checks, with node checks listed first.",
   }),
 };
 export const CatalogSummary = struct("CatalogSummary", CATALOG_SUMMARY);

@@ -23,9 +23,9 @@ export const ReceiverState = struct("ReceiverState", {
   }),
   Host: text({ description: "The host of the receiver's URL. The rest of the URL is secret." }),
   Error: text({
-    description: "The reason why the last delivery has failed. It is empty after a success.",
+    description: "The error from the last delivery. Empty if it succeeded.",
   }),
-  FailureCount: int({ description: "The number of deliveries that have failed in a row." }),
+  FailureCount: int({ description: "The number of consecutive failed deliveries." }),
 });
 export type ReceiverState = Static<typeof ReceiverState>;
 
@@ -33,15 +33,15 @@ const TestDelivery = struct("TestDelivery", {
   Name: text({ description: "The name of the receiver in the configuration." }),
   StatusCode: int({ description: "The HTTP status of the response, or 0 if there was none." }),
   Error: text({
-    description: "The reason why the delivery has failed. It is empty after a success.",
+    description: "Why the delivery failed. Empty on success.",
   }),
 });
 export type TestDelivery = Static<typeof TestDelivery>;
 
 export const NotifyTest = struct("NotifyTest", {
-  Server: text({ description: "The node name of the server that has sent the test messages." }),
+  Server: text({ description: "The node name of the server that sent the test messages." }),
   Receivers: list(TestDelivery, {
-    description: "The result for each receiver. It is empty if no server has a receiver.",
+    description: "The result for each receiver. Empty if none are configured on any server.",
   }),
 });
 export type NotifyTest = Static<typeof NotifyTest>;

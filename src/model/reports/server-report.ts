@@ -8,82 +8,85 @@ import { ReceiverState } from "./notifications.ts";
 const Expiry = struct("CertificateExpiry", {
   Kind: text<"agent" | "agent-ca" | "mesh-root" | "mesh-signing">({
     description:
-      "agent: the server's own certificate; agent-ca: an authority that it trusts; mesh-root and mesh-signing: the CA of the service mesh",
+      "The certificate type: `agent` (the server's own certificate), `agent-ca` (a CA it trusts), or `mesh-root` or `mesh-signing` (the mesh CA).",
   }),
-  Subject: text({ description: "Common name in the certificate; empty for the service mesh" }),
+  Subject: text({ description: "The certificate's common name. Empty for mesh certificates." }),
   SecondsLeft: int({
-    description: "Time until the expiry by the server's clock, in seconds; negative afterward",
+    description: "Seconds until expiry, according to the server's clock. Negative once expired.",
   }),
 });
 
 const LostService = struct("LostService", {
-  Name: text({ description: "The name under which the last instance was registered" }),
-  SecondsAgo: int({ description: "Time since the service lost its last instance, in seconds" }),
+  Name: text({ description: "The name that the last instance was registered under." }),
+  SecondsAgo: int({ description: "Seconds since the service lost its last instance." }),
 });
 export type LostService = Static<typeof LostService>;
 
 const ExpiringToken = struct("ExpiringToken", {
-  CreateIndex: int({ description: "Raft index at which the token was created" }),
+  CreateIndex: int({ description: "The Raft index at which the token was created." }),
   AccessorID: text({
-    description: "Accessor ID of the token; empty if your token lacks `acl:read`",
+    description: "The token's accessor ID. Empty unless you have `acl:read`.",
   }),
   Description: text({
-    description: "Description of the token; empty if your token lacks `acl:read`",
+    description: "The token's description. Empty unless you have `acl:read`.",
   }),
-  SecondsLeft: int({ description: "Time until the token expires, in seconds; negative afterward" }),
+  SecondsLeft: int({ description: "Seconds until the token expires. Negative once expired." }),
   LifetimeSeconds: int({
-    description: "Time from the creation of the token to its expiry, in seconds",
+    description: "The time from the token's creation to its expiry, in seconds.",
   }),
 });
 export type ExpiringToken = Static<typeof ExpiringToken>;
 
 export const ServerReport = struct("ServerReport", {
-  Name: text({ description: "Node name of the server" }),
-  Address: text({ description: "Address of the server's RPC port, as host:port" }),
+  Name: text({ description: "The server's node name." }),
+  Address: text({ description: "The server's RPC address, as `host:port`." }),
   Error: text({
     description:
-      "Reason why the server gave no report; if set, the fields from `Condition` on are empty",
+      "Why the server didn't report. If set, `Condition` and the fields after it are empty.",
   }),
   OtherLeader: text({
     description:
-      "Address of the server's leader if that leader belongs to another cluster, and otherwise empty. Such a server gives no report",
+      "The address of the server's leader if that leader belongs to another cluster, in which case the server doesn't report. Otherwise empty.",
   }),
-  Condition: text({ description: "current, behind, stalled or damaged" }),
-  Reason: text({ description: "Cause of the condition; empty for a current server" }),
-  StateSizeBytes: int({ description: "Estimated memory of the server's data, in bytes" }),
+  Condition: text({ description: "One of `current`, `behind`, `stalled` or `damaged`." }),
+  Reason: text({ description: "The cause of the condition. Empty if the server is current." }),
+  StateSizeBytes: int({
+    description: "The estimated in-memory size of the server's data, in bytes.",
+  }),
   DiskFreeBytes: int({
-    description: "Free space on the disk of the data directory, in bytes; -1 if it is unknown",
+    description: "Free space on the data directory's disk, in bytes, or -1 if unknown.",
   }),
-  DataDir: text({ description: "Data directory; empty if the server keeps its data in memory" }),
-  Expiries: list(Expiry, { description: "The certificates that the server uses" }),
+  DataDir: text({
+    description: "The data directory. Empty if the server keeps its data in memory.",
+  }),
+  Expiries: list(Expiry, { description: "The certificates that the server uses." }),
   LostServices: list(LostService, {
     description:
-      "The services that have lost their last instance within an hour, and for which this server still receives lookups. It has only those that your token may read",
+      "Services that lost their last instance in the past hour but are still being looked up on this server. Includes only services that your token can read.",
   }),
   ExpiringTokens: list(ExpiringToken, {
-    description:
-      "The tokens that expire soon or have expired, and with which this server has received a call within an hour",
+    description: "Expired or soon-to-expire tokens that were used on this server in the past hour.",
   }),
   Receivers: list(ReceiverState, {
-    description: "The receivers of notifications in the server's configuration",
+    description: "The notification receivers configured on the server.",
   }),
-  IsSender: bool({ description: "Whether this server is the one that sends the notifications" }),
+  IsSender: bool({ description: "Whether this server is responsible for sending notifications." }),
   BlindReason: text({
     description:
-      "Reason why this server cannot read the cluster to look for problems. It is empty if the server's last attempt has succeeded, or if it has made none",
+      "Why this server can't read the cluster to check for problems. Empty if its last attempt succeeded or it hasn't tried yet.",
   }),
   IsNotifierStarting: bool({
     description:
-      "Whether this server has only just started, and so need not send notifications yet",
+      "Whether this server has just started and isn't expected to send notifications yet.",
   }),
 });
 export type ServerReport = Static<typeof ServerReport>;
 
 export const ServerReports = struct("ServerReports", {
-  Servers: list(ServerReport, { description: "One report for each server, sorted by name" }),
-  MayReadAllNodes: bool({ description: "Whether the token of the request may read every node" }),
+  Servers: list(ServerReport, { description: "One report per server, sorted by name." }),
+  MayReadAllNodes: bool({ description: "Whether the request's token can read every node." }),
   MayReadAllServices: bool({
-    description: "Whether the token of the request may read every service",
+    description: "Whether the request's token can read every service.",
   }),
 });
 export type ServerReports = Static<typeof ServerReports>;

@@ -38,43 +38,42 @@ const optional = <T extends TSchema>(field: T): T => extension(omitEmpty(field))
 
 const ChangeAuthor = struct("ChangeAuthor", {
   AccessorID: text({
-    description:
-      "The accessor ID of the token that made the change. It is empty if ACLs are disabled.",
+    description: "The accessor ID of the token that made the change. Empty if ACLs are disabled.",
   }),
   Description: text({
-    description: "The description that the token had at the time of the change.",
+    description: "The token's description at the time of the change.",
   }),
   Source: text({
-    description: "The node name or address of the agent that sent the request, if it is known.",
+    description: "The node name or address of the agent that sent the request, if known.",
   }),
   IsCallerUnknown: optional(
     bool({
       description:
-        "True if an agent wrote the change with this token, but another caller or the agent itself can have caused the change. The token is then not the author.",
+        "True if an agent wrote the change with this token, but another caller or the agent itself may have caused it. In that case, the token doesn't identify the author.",
     }),
   ),
 });
 
 const PreviousValue = struct("PreviousValue", {
-  Index: int({ description: "The `ModifyIndex` that the record had before the change." }),
-  Flags: uint64({ description: "The flags that the key had before the change." }),
+  Index: int({ description: "The record's `ModifyIndex` before the change." }),
+  Flags: uint64({ description: "The key's flags before the change." }),
   Value: bytes({
     description:
-      "The value before the change, in Base64. For a config entry or an intention, it is the JSON of the whole entry, and likewise for a policy, a role or a binding rule. For a token, it has only the policies and roles.",
+      "The previous value, Base64-encoded. For config entries, intentions, policies, roles and binding rules, this is the whole entry as JSON. For tokens, it includes only the policies and roles.",
   }),
 });
 
 export const StateChange = struct("StateChange", {
   Index: int({
     description:
-      "The Raft index of the request that made the change. All changes of one request have the same index.",
+      "The Raft index of the request that made the change. All changes from a request share the same index.",
   }),
   Time: nullableTime({
-    description: "The time of the request, or null if the server does not know it.",
+    description: "The time of the request, or null if unknown.",
   }),
   Kind: text<ChangeKind>({
     description:
-      "What has changed: `node`, `service`, `check`, `key`, `session`, `leader`, `snapshot`, `config-entry`, `intention` or `acl`.",
+      "What changed: `node`, `service`, `check`, `key`, `session`, `leader`, `snapshot`, `config-entry`, `intention` or `acl`.",
   }),
   Action: text({
     description:
@@ -82,7 +81,7 @@ export const StateChange = struct("StateChange", {
   }),
   Name: text({
     description:
-      "The name of the changed record, as `KIND/NAME` for config entries and ACL records. If the row stands for several changes, it is the common prefix of their names.",
+      "The name of the changed record, as `KIND/NAME` for config entries and ACL records. If the row represents several changes, this is the common prefix of their names.",
   }),
   ID: optional(text({ description: "The ID of the changed policy, role or binding rule." })),
   Node: omitEmpty(
@@ -97,60 +96,60 @@ export const StateChange = struct("StateChange", {
         "The ID of the changed instance, or of the instance that the changed check tests.",
     }),
   ),
-  CheckID: omitEmpty(text({ description: "The ID of the check that has changed." })),
+  CheckID: omitEmpty(text({ description: "The ID of the check that changed." })),
   Before: omitEmpty(
     text({
       description:
-        "The status that a check had before the change, or that an instance had when it was deleted.",
+        "A check's status before the change, or an instance's status when it was deleted.",
     }),
   ),
   Status: omitEmpty(
     text({
-      description: "The status of a check after the change, or of an instance when it was created.",
+      description:
+        "A check's status after the change, or an instance's status when it was created.",
     }),
   ),
   Output: omitEmpty(
     text({
       description:
-        "The start of the output or notes of a check. For intentions, it lists the sources that have changed.",
+        "The beginning of a check's output or notes. For intentions, lists the sources that changed.",
     }),
   ),
   Count: omitEmpty(
     int({
-      description:
-        "The number of changes that this row stands for. It is absent for a single change.",
+      description: "The number of changes that this row represents. Omitted for a single change.",
     }),
   ),
   IsRecursive: optional(
-    bool({ description: "True if a recursive delete removed the key, or the keys, of this row." }),
+    bool({ description: "True if this row's keys were removed by a recursive delete." }),
   ),
   Author: described(
-    "The author of the change. The field is absent if the author is not known, or if the caller may not see the author.",
+    "Who made the change. Omitted if the author is unknown or you don't have permission to see it.",
     optional(pointer(ChangeAuthor)),
   ),
   Previous: described(
-    "The value of the record before the change. It is present only with the parameter `values`.",
+    "The record's value before the change. Included only with the `values` parameter.",
     optional(pointer(PreviousValue)),
   ),
   Withheld: optional(
     text<"" | "permission" | "not-kept">({
       description:
-        "Why `Previous` is absent: `permission` if the caller may not write the record, or `not-kept` if the history does not have the value.",
+        "Why `Previous` is omitted: `permission` if you don't have write access to the record, or `not-kept` if the value isn't in the history.",
     }),
   ),
 });
 export type StateChange = Static<typeof StateChange>;
 
 const HistoryGap = struct("HistoryGap", {
-  FromIndex: int({ description: "The first Raft index whose changes can be missing." }),
-  ToIndex: int({ description: "The last Raft index whose changes can be missing." }),
+  FromIndex: int({ description: "The first Raft index whose changes may be missing." }),
+  ToIndex: int({ description: "The last Raft index whose changes may be missing." }),
   From: nullableTime({
-    description: "The time at which the gap starts, or null if it is not known.",
+    description: "When the gap starts, or null if unknown.",
   }),
-  To: nullableTime({ description: "The time at which the gap ends, or null if it is not known." }),
+  To: nullableTime({ description: "When the gap ends, or null if unknown." }),
   Kinds: omitEmpty(
     list(text<ChangeKind>(), {
-      description: "The kinds of changes that can be missing, such as `key`.",
+      description: "The kinds of changes that may be missing, such as `key`.",
     }),
   ),
   Reason: text({ description: "Why the server has no record of these changes." }),
@@ -160,19 +159,19 @@ export type HistoryGap = Static<typeof HistoryGap>;
 export const HISTORY_PAGE = {
   Server: text({
     description:
-      "The name of the server that recorded these changes. It is empty if that server keeps no history.",
+      "The name of the server that recorded these changes. Empty if that server keeps no history.",
   }),
-  Since: time({ description: "The time at which the history of this server starts." }),
+  Since: time({ description: "When this server's history begins." }),
   Gaps: list(HistoryGap, {
     description:
-      "The ranges in which changes can be missing: the time before the history starts, and the gaps within this page.",
+      "The ranges in which changes may be missing: the time before the history starts, and the gaps within this page.",
   }),
   Changes: list(StateChange, {
-    description: "The changes that match the parameters, the newest first.",
+    description: "The matching changes, newest first.",
   }),
   Next: text({
     description:
-      "Pass this text as the parameter `before` to get the next page. It is empty on the last page.",
+      "Pass this value as the `before` parameter to get the next page. Empty on the last page.",
   }),
 };
 export const HistoryPage = struct("HistoryPage", HISTORY_PAGE);
@@ -207,7 +206,7 @@ export const HistoryPurge = struct("HistoryPurge", {
     description: "The names of the servers that have deleted their history.",
   }),
   Missing: list(text(), {
-    description: "The names of the servers that did not confirm, and may still have their history.",
+    description: "The names of the servers that didn't confirm and may still have their history.",
   }),
 });
 export type HistoryPurge = Static<typeof HistoryPurge>;

@@ -22,16 +22,14 @@ export type TopQuery = Pick<TopRequest, "By" | "Source" | "WaitMs">;
 
 const COUNTS = {
   Calls: int({
-    description:
-      "The number of replies during the recording, including errors and the events of streams.",
+    description: "The number of replies during the recording, including errors and stream events.",
   }),
   Blocking: int({
-    description: "How many of the `Calls` were replies to blocking queries, or events of streams.",
+    description: "How many of the `Calls` were blocking query replies or stream events.",
   }),
   Bytes: int({ description: "The total size of the replies, in bytes." }),
   Errors: int({
-    description:
-      "The number of calls that failed. A read of a record that does not exist is not an error.",
+    description: "The number of failed calls. Reading a nonexistent record isn't an error.",
   }),
 };
 const TopCounts = struct("TopCounts", COUNTS);
@@ -45,11 +43,10 @@ export const NO_CALLS: TopCounts = { Calls: 0, Blocking: 0, Bytes: 0, Errors: 0 
 const TopRow = struct("TopRow", {
   Name: text({
     description:
-      "What the calls of this row have in common: their source address, token, method or subject, as the parameter `by` selects.",
+      "The source address, token, method or subject that this row groups calls by, depending on the `by` parameter.",
   }),
   Description: text({
-    description:
-      "The node name of a source address, or the description of a token. It is empty if that is not known.",
+    description: "The source address's node name or the token's description. Empty if unknown.",
   }),
   ...COUNTS,
 });
@@ -57,27 +54,28 @@ export type TopRow = Static<typeof TopRow>;
 
 export const Top = struct("Top", {
   DurationMs: int({
-    description: "The length of the recording, in milliseconds. All counts are sums for this time.",
+    description:
+      "The length of the recording, in milliseconds. All counts are totals over this period.",
   }),
   Rows: list(TopRow, {
     description:
-      "The 50 groups of calls that caused the most load, the heaviest first. One call weighs as much as 4,096 bytes of replies.",
+      "The 50 groups of calls that caused the most load, heaviest first. Each call is weighted the same as 4,096 bytes of replies.",
   }),
   Total: described(
-    "The sums of all recorded calls, including those that have no row, but not those of `BetweenServers`.",
+    "Totals for all recorded calls, including those not shown in a row but excluding `BetweenServers`.",
     TopCounts,
   ),
   BetweenServers: described(
-    "The sums of the calls that servers made to each other, such as forwarded requests. They are in no row.",
+    "Totals for server-to-server calls, such as forwarded requests. These don't appear in any row.",
     TopCounts,
   ),
   MaxMissedCalls: int({
     description:
-      "The largest number of calls that a row can lack, because the recording tracks a limited number of groups. The totals are exact.",
+      "The maximum number of calls that could be missing from a row, because the recording tracks a limited number of groups. The totals are exact.",
   }),
   Agents: list(text(), { description: "The names of the agents whose calls were recorded." }),
   Missing: map(text(), {
-    description: "The servers that did not record, by name, each with the reason.",
+    description: "The servers that didn't record and why, keyed by name.",
   }),
 });
 export type Top = Static<typeof Top>;

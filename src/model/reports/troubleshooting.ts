@@ -22,9 +22,9 @@ const STATUSES =
 
 export const TroubleshootingFinding = struct("TroubleshootingFinding", {
   Status: text<Status>({ description: `The result of this finding: ${STATUSES}.` }),
-  Text: text({ description: "A sentence for people that says what was found." }),
+  Text: text({ description: "A human-readable description of the finding." }),
   Advice: text({
-    description: "What to do about the finding. Commands and settings are between backticks.",
+    description: "What to do about the finding. Commands and settings are wrapped in backticks.",
   }),
 });
 export type TroubleshootingFinding = Static<typeof TroubleshootingFinding>;
@@ -32,30 +32,29 @@ export type TroubleshootingFinding = Static<typeof TroubleshootingFinding>;
 export const TroubleshootingStep = struct("TroubleshootingStep", {
   Name: text<TroubleshootingStepName>({
     description:
-      "The part of a request's way that this step examines: `registration`, `sidecar`, `certificate`, `intention`, `route` or `instances`.",
+      "The part of the request path that this step examines: `registration`, `sidecar`, `certificate`, `intention`, `route` or `instances`.",
   }),
   Status: text<Status | "skipped">({
     description:
-      "The worst status among the findings of this step, or `skipped` if an earlier step has failed.",
+      "The worst status among this step's findings, or `skipped` if an earlier step failed.",
   }),
   Findings: list(TroubleshootingFinding, {
-    description: "The facts that this step has found, each with its own status.",
+    description: "This step's findings, each with its own status.",
   }),
 });
 export type TroubleshootingStep = Static<typeof TroubleshootingStep>;
 
 export const Troubleshooting = struct("Troubleshooting", {
   Status: text<Status>({
-    description: `Says whether the source can reach the destination: ${STATUSES}.`,
+    description: `Whether the source can reach the destination: ${STATUSES}.`,
   }),
   Step: text<TroubleshootingStepName | "">({
-    description:
-      "The name of the first step that has this status. It is empty if all steps have passed.",
+    description: "The name of the first step with this status. Empty if all steps passed.",
   }),
-  Summary: text({ description: "The answer for people, in one sentence." }),
+  Summary: text({ description: "A one-sentence, human-readable conclusion." }),
   Steps: list(TroubleshootingStep, {
     description:
-      "The examined steps, in the order in which a request passes them. Outside the mesh, there are no `certificate`, `intention` and `route` steps.",
+      "The steps checked, in the order a request passes through them. Outside the mesh, there are no `certificate`, `intention` or `route` steps.",
   }),
 });
 export type Troubleshooting = Static<typeof Troubleshooting>;

@@ -48,31 +48,30 @@ export type UsageRequest = Static<typeof UsageRequest>;
 const UsageVerdict = struct("UsageVerdict", {
   Kind: text<UsageKind>({
     description:
-      "The kind of record that the verdict is about: `service`, `key`, `token` or `policy`.",
+      "The kind of record that the verdict applies to: `service`, `key`, `token` or `policy`.",
   }),
   Name: text({
     description:
-      "The name of a service, the accessor ID of a token, the ID of a policy, or the first two segments of keys, such as `app/config/`. The servers record the uses of all keys with the same first two segments together.",
+      "A service name, token accessor ID, policy ID or two-segment key prefix, such as `app/config/`. Keys that share their first two segments are tracked together.",
   }),
   Description: text({
     description:
-      "The description of the token, or the name of the policy. It is empty for services and keys.",
+      "The description of the token, or the name of the policy. Empty for services and keys.",
   }),
   Verdict: text<"used" | "unused" | "unknown">({
     description:
-      "`used` if the servers have recorded a use during the period. Without such a use, it is `unused` if the servers cannot have missed one, and otherwise `unknown`.",
+      "`used` if the servers recorded any use during the period, `unused` if they recorded none and couldn't have missed any, and `unknown` otherwise.",
   }),
   Reason: text({
-    description:
-      "A sentence that says why the verdict is `unknown`. It is empty for the other verdicts.",
+    description: "An explanation of an `unknown` verdict. Empty for other verdicts.",
   }),
   LastUse: nullableTime({
     description:
-      "The time of the last recorded use, to the minute. It can be before the period. It is null if the servers have recorded no use.",
+      "The time of the last recorded use, to the minute, which may predate the period. Null if no use was recorded.",
   }),
   LastNode: text({
     description:
-      "The node from which the last use came, in the form of the field `Node` of a use. It is empty if the servers have recorded no use.",
+      "The node that the last use came from, in the same format as `Node` in `Uses`. Empty if no use was recorded.",
   }),
 });
 export type UsageVerdict = Static<typeof UsageVerdict>;
@@ -80,40 +79,39 @@ export type UsageVerdict = Static<typeof UsageVerdict>;
 const Use = struct("Use", {
   Kind: text<"service" | "key" | "query" | "">({
     description:
-      "What the calls were about: a `service`, a `key` or a prepared `query`. It is empty for all other calls, and if `Name` is hidden.",
+      "What the calls accessed: a `service`, a `key` or a prepared `query`. Empty for all other calls, or if `Name` is hidden.",
   }),
   Name: text({
     description:
-      "The name of the service or prepared query, or the first two segments of the keys, such as `app/config/`. It is `(others)` if a server has merged several names to save memory, and `(hidden)` if your token may not read the record.",
+      "The name of the service or prepared query, or the first two segments of the keys, such as `app/config/`. Shows `(others)` if a server merged several names to save memory, and `(hidden)` if your token can't read the record.",
   }),
   IsPrefix: bool({
     description:
-      "True if the calls were about all keys that start with `Name`, as a read with `?recurse` is.",
+      "True if the calls covered all keys starting with `Name`, as in a `?recurse` read.",
   }),
   Node: text({
     description:
-      "The node whose agent sent the calls, or the IP address of the sender if no single agent has that address. It is `(many)` if a server has merged several nodes to save memory, `(unknown)` if no server has recorded the node, and `(hidden)` if your token lacks `node:read` for it.",
+      "The node whose agent sent the calls, or the sender's IP address if no single agent has that address. Shows `(many)` if a server merged several nodes to save memory, `(unknown)` if no server recorded the node, and `(hidden)` if your token doesn't have `node:read` for it.",
   }),
   AccessorID: text({
     description:
-      "The accessor ID of the token with which the calls were made. It is empty if ACLs are disabled, `(many)` if a server has merged the uses of several deleted tokens, and `(hidden)` if your token lacks `acl:read`.",
+      "The accessor ID of the token that made the calls. Empty if ACLs are disabled, `(many)` if a server merged usage from several deleted tokens, and `(hidden)` if your token doesn't have `acl:read`.",
   }),
   TokenDescription: text({
     description:
-      "The description of the token in `AccessorID`, or `(deleted)` if that token no longer exists. It is empty if `AccessorID` names no single token.",
+      "The description of the token in `AccessorID`, or `(deleted)` if that token no longer exists. Empty if `AccessorID` doesn't identify a single token.",
   }),
   Via: text<"DNS" | "API">({
-    description:
-      "`DNS` if the server has recognized the last call as a DNS query, and otherwise `API`.",
+    description: "`DNS` if the server recognized the last call as a DNS query, otherwise `API`.",
   }),
   LastUse: time({ description: "The time of the last of these calls, to the minute." }),
   IsWatching: bool({
     description:
-      "True if the caller waits for changes right now, with a blocking query or a subscription.",
+      "True if the caller is currently watching for changes with a blocking query or a subscription.",
   }),
   DaysUsed: int({
     description:
-      "On how many days (UTC) of the period there was at least one such call. It is at most `PeriodDays`.",
+      "The number of days (UTC) in the period with at least one of these calls, up to `PeriodDays`.",
   }),
 });
 export type Use = Static<typeof Use>;
@@ -121,21 +119,21 @@ export type Use = Static<typeof Use>;
 const UsageEdge = struct("UsageEdge", {
   FromKind: text<"service" | "node">({
     description:
-      "`service` if the servers can tell which service made the lookups, because their token has the identity of exactly one service, or their node runs exactly one service. It is `node` if the servers cannot tell, or if your token may not read these records.",
+      "`service` if the servers can tell which service made the lookups, because their token has the identity of exactly one service, or their node runs exactly one service. `node` if the servers can't tell or your token can't read these records.",
   }),
   From: text({
     description:
-      "The name of the service or node that made the lookups. A node has the form of the field `Node` of a use, so it can also be an IP address or `(hidden)`.",
+      "The name of the service or node that made the lookups. Nodes use the same format as `Node` in `Uses`, so this can also be an IP address or `(hidden)`.",
   }),
   To: text({ description: "The name of the service that was looked up." }),
   LastUse: time({ description: "The time of the last lookup, to the minute." }),
   IsWatching: bool({
     description:
-      "True if the caller waits for changes right now, with a blocking query or a subscription.",
+      "True if the caller is currently watching for changes with a blocking query or a subscription.",
   }),
   DaysUsed: int({
     description:
-      "On how many days (UTC) of the period there was at least one lookup. It is at most `PeriodDays`.",
+      "The number of days (UTC) in the period with at least one lookup, up to `PeriodDays`.",
   }),
 });
 export type UsageEdge = Static<typeof UsageEdge>;
@@ -143,38 +141,37 @@ export type UsageEdge = Static<typeof UsageEdge>;
 export const UsageReport = struct("UsageReport", {
   Verdicts: list(UsageVerdict, {
     description:
-      "Says whether records are in use. A report on one service, key, token or policy has one verdict, `/v1/usage/list` has a verdict for each record, and `/v1/usage/graph` has none.",
+      "Whether each record is in use. A report on one service, key, token or policy has one verdict, `/v1/usage/list` has a verdict for each record, and `/v1/usage/graph` has none.",
   }),
   Uses: list(Use, {
     description:
-      "The nodes and tokens that have used the service, key, token or policy during the period, with the latest use first. One item sums up the calls with the same node, token and name. It is empty for `/v1/usage/list` and `/v1/usage/graph`.",
+      "The nodes and tokens that used the service, key, token or policy during the period, most recent first. Each item aggregates calls with the same node, token and name. Empty for `/v1/usage/list` and `/v1/usage/graph`.",
   }),
   Edges: list(UsageEdge, {
     description:
-      "For `/v1/usage/graph`, one item for each pair of a caller and a service that it has looked up during the period. It is empty for the other endpoints.",
+      "For `/v1/usage/graph`, one item per caller and service it looked up during the period. Empty for other endpoints.",
   }),
   Now: time({
     description:
-      "The time of the report, by the clock of the server. The period that `since` selects ends at this time.",
+      "When the report was generated, according to the server's clock. The `since` period ends at this time.",
   }),
   PeriodDays: int({
-    description: "The length of the period that `since` selects, in days, rounded up.",
+    description: "The length of the `since` period, in days, rounded up.",
   }),
   RecordedSince: time({
-    description:
-      "The time at which the first server began to record uses. Earlier uses are not known.",
+    description: "When the first server started recording usage. Earlier usage is unknown.",
   }),
   Servers: list(text(), {
     description:
-      "The names of the servers that have contributed their records to this report. A name is `(hidden)` if your token lacks `node:read` for it.",
+      "The names of the servers that contributed to this report. A name appears as `(hidden)` unless you have `node:read` for it.",
   }),
   ServerCount: int({
     description:
-      "The number of servers in the datacenter. If `Servers` has fewer names, the records of the other servers are missing.",
+      "The number of servers in the datacenter. If `Servers` lists fewer, the remaining servers' records are missing.",
   }),
   Gaps: list(text(), {
     description:
-      "Sentences that say why uses during the period may be missing, for example because a server did not answer. Unless this list is empty, no verdict is `unused`.",
+      "Reasons that usage data may be incomplete for the period, such as an unresponsive server. A verdict can be `unused` only if this list is empty.",
   }),
 });
 export type UsageReport = Static<typeof UsageReport>;

@@ -2,18 +2,18 @@
 import { int, map, struct, type Static } from "../schema/schema.ts";
 
 export const ServiceUsage = struct("ServiceUsage", {
-  Nodes: int({ description: "The number of nodes in the catalog of the datacenter." }),
-  Services: int({ description: "The number of different service names in the catalog." }),
+  Nodes: int({ description: "The number of nodes in the datacenter's catalog." }),
+  Services: int({ description: "The number of distinct service names in the catalog." }),
   ServiceInstances: int({
-    description: "The number of all service instances, including proxies and gateways.",
+    description: "The total number of service instances, including proxies and gateways.",
   }),
   ConnectServiceInstances: map(int(), {
     description:
-      "The number of instances in the service mesh, by their kind. `connect-native` counts the services that need no proxy.",
+      "The number of instances in the service mesh, by kind. `connect-native` counts services that don't need a proxy.",
   }),
   BillableServiceInstances: int({
     description:
-      "The number of instances without proxies, gateways and the service `consul` of the servers. Rollcall bills nothing; the name is Consul's.",
+      "The number of instances, excluding proxies, gateways and the servers' `consul` service. The name comes from Consul; Rollcall has no billing.",
   }),
 });
 export type ServiceUsage = Static<typeof ServiceUsage>;

@@ -6,25 +6,25 @@ import { extension, int, list, struct, text, type Static } from "../schema/schem
 
 export const ReplicaResult = struct("ReplicaResult", {
   ID: text({ description: "The ID of the server in the Raft configuration." }),
-  Name: text({ description: "The node name of the server." }),
+  Name: text({ description: "The server's node name." }),
   Status: text({
     description:
-      "Is `equal` or `different` if the data of this server was compared with that of another server, and `unknown` if it could not be compared.",
+      "`equal` or `different` if this server's data was compared with another server's, or `unknown` if it couldn't be compared.",
   }),
-  Index: int({ description: "The Raft index at which the data of this server was compared." }),
+  Index: int({ description: "The Raft index at which this server's data was compared." }),
   ComparedWith: text({
-    description: "The name of the server with whose data this server was compared.",
+    description: "The name of the server that this one was compared against.",
   }),
-  Table: text({ description: "The table that contains the first record that differs." }),
-  Record: text({ description: "The key of the first record that differs." }),
+  Table: text({ description: "The table that contains the first mismatched record." }),
+  Record: text({ description: "The key of the first mismatched record." }),
   Difference: text({
     description:
-      "How the first such record differs on this server: it is `missing`, `extra` or `changed`.",
+      "How the first mismatched record differs on this server: `missing`, `extra` or `changed`.",
   }),
-  Error: text({ description: "The reason why this server could not be compared." }),
+  Error: text({ description: "Why this server couldn't be compared." }),
   Verdict: text({
     description:
-      "What follows from a difference: `repairing` (the server repairs itself), `replace` (start it with an empty data directory), `recurred` (a repair did not help), `unreachable` (it has not confirmed its repair), or `no-majority` (the correct data is unknown).",
+      "The outcome of a mismatch: `repairing` (the server is repairing itself), `replace` (start it with an empty data directory), `recurred` (a repair did not help), `unreachable` (it has not confirmed its repair), or `no-majority` (the correct data is unknown).",
   }),
 });
 export type ReplicaResult = Static<typeof ReplicaResult>;
@@ -54,12 +54,12 @@ export const Verification = struct("Verification", {
       Records: int({ description: "The number of records in the table." }),
       Hash: text({
         description:
-          "A hash of all records of the table. Servers with equal data have equal hashes.",
+          "A hash of all records in the table. Servers with identical data have identical hashes.",
       }),
     }),
     { description: "A summary of each table of the cluster's data." },
   ),
-  Servers: list(ReplicaResult, { description: "The result of the comparison for each server." }),
+  Servers: list(ReplicaResult, { description: "The comparison result for each server." }),
 });
 export type Verification = Static<typeof Verification>;
 

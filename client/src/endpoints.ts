@@ -1699,7 +1699,7 @@ export interface ACLAuthMethodListStub {
 }
 
 export interface ACLAuthorizationRequest {
-  /** The resource type to test as written in ACL rules, such as `key`, `service` or `operator`. */
+  /** The resource type to test, as written in ACL rules, such as `key`, `service` or `operator`. */
   readonly Resource?: string;
   /** The name of the key, service or other resource. The `acl`, `keyring`, `operator` and `mesh` resources don't have names. */
   readonly Segment?: string;
@@ -1708,7 +1708,7 @@ export interface ACLAuthorizationRequest {
 }
 
 export interface ACLAuthorizationResponse {
-  /** The resource type to test as written in ACL rules, such as `key`, `service` or `operator`. */
+  /** The resource type to test, as written in ACL rules, such as `key`, `service` or `operator`. */
   readonly Resource: string;
   /** The name of the key, service or other resource. The `acl`, `keyring`, `operator` and `mesh` resources don't have names. */
   readonly Segment?: string;
@@ -4359,7 +4359,7 @@ export interface IssuedCert {
   readonly AgentURI?: string;
   /** The SPIFFE URI in the certificate, if it identifies a server. */
   readonly ServerURI?: string;
-  /** Set to `mesh-gateway` if the certificate identifies a mesh gateway. */
+  /** `mesh-gateway` if the certificate identifies a mesh gateway. */
   readonly Kind?: string;
   /** The SPIFFE URI in the certificate, if it identifies a mesh gateway. */
   readonly KindURI?: string;

@@ -14,7 +14,7 @@ import {
 } from "./key-row.ts";
 
 const ONLY_PROMETHEUS = "the web UI reads metrics only from Prometheus";
-const NO_KEEPALIVE = "the pings of the gRPC ports have a fixed interval";
+const NO_KEEPALIVE = "gRPC keepalive pings use a fixed interval";
 const ENTERPRISE = "it needs Consul Enterprise";
 const INTERNAL = "Consul does not let users change it either";
 const NO_UPDATE_CHECK = "the agent never checks for updates";
@@ -34,16 +34,16 @@ export const KEYS_WITHOUT_EFFECT: readonly KeyRow[] = [
     "api_compatibility",
     "text",
     "current",
-    "Rollcall 2.0 has removed the HTTP API of Consul 1.8. Check that your applications work with the API of Consul 1.16, and then delete this setting. Agents of Consul 1.8 can stay in the cluster without it",
+    "Rollcall 2.0 removed the Consul 1.8 HTTP API. Check that your applications work with the Consul 1.16 API, then delete this setting. Consul 1.8 agents can stay in the cluster without it",
   ),
   refused("raft_protocol", "int", 3, "servers use only version 3", "RaftProtocol"),
   unsupported(
     "raft_logstore",
     "block",
     undefined,
-    "there is one log store, which checks its files",
+    "there is only one log store, and it verifies its own files",
   ),
-  ignored("feature_gates", "block", "there are no feature gates; one that is enabled is refused"),
+  ignored("feature_gates", "block", "there are no feature gates, and enabling one is an error"),
   ignored("raft_boltdb", "block", "the log is not stored in BoltDB"),
   unsupported("raft_prevote_disabled", "flag", false, "servers always ask for pre-votes"),
   unsupported(
@@ -70,7 +70,7 @@ export const KEYS_WITHOUT_EFFECT: readonly KeyRow[] = [
   enterprise("dns_config.prefer_namespace", "flag"),
   ignored("disable_kv_key_validation", "flag", "all keys are allowed"),
   ...group("http_config.", "read_timeout read_header_timeout write_timeout idle_timeout", (key) =>
-    unsupported(key, "duration", undefined, "the time limits of requests are fixed"),
+    unsupported(key, "duration", undefined, "request timeouts are fixed"),
   ),
   unsupported("ui_config.metrics_provider_options_json", "text", "", ONLY_PROMETHEUS),
   unsupported("ui_config.metrics_provider_files", "texts", [], ONLY_PROMETHEUS),
@@ -89,18 +89,18 @@ export const KEYS_WITHOUT_EFFECT: readonly KeyRow[] = [
     "telemetry.enable_host_metrics",
     "flag",
     false,
-    "there are no metrics of the machine, only those of the agent",
+    "the agent doesn't report host metrics",
   ),
   unsupported(
     "telemetry.certificate",
     "block",
     undefined,
-    "the agent always reports the expiry of its certificate",
+    "the agent always reports its certificate's expiry",
   ),
   ignored(
     "telemetry.retry_failed_connection",
     "flag",
-    "connections to receivers of metrics are always retried",
+    "connections to metrics sinks are always retried",
   ),
   enterprise("telemetry.disable_per_tenancy_usage_metrics", "flag"),
   ...group(
@@ -132,7 +132,7 @@ export const KEYS_WITHOUT_EFFECT: readonly KeyRow[] = [
   enterprise("acl.tokens.managed_service_provider", "blocks"),
   ignored("acl_disabled_ttl", "duration", NO_ACL_PROBE),
   ...group("connect.", "virtual_ip_cidr_v4 virtual_ip_cidr_v6", (key) =>
-    refused(key, "text", "", "the servers would assign virtual IPs of another range"),
+    refused(key, "text", "", "the servers would assign virtual IPs from a different range"),
   ),
   ignored("connect.test_ca_leaf_root_change_spread", "duration", INTERNAL),
   ignored("peering.test_allow_peer_registrations", "flag", INTERNAL),
@@ -142,14 +142,14 @@ export const KEYS_WITHOUT_EFFECT: readonly KeyRow[] = [
     "performance.enable_xds_load_balancing",
     "flag",
     undefined,
-    "servers do not move the connections of proxies to each other",
+    "servers don't rebalance proxy connections",
   ),
   ignored("federation_state_anti_entropy_sync_interval", "duration", INTERNAL),
   unsupported(
     "xds.update_max_per_second",
     "float",
     250,
-    "the agent paces updates of proxies by the time that they take",
+    "the agent paces proxy updates based on how long they take",
     "XDSUpdateRateLimit",
   ),
   ignored(
@@ -165,14 +165,14 @@ export const KEYS_WITHOUT_EFFECT: readonly KeyRow[] = [
     "partition",
     "text",
     "default",
-    "the agent would read and write the records of the default partition",
+    "the agent would read and write records in the default partition",
   ),
-  unsupported("audit.rpc_enabled", "flag", false, "the audit log has only HTTP requests"),
+  unsupported("audit.rpc_enabled", "flag", false, "the audit log covers only HTTP requests"),
   enterprise("reporting", "block"),
   ...group("license_", "poll_base_time poll_max_time update_base_time update_max_time", (key) =>
     enterprise(key, "duration"),
   ),
-  ignored("snapshot_agent", "block", "it configures another program"),
+  ignored("snapshot_agent", "block", "it configures a separate tool"),
 
   // Internal settings that Consul does not let users change
   ...group("", "segment_limit segment_name_limit", (key) => ignored(key, "int", INTERNAL)),

@@ -452,7 +452,7 @@ export type AclOidcCallbackParams = Static<typeof AclOidcCallbackParams>;
 export const AclAuthorizationRequest = struct("ACLAuthorizationRequest", {
   Resource: text({
     description:
-      "The resource type to test as written in ACL rules, such as `key`, `service` or `operator`.",
+      "The resource type to test, as written in ACL rules, such as `key`, `service` or `operator`.",
   }),
   Segment: omitEmpty(
     text({

@@ -152,7 +152,7 @@ export const IssuedCertificate = struct("IssuedCert", {
   ),
   Kind: extension(
     omitEmpty(
-      text({ description: "Set to `mesh-gateway` if the certificate identifies a mesh gateway." }),
+      text({ description: "`mesh-gateway` if the certificate identifies a mesh gateway." }),
     ),
   ),
   KindURI: extension(

@@ -439,7 +439,7 @@ test("limits.https_handshake_timeout closes a silent connection", async () => {
 
 test("api_compatibility = 1.8 stops the start, and the error says what to do", async () => {
   await expect(startTestAgent('api_compatibility = "1.8"')).rejects.toThrow(
-    /api_compatibility is not supported: .*HTTP API of Consul 1.8.*delete this setting/,
+    /api_compatibility is not supported: .*Consul 1.8 HTTP API.*delete this setting/,
   );
 });
 

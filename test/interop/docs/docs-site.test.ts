@@ -15,6 +15,7 @@ import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { createDirectory, run } from "../harness/index.ts";
 import { openBrowser, openPage, SIZES } from "../ui/browser.ts";
+import { findUnansweredQuestions } from "./user-questions.ts";
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
 const BASE = "/rollcall/";
@@ -156,6 +157,14 @@ test("the search finds the right page among its first three results for 18 of 20
   expect(Object.keys(SEARCHES)).toHaveLength(20);
   expect(misses.length, misses.join("\n")).toBeLessThanOrEqual(2);
   expect(opened.faults).toEqual([]);
+});
+
+test("the search answers 18 of a new user's 20 questions in its first three results", async () => {
+  await using opened = await openPage(browser, origin);
+  await openSearch(opened.page);
+
+  const misses = await findUnansweredQuestions((question) => search(opened.page, question));
+  expect(misses.length, misses.join("\n")).toBeLessThanOrEqual(2);
 });
 
 test("the search for webhook leads to the guide to chat messages", async () => {

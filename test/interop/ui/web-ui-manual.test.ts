@@ -5,6 +5,7 @@
  */
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { findUnansweredQuestions } from "../docs/user-questions.ts";
 import { startDevAgent } from "../harness/index.ts";
 import { accessibilityFaults, openBrowser, openPage, screenshot, SIZES } from "./browser.ts";
 
@@ -24,6 +25,14 @@ const waitForResults = (page: Page) =>
     .getByRole("status")
     .getByText(/\d results?/)
     .waitFor();
+
+/** Returns the links of the first three results. */
+async function search(page: Page, query: string): Promise<string[]> {
+  await page.getByRole("searchbox").fill(query);
+  await waitForResults(page);
+  const links = (await page.locator(".results a").all()).slice(0, 3);
+  return Promise.all(links.map(async (link) => (await link.getAttribute("href")) ?? ""));
+}
 
 test("the UI's search leads to the manual's results", async () => {
   await using opened = await openPage(browser, origin);
@@ -54,10 +63,7 @@ test("the search ranks the page for a task among its first three results", async
     ["slack", "operate/notifications.html"],
     ["retry_join", "reference/configuration.html#row-retry_join"],
   ] as const) {
-    await page.getByRole("searchbox").fill(query);
-    await waitForResults(page);
-    const links = (await page.locator(".results a").all()).slice(0, 3);
-    const hrefs = await Promise.all(links.map((link) => link.getAttribute("href")));
+    const hrefs = await search(page, query);
     expect.soft(hrefs.join(" "), query).toContain(path);
   }
 
@@ -65,6 +71,14 @@ test("the search ranks the page for a task among its first three results", async
   await page.getByRole("heading", { name: "<zzzqqq>" }).waitFor();
   await page.getByText("No results.").waitFor();
   expect(opened.faults).toEqual([]);
+});
+
+test("the search answers 18 of a new user's 20 questions in its first three results", async () => {
+  await using opened = await openPage(browser, origin);
+  await opened.page.goto(`${manual}/README.html`);
+
+  const misses = await findUnansweredQuestions((question) => search(opened.page, question));
+  expect(misses.length, misses.join("\n")).toBeLessThanOrEqual(2);
 });
 
 test("the search works by keyboard, and Back returns to its results", async () => {

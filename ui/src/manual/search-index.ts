@@ -51,8 +51,10 @@ export async function createSearch(entries: readonly SearchEntry[]): Promise<Sea
   await index.addAllAsync(entries, { chunkSize: 100 });
 
   return (query) => {
-    const withAllWords = index.search(query, { combineWith: "AND" });
-    const found = withAllWords.length > 0 ? withAllWords : index.search(query);
+    // An answer rarely contains every word of the question, so only the parts of a single name,
+    // such as `retry_join`, must all match.
+    const byName = /\s/.test(query) ? [] : index.search(query, { combineWith: "AND" });
+    const found = byName.length > 0 ? byName : index.search(query);
     // Someone who pastes a name such as `retry_join` wants its own row first.
     const isNamed = ({ title }: SearchEntry) => /[._]/.test(query) && title === query;
     const hits = found

@@ -5,11 +5,14 @@
  */
 export function stem(term: string): string | null {
   const word = term.toLowerCase();
-  if (
-    /^(an?|and|are|by|can|do|for|how|i|in|is|it|my|of|on|or|the|to|what|with|your?)$/.test(word)
-  ) {
-    return null;
-  }
+  const fillers = [
+    /^(how|what|when|where|which|why)$/,
+    /^(am|are|be|can|could|did|do|does|is|need|should|want|was|will|would)$/,
+    /^(an?|i|it|its|me|my|our|that|the|there|this|we|your?)$/,
+    /^(and|at|by|for|if|in|of|on|or|to|with)$/,
+  ];
+  if (fillers.some((filler) => filler.test(word))) return null;
+
   return word
     .replace(/(?<=..)ies$/, "y")
     .replace(/(?<=..[^s])s$/, "")

@@ -7,6 +7,7 @@ import { getAsset, isSea } from "node:sea";
 import { fileURLToPath } from "node:url";
 import { runCli, type Child, type ChildEnd, type ChildRequest, type CliHost } from "./cli/index.ts";
 import {
+  adaptHeapToBudget,
   exitIfDiskHangs,
   exitProcess,
   killTree,
@@ -82,6 +83,7 @@ const host: CliHost = {
   },
   isInteractive,
   onKey,
+  adaptHeapToBudget,
   onSignal: (name, fire) => {
     process.on(name, fire);
     return { [Symbol.dispose]: () => void process.off(name, fire) };

@@ -59,3 +59,16 @@ test.each([
     expect(growthPercentOf({ ...sizes, cpuMs: 0, hasSmallQuota: true })).toBe(percent);
   },
 );
+
+test.each([
+  // budget in MB, growth in percent
+  [0, 200],
+  [1024, 200],
+  [256, 125],
+  [128, 50],
+  [16, 25],
+])("with a budget of %i MB, a busy heap of 48 MB grows by %i percent", (budgetMb, percent) => {
+  const sizes = { usedBytes: 48 * MB, bufferBytes: MB, limitBytes: 4096 * MB };
+  const state = { ...sizes, budgetBytes: budgetMb * MB, cpuMs: 1000, hasSmallQuota: false };
+  expect(growthPercentOf(state)).toBe(percent);
+});

@@ -10,6 +10,13 @@ export const BUSY_MS = 100;
  * part of it.
  */
 const GROWTH_BYTES = 96 * 1024 * 1024;
+/**
+ * The share of a configured memory budget by which a busy heap may grow. The budget does not count
+ * garbage, and `GROWTH_BYTES` alone is three quarters of a budget of 128 MB.
+ */
+const BUDGET_GROWTH_SHARE = 0.25;
+/** The step to which that growth is rounded down, and its minimum. */
+const BUDGET_STEP_PERCENT = 25;
 /** The CPU time within one interval at which the heap may grow by all of `GROWTH_BYTES`. */
 const FULL_LOAD_MS = 500;
 /**
@@ -53,6 +60,8 @@ export interface HeapState {
   readonly usedBytes: number;
   readonly bufferBytes: number;
   readonly limitBytes: number;
+  /** The value of `limits.memory_max_bytes`; 0 or absent if it is not set. */
+  readonly budgetBytes?: number;
   /** CPU time within the last interval. */
   readonly cpuMs: number;
   /** Whether a control group limits the process to a small part of a core. */
@@ -78,5 +87,12 @@ export function growthPercentOf(state: HeapState): number {
   if (cpuMs <= BUSY_MS && usedBytes <= SMALL_HEAP_BYTES) return 0;
   const wantedPercent = (100 * GROWTH_BYTES * Math.min(1, cpuMs / FULL_LOAD_MS)) / usedBytes;
   const steps = Math.max(1, Math.round(wantedPercent / GROWTH_STEP_PERCENT));
-  return Math.min(steps * GROWTH_STEP_PERCENT, 100 * factorMax);
+  return Math.min(steps * GROWTH_STEP_PERCENT, 100 * factorMax, budgetPercentOf(state));
+}
+
+function budgetPercentOf({ budgetBytes = 0, usedBytes }: HeapState): number {
+  if (budgetBytes === 0) return Infinity;
+
+  const percent = (100 * BUDGET_GROWTH_SHARE * budgetBytes) / usedBytes;
+  return BUDGET_STEP_PERCENT * Math.max(1, Math.floor(percent / BUDGET_STEP_PERCENT));
 }

@@ -4,5 +4,5 @@ export { originalEnv } from "./processes.ts";
 export { signalGroup, startWatchdog, waitForGroup } from "./process-group.ts";
 export { notifySystemd } from "./systemd-notify.ts";
 export { exitIfDiskHangs, exitProcess, startThreadPool } from "./thread-pool.ts";
-export { tuneV8 } from "./v8-settings.ts";
+export { adaptHeapToBudget, tuneV8 } from "./v8-settings.ts";
 export { killTree } from "./windows-processes.ts";

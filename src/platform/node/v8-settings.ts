@@ -182,6 +182,13 @@ function keepAdaptingHeap(quota: Quota): void {
   setTimeout(adapt, Math.ceil(alignedDelayMs(nodeClock, HEAP_INTERVAL_MS))).unref();
 }
 
+let budgetBytes = 0;
+
+/** Makes a busy process collect garbage earlier if its memory budget is small. 0 means none. */
+export function adaptHeapToBudget(bytes: number): void {
+  budgetBytes = bytes;
+}
+
 let lastUsage: NodeJS.CpuUsage | undefined;
 /** The flags of the collector that are in effect. Undefined while V8 has its defaults. */
 let heapFlags: readonly string[] | undefined;
@@ -203,6 +210,7 @@ export function adaptHeapToLoad({ hasSmallQuota }: Quota = { hasSmallQuota: fals
     usedBytes: statistics.used_heap_size,
     bufferBytes: statistics.external_memory,
     limitBytes: memoryLimitBytes(),
+    budgetBytes,
     cpuMs,
     hasSmallQuota,
   });

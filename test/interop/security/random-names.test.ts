@@ -86,8 +86,7 @@ test("a flood of random names causes no election", async () => {
   expect(await lookUp("web-0")).toBe("10.9.0.1");
 });
 
-// Known issue: "A long flood of DNS lookups can use more than a small memory budget".
-test("the flood stays within the memory budget", { fails: IS_FULL_SIZE }, () => {
+test("the flood stays within the memory budget", () => {
   expect(growthsMb).toHaveLength(4);
   expect(Math.max(...growthsMb)).toBeLessThan(BUDGET_MB);
 });

@@ -1,5 +1,5 @@
 /** The client side of an RPC stream: sends one call at a time. */
-import { runPortion, type Steps } from "../../collections/index.ts";
+import { runPortion, STEPS_PER_PORTION, type Steps } from "../../collections/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { LimitError } from "../../limits/index.ts";
 import { decodeLargeMessage, type MsgpackReader } from "../../encoding/msgpack/index.ts";
@@ -188,7 +188,11 @@ export class ClientStream implements StreamEvents {
       if (this.#incomplete.add(reply, newBytes) && message !== undefined) {
         this.#isReplyComplete = true;
         const steps = this.#decodeInSteps(message);
-        this.#incomplete.complete(reply, () => !runPortion(steps), this.#pending?.isWatch);
+        this.#incomplete.complete(
+          reply,
+          () => !runPortion(steps, STEPS_PER_PORTION),
+          this.#pending?.isWatch,
+        );
       }
     } catch (error) {
       this.fail(error);

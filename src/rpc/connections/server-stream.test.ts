@@ -401,9 +401,11 @@ test(
   async () => {
     const entry = { ...ZERO_KV_ENTRY, Key: "x".repeat(1_000_000) };
     const repeated = { ...nothing, value: { Entries: Array.from({ length: 5000 }, () => entry) } };
-    const { peer, stream } = startStream(async ({ Key }) => (Key === "a" ? repeated : nothing));
+    const { peer, stream, clock } = startStream(async ({ Key }) =>
+      Key === "a" ? repeated : nothing,
+    );
     stream.data(requests("a", "b"));
-    await yieldToEventLoop();
+    await clock.run(1);
     const error = "the response is too large: request less data (limit: reply_size)";
     expect(peer.replies()).toEqual([`1 ${error}`, "2"]);
   },

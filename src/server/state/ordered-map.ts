@@ -157,6 +157,9 @@ export class OrderedMap<V> {
 
   /** Returns the values whose keys start with `prefix`, in key order. */
   values(prefix = ""): V[] {
+    // An iterator allocates for each entry, which is slow while V8 marks a large heap.
+    if (prefix === "") return this.#tree.valuesArray();
+
     const found: V[] = [];
     this.forPrefix(prefix, (value) => {
       found.push(value);

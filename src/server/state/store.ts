@@ -28,6 +28,12 @@ import { ValueArena } from "./kv/value-arena.ts";
 import { dependency, WatchRegistry, type ChangedDependencies } from "./watch-registry.ts";
 import { WriteTx, type ApplyEffects, type RecordChange } from "./write-tx.ts";
 
+/**
+ * The number of steps between a command's later pauses. They cost less than the first, which undoes
+ * the changes. `STEPS_PER_PORTION` explains why they must be frequent.
+ */
+const LATER_STEPS_PER_PAUSE = 32;
+
 export type ApplyResult =
   | Readonly<{ kind: "done"; value: ApplyValue; effects: ApplyEffects }>
   | Readonly<{ kind: "refused"; error: RollcallError }>;
@@ -93,8 +99,8 @@ const CACHE_STATE_MULTIPLE = 4;
 
 export class Store {
   /**
-   * The number of steps after which a command pauses. One step takes some tens of microseconds. The
-   * number has no effect on the result, and simulations lower it.
+   * The number of steps after which a command first pauses. One step takes some tens of
+   * microseconds. The number has no effect on the result, and simulations lower it.
    */
   stepsPerPause = 256;
   readonly #tables: Tables;
@@ -185,14 +191,17 @@ export class Store {
     tx.isStamped = stamp !== undefined;
     const steps = this.#prepare(tx, command, stamp);
 
-    for (let count = 1; ; count += 1) {
+    for (let left = this.stepsPerPause; ;) {
       const step = steps.next();
       if (step.done === true) {
         this.#lastIndex = index;
         if (step.value instanceof RollcallError) return { kind: "refused", error: step.value };
         return this.#commit(tx, step.value);
       }
-      if (count % this.stepsPerPause === 0) yield* this.#pause(tx);
+      if (--left > 0) continue;
+
+      yield* this.#pause(tx);
+      left = Math.min(this.stepsPerPause, LATER_STEPS_PER_PAUSE);
     }
   }
 

@@ -16,6 +16,9 @@ const ROOT = join(import.meta.dirname, "../../..");
 const INTERVAL_MS = 4;
 /** An agent reports a collection up to three iterations of its event loop later. */
 const CLOSING_REQUESTS = 4;
+/** The end and the duration of a marking step of at least 1 ms. V8 misspells the label. */
+const MARKING_STEP =
+  / (\d+) ms: \[IncrementalMark?ing\] Step: origin: \w+ overall: ([1-9][\d.]*)ms/g;
 
 export interface MeteredAgent {
   readonly pid: number;
@@ -23,13 +26,15 @@ export interface MeteredAgent {
   readonly address: string;
   /** Default: 8500. */
   readonly port?: number;
+  /** The process of `meteredCommand`, whose output has the collector's marking steps. */
+  readonly program?: { readonly output: string };
 }
 
 /** Whole milliseconds. Each is the highest value of all requests. */
 export interface Stall {
   /** The CPU time without garbage collections. It equals `cpuMs` without `meteredCommand`. */
   readonly workMs: number;
-  /** The CPU time of garbage collections; 0 without `meteredCommand`. */
+  /** The CPU time of garbage collections and their marking steps; 0 without `meteredCommand`. */
   readonly collectionMs: number;
   /** The CPU time of both together. */
   readonly cpuMs: number;
@@ -41,11 +46,13 @@ type Interval = readonly [startMs: number, endMs: number];
 
 /**
  * Returns a command that runs Rollcall as `bin/rollcall` does, and reports its garbage collections
- * to the meter.
+ * to the meter. Node reports only the final pause of a full collection. Most of its time is spent
+ * before that, in marking steps that interrupt whatever code allocates, and only V8 traces those.
  */
 export function meteredCommand(): string[] {
   const probe = `--require=${import.meta.dirname}/collection-probe.cjs`;
-  return [`${ROOT}/node_modules/.bin/node`, ...readNodeFlags(), probe, `${ROOT}/bin/launch.cjs`];
+  const flags = [...readNodeFlags(), "--trace-incremental-marking", probe];
+  return [`${ROOT}/node_modules/.bin/node`, ...flags, `${ROOT}/bin/launch.cjs`];
 }
 
 /**
@@ -72,6 +79,7 @@ async function measureUntil(done: AbortSignal, agent: MeteredAgent): Promise<Sta
   const timer = setInterval(() => cpu.sample(), INTERVAL_MS);
   const connection = new Agent({ keepAlive: true });
   const requests: Interval[] = [];
+  const outputStart = agent.program?.output.length;
   try {
     for (let left = CLOSING_REQUESTS; left > 0; left -= done.aborted ? 1 : 0) {
       const startMs = cpu.sample();
@@ -84,7 +92,7 @@ async function measureUntil(done: AbortSignal, agent: MeteredAgent): Promise<Sta
     connection.destroy();
   }
 
-  const collections = readCollections(agent.pid);
+  const collections = readCollections(agent.pid, agent.program?.output.slice(outputStart));
   const stalls = requests.map(([startMs, endMs]): Stall => {
     const cpuMs = cpu.usedIn([startMs, endMs]);
     const collectionMs = collections
@@ -116,10 +124,25 @@ const requestLeader = ({ address, port = 8500 }: MeteredAgent, agent: Agent): Pr
     }).on("error", reject);
   });
 
-function readCollections(pid: number): Interval[] {
+/** Returns the pauses of a process and the marking steps in its trace, without overlaps. */
+function readCollections(pid: number, trace = ""): Interval[] {
   const path = `${ROOT}/.cache/collections/${pid}`;
   const lines = existsSync(path) ? readFileSync(path, "utf8").split("\n").slice(0, -1) : [];
-  return lines.map((line) => line.split(" ").map(Number) as [number, number]);
+  const originMs = Number(lines.shift());
+  const intervals = lines.map((line) => line.split(" ").map(Number) as [number, number]);
+  for (const [, atMs, durationMs] of trace.matchAll(MARKING_STEP)) {
+    const endMs = originMs + Number(atMs);
+    intervals.push([endMs - Number(durationMs), endMs]);
+  }
+
+  let coveredUntilMs = 0;
+  return intervals
+    .toSorted((a, b) => a[0] - b[0])
+    .map(([startMs, endMs]) => {
+      const fromMs = Math.max(coveredUntilMs, startMs);
+      coveredUntilMs = Math.max(coveredUntilMs, endMs);
+      return [fromMs, coveredUntilMs];
+    });
 }
 
 /** Readings of the CPU time that the main thread of a process has used. */

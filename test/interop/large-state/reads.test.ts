@@ -67,6 +67,7 @@ async function findStalls(state: LargeState, reads: readonly Read[]): Promise<st
   const leader = await cluster.waitForLeader();
   const metered = cluster.servers.map(({ address, program }) => ({
     address,
+    program,
     pid: program.child.pid ?? 0,
   }));
 
@@ -108,8 +109,7 @@ describe("1,000,000 keys and 100,000 instances", { tags: "nightly" }, () => {
     expect(found.filter((line) => line.endsWith("an election"))).toEqual([]);
   });
 
-  // Known issue: "Very large reads can still pause a server".
-  test.fails("none of these reads stalls a server", () => {
+  test("none of these reads stalls a server", () => {
     expect(found).toEqual([]);
   });
 });

@@ -70,6 +70,7 @@ async function measure(
   const { term } = await raftStatsOf(leader);
   const agents = cluster.servers.map(({ address, program }) => ({
     address,
+    program,
     pid: program.child.pid ?? 0,
   }));
   const stalls = await measureStalls(agents, async () => {

@@ -97,7 +97,7 @@ test("a registration can neither add settings to nginx nor make its configuratio
   for (const [at, [address, port]] of invalid.entries()) {
     await register(`invalid-${at}`, address, port);
   }
-  const countLeftOut = async () => String((await readFile()).match(/is left out/g)?.length);
+  const countLeftOut = async () => String((await readFile()).match(/# Skipped/g)?.length);
   await machine.until("all are left out", countLeftOut, String(invalid.length));
   expect(await readServers()).toBe(`${FIRST} ${SECOND}`);
   await machine.succeed(...NGINX, "-t");

@@ -296,11 +296,11 @@ describe("a command or record of an unknown type", () => {
 
 test("stores a template of Consul 1.16, and logs a template that it does not store", () => {
   const lines: string[] = [];
-  const fsm = start({ ...noLogger, warn: (text) => void lines.push(text) });
+  const fsm = start({ ...noLogger, warn: (...line) => void lines.push(JSON.stringify(line)) });
   for (const [at, Service] of ['${true ? "a" : "b"}', '${"a" "b"}'].entries()) {
     const Query = {
       ...ZERO_QUERY,
-      ID: `id-${at}`,
+      ID: `0000000${at}-secret`,
       Name: `name-${at}`,
       Template: { ...ZERO_QUERY.Template, Type: "name_prefix_match" },
       Service: { ...ZERO_QUERY.Service, Service },
@@ -308,8 +308,10 @@ test("stores a template of Consul 1.16, and logs a template that it does not sto
     const body = { Datacenter: "dc1", Op: "create", Query } as const;
     fsm.apply(entryOf(at + 1, encodeCommand({ type: "PreparedQuery", body })));
   }
-  expect(fsm.store.view().preparedQueries()).toMatchObject([{ ID: "id-0" }]);
+  expect(fsm.store.view().preparedQueries()).toMatchObject([{ Name: "name-0" }]);
   expect(lines).toEqual([expect.stringContaining("did not store a prepared query")]);
+  expect(lines[0]).toContain("00000001");
+  expect(lines[0]).not.toContain("secret");
 });
 
 test.each(['${"a" "b"}', "${1.}", '${"\\d"}'])(

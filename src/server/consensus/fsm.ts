@@ -213,7 +213,8 @@ class SkippedEntries {
     if (this.#templateCount > LOGGED_SKIPS_MAX) return;
     this.#logger.warn(
       "did not store a prepared query with an invalid template; if the leader lists this query, correct its template",
-      { index, id: command.body.Query.ID.slice(0, 36), error: message.slice(0, 500) },
+      // The whole ID would be enough to run the query with its stored token.
+      { index, id: command.body.Query.ID.slice(0, 8), error: message.slice(0, 500) },
     );
   }
 }

@@ -1,7 +1,7 @@
 /** Expired sessions whose destruction fails, in virtual time. */
 import { expect, test } from "vitest";
 import { RollcallError } from "../../errors/index.ts";
-import { noLogger } from "../../platform/index.ts";
+import { noLogger, type Logger } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { SessionTimers } from "./session-timers.ts";
 
@@ -71,4 +71,21 @@ test("a leader that was suspended restarts the TTLs", async () => {
   expect(destroyed).toEqual([]);
   await clock.run(5000);
   expect(destroyed).toEqual(["s"]);
+});
+
+test("logs only the start of the ID of a session that it can't destroy", async () => {
+  const { clock } = simPlatform({ seed: 1 });
+  const logged = new Set<unknown>();
+  const log: Logger["error"] = (_, fields) => void logged.add(fields?.["session"]);
+  using timers = new SessionTimers({
+    clock,
+    logger: { ...noLogger, debug: log, error: log },
+    ttlOf: () => "10s",
+    destroy: () => Promise.reject(new RollcallError("raft/no-leader")),
+  });
+
+  timers.renew("8f246b77-f3e1-ff88-5b48-8ec93abf3e05");
+  await clock.run(3_600_000);
+
+  expect([...logged]).toEqual(["8f246b77"]);
 });

@@ -71,12 +71,14 @@ export class SessionTimers implements Disposable {
   #expire(sessionId: string, attempt: number): void {
     const { destroy, logger } = this.#options;
     this.#timers.delete(sessionId);
-    logger.debug("Session TTL expired", { session: sessionId });
+    // The ID remains a secret until the session is destroyed, which can fail.
+    const session = sessionId.slice(0, 8);
+    logger.debug("Session TTL expired", { session });
     destroy(sessionId).catch((error: unknown) => {
       // Another server is the leader now, or the session was renewed.
       if (this.#isClosed || this.#timers.has(sessionId)) return;
       if (attempt >= DESTROY_ATTEMPTS) {
-        logger.error("maximum destroy attempts reached for session", { session: sessionId, error });
+        logger.error("maximum destroy attempts reached for session", { session, error });
         return;
       }
       const retryMs = FIRST_RETRY_MS * 2 ** (attempt - 1);

@@ -33,6 +33,15 @@ export const times = <T>(count: number, create: (i: number) => T) =>
 export const inTurn = <T>(items: readonly T[], count: number) =>
   required(items[count % items.length], "an element");
 
+/** Returns a function that picks elements in a sequence fixed by the seed (Park and Miller). */
+export function createPicker(seed: number) {
+  let state = seed;
+  return <T>(items: readonly T[]) => {
+    state = (state * 48_271) % 2_147_483_647;
+    return inTurn(items, state);
+  };
+}
+
 export async function forEachConcurrently<T>(
   items: readonly T[],
   action: (item: T, i: number) => Promise<unknown>,
@@ -71,13 +80,14 @@ export class Load {
   readonly onError: Report;
   readonly onIncomplete: Report;
   readonly onWrong: Report;
+  /** All operations share this sequence, so their timing decides which elements each one gets. */
+  readonly pick = createPicker(1);
   /** The time from each change to its last watcher. */
   latenciesMs: number[] = [];
   isStopped = false;
   #isPaused = false;
   #running = new Set<Promise<void>>();
   #cleanups: (() => void)[] = [];
-  #seed = 1;
 
   constructor({
     limitMs = Infinity,
@@ -89,12 +99,6 @@ export class Load {
     this.onError = onError;
     this.onIncomplete = onIncomplete;
     this.onWrong = onWrong;
-  }
-
-  /** Returns an element. Each run gets the same sequence (Park and Miller). */
-  pick<T>(items: readonly T[]) {
-    this.#seed = (this.#seed * 48_271) % 2_147_483_647;
-    return inTurn(items, this.#seed);
   }
 
   /**

@@ -21,6 +21,7 @@ const CONFIG = { performance: { raft_multiplier: 1 } };
 /** The settings of the mix, and the program and the directory of one round. */
 interface MixRound extends MixSettings, Pick<SecureClusterOptions, "command" | "directory"> {
   readonly schedule: Schedule;
+  readonly round: number;
 }
 
 const mean = (values: readonly number[]) => sum(values) / values.length;
@@ -52,7 +53,7 @@ async function measure(cluster: SecureCluster, load: Load, settings: MixRound) {
 
   // A product whose load started earlier would be warmer, and need up to a tenth less CPU time.
   await settings.schedule.together();
-  run();
+  run(settings.round);
   const warmAt = performance.now() + settings.warmAfterSeconds * 1000;
 
   const measureAfter = async (delayMs: number) => {

@@ -81,7 +81,7 @@ function scaled<Name extends string>(
   return result;
 }
 
-/** Fills a started cluster. The returned `run` starts the operations, which last until `load` stops. */
+/** Fills a started cluster. The returned `run` starts the operations; `load.stop` ends them. */
 export async function prepareMix(
   cluster: SecureCluster,
   load: Load,
@@ -107,8 +107,10 @@ export async function prepareMix(
   await keys.watch(keyWatchers);
   await services.watch(watchers - keyWatchers - 2 * counts.locks);
 
-  const run = () => {
-    for (const part of [services, keys, locks]) part.run(rates);
+  const run = (round = 1) => {
+    services.run(rates, round);
+    keys.run(rates);
+    locks.run(rates);
     runLookups(load, clients, services.all, rates.lookups);
   };
   return { services, applications, run };

@@ -10,7 +10,7 @@ import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { nonEmpty, required } from "../../scripts/required.ts";
-import { forEachConcurrently, inTurn, times, type Load } from "./load.ts";
+import { createPicker, forEachConcurrently, inTurn, times, type Load } from "./load.ts";
 import type { SecureAgent } from "./secure-agent.ts";
 import type { SecureCluster } from "./secure-cluster.ts";
 import type { Application, Rates } from "./prepare-mix.ts";
@@ -172,7 +172,8 @@ export class Services {
     );
   }
 
-  run({ checkChanges, deployments }: Rates) {
+  /** @param round decides which services change; starts at 1 */
+  run({ checkChanges, deployments }: Rates, round: number) {
     const load = this.#load;
     const enqueue = (service: Service, action: (service: Service) => Promise<unknown>) =>
       service.watched.enqueue(() => action(service));
@@ -183,13 +184,16 @@ export class Services {
       const { service, place } = inTurn(beating, count);
       return enqueue(service, () => this.#report(inTurn(service.instances, place)));
     });
+
+    // A change to a large service costs far more, so every product must change the same services.
+    const [pickFailing, pickDeployed] = [createPicker(1009 * round), createPicker(2003 * round)];
     let failed: Service;
     load.repeat("check change", checkChanges, (count) => {
-      if (count % 2 === 0) failed = load.pick(this.all);
+      if (count % 2 === 0) failed = pickFailing(this.all);
       return enqueue(failed, (service) => this.#toggle(service));
     });
     load.repeat("deployment", deployments, () =>
-      enqueue(load.pick(this.all), (service) => this.#deploy(service)),
+      enqueue(pickDeployed(this.all), (service) => this.#deploy(service)),
     );
   }
 

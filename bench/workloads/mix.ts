@@ -28,7 +28,7 @@ export const mixWorkload: Comparison<MixSettings> = {
   async run({ products, rounds, directory, settings, inOrder, record, fail }) {
     for (let round = 1; round <= rounds; round += 1) {
       await atSameTime(inOrder(round, products), async ({ name, command }, schedule) => {
-        const own = { ...settings, command, schedule, directory: join(directory, name) };
+        const own = { ...settings, command, schedule, round, directory: join(directory, name) };
         const measured = await measureMix(own).catch((error: Error) => {
           for (const id of Object.keys(rows)) fail(id, name, error);
           return undefined;

@@ -209,7 +209,7 @@ ${groups.map(({ title, description }) => `- **${title}.** ${oneLine(description)
 
 ${describeRuns(results)}
 
-Since version 2.0, every round starts new processes. In the production mix, fleet and small-machine workloads, the products run simultaneously. They take turns only for the deployment and follower-failure phases, or when their fleets total more than ${SAME_TIME_AGENTS_MAX.toLocaleString("en-US")} agents. A round fails if its median delay exceeds 300 ms, because a CPU-starved process batches its work and looks deceptively cheap.
+Since version 2.0, every round starts new processes. In the production mix, fleet and small-machine workloads, the products run simultaneously. They take turns only for the deployment and follower-failure phases, or when their fleets total more than ${SAME_TIME_AGENTS_MAX.toLocaleString("en-US")} agents. A mix or fleet round fails if its median delay exceeds 300 ms, because a CPU-starved process batches its work and looks deceptively cheap.
 
 In the other workloads, the products take turns, and the order reverses each round. To measure throughput, wrk or dnsperf warms up each product for ${WARM_UP_SECONDS} s and then samples it for ${SAMPLE_SECONDS} s. The benchmark validates a response body beforehand and checks every status code during the run. A failed sample is retried once. The raw samples are in [results.json](results.json).
 

@@ -7,6 +7,7 @@ import {
   rowIdOf,
   SHAPES,
   VOTERS,
+  WATCHERS_MAX,
   type Figure,
   type Shape,
 } from "../scale-out/settings.ts";
@@ -80,10 +81,10 @@ ${table(entry)}
 
 Each round starts fresh clusters with the default \`raft_multiplier\` and no ACLs or TLS, then measures them one at a time. Requests go straight to the servers.
 
-- **Consistent reads** run for ${seconds} s after ${warmUpSeconds} s of warm-up, over ${concurrency} connections per server, or fewer if any server misses the p99. Each cluster is credited with the best of three layouts: reading from all servers, from all but the leader, or (for 1 s) from the leader alone. Sparing the leader, as Rollcall's client agents do, usually wins because every read waits for it. That's why the gain can exceed the growth in server count.
+- **Consistent reads** run for ${seconds} s after ${warmUpSeconds} s of warm-up, over ${concurrency} connections per server, or fewer if any server misses the p99. Each cluster is credited with the best of three layouts: reading from all servers, from all but the leader, or from the leader alone. With Rollcall, sparing the leader (as its client agents do) usually wins, because every read waits for the leader. That's why the gain can exceed the growth in server count.
 - **Linearizability** is checked under that load: a writer increments a key, which is read from every server during and right after each write. ${verdict(entry)}
 - **DNS lookups** go to all servers and return three addresses. They're stale reads, the default in both products.
-- **Watchers** are blocking queries with \`?stale\`, spread across all servers. Their number doubles until a write twice takes too long to reach a sample of them, and the result is interpolated between the last two steps. One pause on any server can decide a step, so this is the noisiest row.
+- **Watchers** are blocking queries with \`?stale\`, spread across all servers. Their number doubles until a write twice takes too long to reach a sample of them, and the result is interpolated between the last two steps. The search stops at ${WATCHERS_MAX.toLocaleString("en-US")}, so that figure is a lower bound. One pause on any server can decide a step, so this is the noisiest row.
 
 `;
 }

@@ -17,6 +17,8 @@ export const DEFAULT_SETTINGS = {
 export type ScaleOutSettings = typeof DEFAULT_SETTINGS;
 
 export const VOTERS = 3;
+/** Fits within a limit of 20,000 open files. */
+export const WATCHERS_MAX = 19_000;
 
 /** Only Consul Enterprise has read replicas. */
 export const SHAPES = [

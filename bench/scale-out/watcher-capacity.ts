@@ -4,13 +4,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Agent, Cluster } from "../harness/cluster.ts";
 import { send, waitFor } from "../harness/requests.ts";
 import { percentile } from "../harness/statistics.ts";
-import type { ScaleOutSettings } from "./settings.ts";
+import { WATCHERS_MAX, type ScaleOutSettings } from "./settings.ts";
 
 const KEY = "watched";
 /** The watchers at each server in the first step. Each further step doubles them. */
 const FIRST_COUNT = 300;
-/** Fits within a limit of 20,000 open files. */
-const WATCHERS_MAX = 19_000;
 /**
  * Only one in this many watchers is timed, and the others read their responses afterward. Reading
  * a response costs about as much as sending it, so we would otherwise measure this process. A prime

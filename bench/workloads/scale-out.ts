@@ -71,10 +71,10 @@ async function measureReads(leader: Agent, settings: ScaleOutSettings) {
   const warmUp = { ...settings, seconds: settings.warmUpSeconds };
   await loadServers(readKeys, { leader, servers: all }, warmUp);
 
-  const readAt = (servers: readonly Agent[], seconds = settings.seconds) =>
-    loadWithinP99(readKeys, { leader, servers }, { ...settings, seconds });
+  const readAt = (servers: readonly Agent[]) =>
+    loadWithinP99(readKeys, { leader, servers }, settings);
   return {
-    atLeader: await readAt([leader], 1),
+    atLeader: await readAt([leader]),
     atOthers: await readAt(all.filter((server) => server !== leader)),
     atAll: await readAt(all),
   };
@@ -150,7 +150,7 @@ async function runRound(context: Context<ScaleOutSettings>, round: number) {
 export const scaleOutWorkload: Workload<ScaleOutSettings> = {
   name: "scale-out",
   isOptional: true,
-  limitSeconds: 1200,
+  limitSeconds: 1500,
   settings: DEFAULT_SETTINGS,
   rows: Object.fromEntries(
     SHAPES.flatMap(({ replicas }) =>

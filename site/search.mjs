@@ -4,15 +4,20 @@
  * page before its sections, and guides before the reference.
  */
 import { relative } from "node:path";
-import { stem } from "../ui/src/manual/stem.ts";
+import { splitWords, stem } from "../ui/src/manual/stem.ts";
 
 export function searchOptions({ srcDir, pages }) {
   return {
     disableDetailedView: true,
     miniSearch: {
-      options: { processTerm: stem },
+      options: {
+        fields: ["title", "titles", "keywords", "text"],
+        extractField,
+        tokenize: splitWords,
+        processTerm: stem,
+      },
       searchOptions: {
-        boost: { title: 4, titles: 1.5, text: 1 },
+        boost: { title: 4, keywords: 3, titles: 1.5, text: 1 },
         boostDocument,
         // Only the last word can be unfinished, and only in a long word is a typing error likely.
         prefix: (_, at, terms) => at === terms.length - 1,
@@ -42,6 +47,11 @@ function boostDocument(id) {
   return (isStartOfPage ? 2 : 1) * (isGuide ? 1 : 0.5);
 }
 
+/** VitePress passes on only a section's titles and `text`, so a page's `text` holds two fields. */
+function extractField(section, field) {
+  return section.text[field] ?? section[field];
+}
+
 /** The texts stay escaped, because VitePress inserts the titles of results as HTML. */
 const withoutTags = (html) =>
   html
@@ -49,7 +59,10 @@ const withoutTags = (html) =>
     .replaceAll(/<[^>]*>|&ZeroWidthSpace;/g, "")
     .trim();
 /** Entities such as `&quot;` would otherwise become words. */
-const wordsOf = (html) => withoutTags(html).replaceAll(/&#?\w+;|[<>=`|]/g, " ");
+const wordsOf = (html) =>
+  withoutTags(html)
+    .replaceAll("&#39;", "'")
+    .replaceAll(/&#?\w+;|[<>=`|]/g, " ");
 
 const ROW = /<tr id="([^"]+)">\s*<td[^>]*>(.*?)<\/td>(.*?)<\/tr>/gs;
 
@@ -75,7 +88,7 @@ function splitIntoSections({ title, description, route }, html) {
       // The table of contents describes a page in the words that a reader is likely to search for.
       const own =
         level === "1"
-          ? { titles, text: `${title} ${description} ${text}` }
+          ? { titles, text: { keywords: `${title} ${description}`, text } }
           : { anchor, titles, text };
       return [own, ...rows];
     });

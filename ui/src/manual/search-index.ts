@@ -3,7 +3,7 @@
  * and guides before the reference.
  */
 import MiniSearch from "minisearch";
-import { stem } from "./stem.ts";
+import { splitWords, stem } from "./stem.ts";
 
 /** The start of a page, a section, or a row of a reference table. `search.json` lists them all. */
 export interface SearchEntry {
@@ -28,7 +28,6 @@ export type Search = (query: string) => Readonly<{ hits: readonly SearchHit[]; c
 const HITS_MAX = 30;
 const EXCERPT_WORDS = 30;
 const WORDS_BEFORE_MATCH = 8;
-const WORD = /([\p{L}\p{N}]+)/gu;
 const NOT_A_GUIDE = /^(api|internals|migrate|reference)\//;
 
 /** Indexes the entries in steps, so that typing stays smooth. */
@@ -37,10 +36,10 @@ export async function createSearch(entries: readonly SearchEntry[]): Promise<Sea
   const index = new MiniSearch<SearchEntry>({
     idField: "href",
     fields: ["title", "page", "keywords", "text"],
-    tokenize: (text) => text.match(WORD) ?? [],
+    tokenize: splitWords,
     processTerm: stem,
     searchOptions: {
-      boost: { title: 4, keywords: 2, page: 1.5 },
+      boost: { title: 4, keywords: 3, page: 1.5 },
       boostDocument: (href: string) =>
         (href.includes("#") ? 1 : 1.5) * (NOT_A_GUIDE.test(href) ? 0.5 : 1),
       // Only the last word can be unfinished, and a typo is likely only in a long word.
@@ -70,8 +69,7 @@ export async function createSearch(entries: readonly SearchEntry[]): Promise<Sea
 }
 
 function excerptOf(whole: string, terms: readonly string[]): SearchHit["excerpt"] {
-  // Words and separators alternate.
-  const parts = whole.split(WORD);
+  const parts = splitWords(whole);
   const isMatch = (part: string) => terms.includes(stem(part) ?? "");
   const start = Math.max(0, parts.findIndex(isMatch) - 2 * WORDS_BEFORE_MATCH);
   const end = start + 2 * EXCERPT_WORDS;

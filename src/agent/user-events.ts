@@ -136,8 +136,9 @@ export class UserEvents {
   #enqueue(event: UserEvent): void {
     const drop = (error: string): void =>
       this.#options.logger.warn("Dropped an event", { event_name: event.Name, error });
-    if (this.#waitingCount >= WAITING_MAX)
+    if (this.#waitingCount >= WAITING_MAX) {
       return drop("too many events are waiting to be filtered");
+    }
     const run = (): void => {
       this.#waitingCount -= 1;
       try {

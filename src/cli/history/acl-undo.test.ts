@@ -316,8 +316,9 @@ test("neither the files nor the responses have a secret of a token or an auth me
     await lab.change(`PUT acl/token/${lab.token.AccessorID}`, { Description: "x" }),
     await lab.change(`DELETE acl/token/${lab.token.AccessorID}`),
   ];
-  for (const index of indexes)
+  for (const index of indexes) {
     expect(await lab.run(`undo ${index}`)).toContain("cannot be undone, because");
+  }
   await lab.cluster.world.clock.run(2000);
   const { disk } = lab.leader.platform;
   let files = "";

@@ -169,8 +169,9 @@ export function externalAuthorization(given: EnvoyExtension): Extension {
       };
     },
     faultOf: (proxy) => {
-      if (!local && clusterIn(proxy) === undefined)
+      if (!local && clusterIn(proxy) === undefined) {
         return `${service} is not one of the proxy's upstreams`;
+      }
       const protocol = protocolIn(proxy.service.Proxy.Config);
       return grpc === null && direction === "inbound" && !isHttpLike(protocol)
         ? "only a GrpcService can authorize TCP connections"

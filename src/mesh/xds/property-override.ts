@@ -102,8 +102,9 @@ function parsePatch({ ResourceFilter, Op, Path, Value }: Static<typeof PatchArgu
   if (services.length > 0 && direction === "inbound") {
     throw refused("Services is only valid when TrafficDirection is outbound");
   }
-  if ((Op === "add") === (Value === null))
+  if ((Op === "add") === (Value === null)) {
     throw refused("add requires a Value, and remove must not have one");
+  }
   const type = RESOURCE_TYPES[resourceType] ?? "";
   const path: Field[] = [];
   for (const name of Path.replace(/^\/+/, "").split("/")) {

@@ -260,8 +260,9 @@ function endCallsToPreviousLeader(
     const { leader } = consensus;
     if (previous !== undefined && previous.address !== leader?.address) {
       rpc.interrupt(previous, "leadership lost while forwarding the call");
-      if (leader !== undefined)
+      if (leader !== undefined) {
         rpc.closeIfSilent(previous, "the previous leader is not responding");
+      }
     }
     if (leader !== undefined) previous = remoteLeader();
   });

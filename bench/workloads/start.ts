@@ -70,7 +70,7 @@ export const startWorkload: Comparison = {
   compares: ["previous", "etcd", "bare"],
   rows: {
     start: { title: "`agent -dev` until it has a leader", unit: "ms", better: "lower" },
-    command: { title: "The command `kv get`", unit: "ms", better: "lower" },
+    command: { title: "`kv get` command", unit: "ms", better: "lower" },
     "idle-server": { title: "Memory of an idle server", unit: "MB", better: "lower" },
     "idle-client": { title: "Memory of an idle client agent", unit: "MB", better: "lower" },
   },

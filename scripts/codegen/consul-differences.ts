@@ -183,7 +183,7 @@ const PATTERNS: Readonly<Record<keyof typeof API, Patterns>> = {
   "command-output": {
     commands: [
       /^troubleshoot .* => (out\| +-> |err\|.*troubleshoot upstreams)/,
-      /^acl token read .* => out\|\s+Description: (Defined at|Backstop|Defines what|Settings of|Decides)/,
+      /^acl token read .* => out\|\s+Description: (Defined at|Backstop|Defines what|Settings from|Applies)/,
       /^connect envoy .* => out\| \.(admin\.access_log|static_resources\.clusters\.\w+\.(ignore_health|typed_extension_protocol))/,
       /^connect envoy .* => err\|.*(is deprecated and will|\[DEBUG\])/,
       /^connect proxy -(sidecar-for|proxy-id)=.* => out\| +Public listener/,

@@ -107,14 +107,7 @@ export function externalAuthorization(given: EnvoyExtension): Extension {
   requireOneOf("InsertOptions.Location", options.Location || "Last", INSERT_LOCATIONS);
 
   const { GrpcService: grpc, HttpService: http } = config;
-  const target = (grpc ?? http)?.Target;
-  if (target === undefined || (grpc !== null && http !== null)) {
-    throw refused("exactly one of GrpcService or HttpService must be set");
-  }
-  const service = nameOfService(target.Service);
-  if ((service === "") === (target.URI === "")) {
-    throw refused("exactly one of Target.Service or Target.URI must be set");
-  }
+  const { target, service } = targetOf(config);
 
   const timeout = timeoutOf(target);
   const clusterFor = (name: string) =>
@@ -198,6 +191,20 @@ const filterOf = (layer: string, typed_config: TypedMessage): Message => ({
   name: `envoy.filters.${layer}.ext_authz`,
   typed_config,
 });
+
+/** Returns the one target of the extension, and the name of its service; "" if it has a URI. */
+function targetOf({ GrpcService: grpc, HttpService: http }: Static<typeof Arguments>["Config"]) {
+  const target = (grpc ?? http)?.Target;
+  if (target === undefined || (grpc !== null && http !== null)) {
+    throw refused("exactly one of GrpcService or HttpService must be set");
+  }
+
+  const service = nameOfService(target.Service);
+  if ((service === "") === (target.URI === "")) {
+    throw refused("exactly one of Target.Service or Target.URI must be set");
+  }
+  return { target, service };
+}
 
 function timeoutOf({ Timeout }: Static<typeof Target>): string {
   const nanoseconds = parseDuration(Timeout || "0s");

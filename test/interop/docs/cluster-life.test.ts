@@ -56,10 +56,12 @@ test("a datacenter takes two commands, and three for each server", () => {
   expect(body.split(/[\n|;&]+/)).toHaveLength(3);
 });
 
-/** @param adapt changes the commands of the first guide, which creates the cluster */
-async function followGuides(adapt = (command: string) => command): Promise<void> {
+/** @param adapt changes the commands and output of the first guide, which creates the cluster */
+async function followGuides(adapt = (text: string) => text): Promise<void> {
   const create = GUIDES.create.map((block) =>
-    block.kind === "command" ? { ...block, command: adapt(block.command) } : block,
+    block.kind === "command"
+      ? { ...block, command: adapt(block.command), output: adapt(block.output) }
+      : block,
   );
   using shell = new PageShell();
   await shell.runBlocks([
@@ -112,6 +114,10 @@ test(
   { tags: [...TAGS, "previous-release"] },
   async () => {
     const program = await buildPreviousRelease();
-    await followGuides((command) => command.replace(/^rollcall(?= secure init)/, program));
+    await followGuides((text) =>
+      text
+        .replace(/^rollcall(?= secure init)/, program)
+        .replace(/^Wrote the files for (a cluster .*),$/m, "Wrote the files of $1:"),
+    );
   },
 );

@@ -108,7 +108,7 @@ describe("web UI", () => {
     await using opened = await openPage(browser, `http://${at}:8500`);
     const { page, faults } = opened;
     await page.goto(`http://${at}:8500/ui/dc1/services`);
-    const notice = page.getByRole("alert").getByText("Quota: The servers are rejecting new keys");
+    const notice = page.getByRole("alert").getByText("Quota: The servers start rejecting new keys");
     await notice.waitFor();
     await screenshot(page, "storage nearly full");
     await send(at, "kv/large", "DELETE");

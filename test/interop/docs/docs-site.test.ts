@@ -159,12 +159,12 @@ test("the search finds the right page among its first three results for 18 of 20
   expect(opened.faults).toEqual([]);
 });
 
-test("the search answers 71 of a new user's 74 questions in its first three results", async () => {
+test("the search answers 72 of a new user's 74 questions in its first three results", async () => {
   await using opened = await openPage(browser, origin);
   await openSearch(opened.page);
 
   const misses = await findUnansweredQuestions((question) => search(opened.page, question));
-  expect(misses.length, misses.join("\n")).toBeLessThanOrEqual(3);
+  expect(misses.length, misses.join("\n")).toBeLessThanOrEqual(2);
 });
 
 test("the search for webhook leads to the guide to chat messages", async () => {

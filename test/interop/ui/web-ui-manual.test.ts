@@ -73,12 +73,12 @@ test("the search ranks the page for a task among its first three results", async
   expect(opened.faults).toEqual([]);
 });
 
-test("the search answers 71 of a new user's 74 questions in its first three results", async () => {
+test("the search answers 72 of a new user's 74 questions in its first three results", async () => {
   await using opened = await openPage(browser, origin);
   await opened.page.goto(`${manual}/README.html`);
 
   const misses = await findUnansweredQuestions((question) => search(opened.page, question));
-  expect(misses.length, misses.join("\n")).toBeLessThanOrEqual(3);
+  expect(misses.length, misses.join("\n")).toBeLessThanOrEqual(2);
 });
 
 test("the search works by keyboard, and Back returns to its results", async () => {

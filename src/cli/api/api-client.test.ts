@@ -1,6 +1,7 @@
 import { createServer } from "node:http";
 import type { Duplex } from "node:stream";
 import { describe, expect, test, vi } from "vitest";
+import { deadlineSignal } from "../../platform/index.ts";
 import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
 import { ApiClient } from "./api-client.ts";
 import type { ApiConfig } from "./api-config.ts";
@@ -106,6 +107,18 @@ test("times out after 30 s if the agent does not accept the connection", async (
   using api = new ApiClient(config, platform);
   const failed = expect(api.fetch("GET", "/v1/x")).rejects.toThrow('Get "http://agent/v1/x": ');
   await platform.clock.run(30_000);
+  await failed;
+});
+
+test("rejects a request whose signal aborts while it connects", async () => {
+  const platform = simPlatform({ seed: 1 });
+  platform.network.silence("127.0.0.66");
+  using api = new ApiClient(config, platform);
+  using deadline = deadlineSignal(platform.clock, 1000);
+
+  const sending = api.send({ method: "GET", path: "/v1/x", signal: deadline.signal });
+  const failed = expect(sending).rejects.toMatchObject({ code: "request/aborted" });
+  await platform.clock.run(1000);
   await failed;
 });
 

@@ -165,7 +165,7 @@ async function* readBody(
  */
 function toGoError(error: unknown, hasReceived: boolean): Error {
   if (error instanceof RollcallError) return error;
-  const { code = "", rawPacket } = (error ?? {}) as { code?: string; rawPacket?: Buffer };
+  const { code = "", rawPacket } = (error ?? {}) as { code?: unknown; rawPacket?: Buffer };
   const malformed = (detail: string) => failed(`malformed HTTP response (${detail})`, error);
 
   if (error === undefined || code === "ECONNRESET" || code === "ERR_STREAM_PREMATURE_CLOSE") {
@@ -173,7 +173,8 @@ function toGoError(error: unknown, hasReceived: boolean): Error {
   }
   if (code === "HPE_INVALID_CHUNK_SIZE") return failed("invalid byte in chunk length", error);
   if (code === "HPE_HEADER_OVERFLOW") return malformed("line too long");
-  if (!code.startsWith("HPE_")) return failed(messageOf(error), error);
+  // The reason of a signal that aborts while connecting is a `DOMException`, with a numeric code.
+  if (!String(code).startsWith("HPE_")) return failed(messageOf(error), error);
 
   const [line = ""] = (rawPacket?.toString("latin1") ?? "").split("\r\n", 1);
   const start = rawPacket?.toString("latin1", 0, PROTOCOL.length);

@@ -28,6 +28,12 @@ async function startCluster() {
     secret,
     add: (...flags: string[]) => operator.secure("add-service", "orders", ...flags),
     send: async (path: string, body?: object) => machines.send(SERVER, await secret(), path, body),
+    async mayList(Segment: string): Promise<boolean> {
+      const body = JSON.stringify([{ Resource: "key", Segment, Access: "list" }]);
+      const path = `/v1/internal/acl/authorize?token=${await secret()}`;
+      const sending = machines.agentAt(SERVER).send({ method: "POST", path, body }, SERVER);
+      return JSON.parse((await operator.platform.clock.until(sending)).body)[0].Allow;
+    },
     accepts: (token: string) => machines.accepts(SERVER, token),
     command: (line: string) => machines.command(SERVER, root, ...line.split(" ")),
     [Symbol.asyncDispose]: () => machines[Symbol.asyncDispose](),
@@ -53,6 +59,14 @@ test("the token registers its service, reads its settings and finds others", asy
   }
   expect((await cluster.send("health/service/ledger")).body).toContain("10.0.0.9");
   expect((await cluster.send("query/pay/execute")).body).toContain("10.0.0.9");
+});
+
+test("the token may list its settings, as enable_key_list_policy requires", async () => {
+  await using cluster = await startCluster();
+  await cluster.add("-config=config/orders");
+
+  expect(await cluster.mayList("config/orders/")).toBe(true);
+  expect(await cluster.mayList("config/")).toBe(false);
 });
 
 test("-calls limits lookups, follows a query to its service, and keeps the rest", async () => {

@@ -21,7 +21,8 @@ function formatRules(service: string, { config, calls }: ServiceAccess): string 
     .toSorted()
     .flatMap((name) => [name === service ? "" : rule("service", name), rule("query", name)]);
   const settings = [
-    rule("key_prefix", config),
+    // This equals `read`, except with `acl.enable_key_list_policy`, where `read` can't list keys.
+    rule("key_prefix", config, "list"),
     // A prefix rule would allow any number of keys that the history and the web UI don't show.
     rule("key", `${config}.run/${service}/turn`, "write"),
     rule("key", `${config}.run/${service}/good`, "write"),

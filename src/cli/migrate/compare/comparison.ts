@@ -170,7 +170,7 @@ async function* runTrials(
     const asking = ask(copy, question, { ...live.options, token: caller.secret });
     const answers = [
       consul,
-      await prefixErrors(`Rollcall failed on ${question.route}`, asking),
+      withoutArtifacts(await prefixErrors(`Rollcall failed on ${question.route}`, asking), caller),
     ] as const;
 
     // Cached results would add up to several times the size of the data.
@@ -186,7 +186,7 @@ async function* runTrials(
   }
 }
 
-/** Removes the parts of Consul's answer that come only from how this command sends requests. */
+/** Removes the parts of an answer that come only from how this command sends requests. */
 function withoutArtifacts(answer: Answer, caller: Caller): Answer {
   // The anonymous token stands for requests without a token, which never get this header.
   const { "x-consul-results-filtered-by-acls": _filtered, ...unfiltered } = answer.headers;

@@ -225,6 +225,14 @@ test("works with the least-privilege token of the guide", async () => {
   expect(code, stdout).toBe(0);
 });
 
+test("finds no difference in a query whose instances the anonymous token can't read", async () => {
+  await dc.write("query", { Name: "plain", Service: { Service: "web" } }, "POST");
+
+  const { stdout } = await dc.compare("-format=json");
+
+  expect(undocumented(stdout)).toEqual([]);
+});
+
 test("reports a wrong address and an unknown token", async () => {
   for (const [flag, message] of [
     [`-http-addr=${dc.agent.address}:1`, "connection refused"],

@@ -123,7 +123,7 @@ describe("rollcall", () => {
     const rows = (author: string): RegExp =>
       new RegExp(
         `^${keys?.Index} +20\\S+ +key +deleted +shop/1\\* \\(5000 keys\\) +${author} +recursive\n` +
-          `${intention?.Index} +20\\S+ +intention +\\w+ +db +${author} +web: allow[^]*^History of s\\d`,
+          `${intention?.Index} +20\\S+ +intention +\\w+ +db +${author} +web: allow[^]*^History from s\\d`,
         "m",
       );
     const listing = "history -kind=key,intention -limit=2";

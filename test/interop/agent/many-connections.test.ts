@@ -47,14 +47,33 @@ async function startClients<T>(start: (client: number) => Promise<T>): Promise<r
   return started;
 }
 
-/** Waits until the server counts this much for each client, then ends all queries. */
-async function writeKeysAt(clientBytes: number): Promise<void> {
-  const readUsedBytes = async (): Promise<number> => {
-    const { body } = await http(AGENT, "/v1/agent/metrics?format=prometheus");
-    return Number(/^consul_memory_used_bytes\{pool="requests"\} (\S+)/m.exec(body)?.[1]);
-  };
-  await eventually("all queries wait", readUsedBytes, (bytes) => bytes >= CLIENTS * clientBytes);
-  for (const key of KEYS) await http(AGENT, `/v1/kv/${key}`, { method: "PUT", body: "new" });
+async function readGauge(series: string): Promise<number> {
+  const { body } = await http(AGENT, "/v1/agent/metrics?format=prometheus");
+  const line = body.split("\n").find((text) => text.startsWith(`${series} `));
+  return Number(line?.slice(series.length));
+}
+
+/** Waits until each client has this many blocked queries, and this much memory charged to it. */
+async function waitForQueries(clientQueries: number, clientBytes: number): Promise<void> {
+  await eventually(
+    "all queries are blocked",
+    () => readGauge("consul_rpc_queries_blocking"),
+    (count) => count >= CLIENTS * clientQueries,
+  );
+  await eventually(
+    "the budget counts all queries",
+    () => readGauge('consul_memory_used_bytes{pool="requests"}'),
+    (bytes) => bytes >= CLIENTS * clientBytes,
+  );
+}
+
+/**
+ * Ends all queries with one transaction. The gauges also count the agent's own work, so a few
+ * queries may still be on their way. Between two writes, they would return at once without a key.
+ */
+async function writeKeys(): Promise<void> {
+  const operations = KEYS.map((Key) => ({ KV: { Verb: "set", Key, Value: btoa("new") } }));
+  await http(AGENT, "/v1/txn", { method: "PUT", body: JSON.stringify(operations) });
 }
 
 beforeEach(async () => {
@@ -81,7 +100,8 @@ test("answers the blocking queries of many connections to port 8300", async () =
     return { pool, replies };
   });
   const replies = Promise.all(clients.flatMap((client) => client.replies));
-  await writeKeysAt(8192 + KEYS.length * 5120);
+  await waitForQueries(KEYS.length, 8192 + KEYS.length * 5120);
+  await writeKeys();
   const found = (await replies).filter(({ value }) => value.Entries.length === 1);
   expect(found).toHaveLength(CLIENTS * KEYS.length);
   for (const { pool } of clients) await pool[Symbol.asyncDispose]();
@@ -93,7 +113,8 @@ test("answers the blocking queries of many connections to the HTTP port", async 
     stream.write(`GET /v1/kv/a?raw&index=${MinQueryIndex} HTTP/1.1\r\nHost: ${AGENT}\r\n\r\n`);
     return { stream, response: once(stream, "data") };
   });
-  await writeKeysAt(8192);
+  await waitForQueries(1, 8192);
+  await writeKeys();
   const responses = await Promise.all(clients.map(({ response }) => response));
   expect(responses.filter(([bytes]) => /^HTTP\/1.1 200 .*new$/s.test(String(bytes)))).toHaveLength(
     CLIENTS,

@@ -91,33 +91,39 @@ function setup(source = endpointsUnderTest(1), token = "") {
 }
 const NO_BYTES = new Uint8Array(0);
 
-test("copies 100,000 keys in bounded batches, then only changes", { tags: "ci" }, async () => {
-  const { source, target, clock, wan, batches, redundant, start, contentOf, set } = setup();
-  for (let i = 0; i < 100_000; i += 1) set(`config/${i}`, `value ${i}`);
-  set("elsewhere", "stays");
-  using replicator = start();
-  await clock.run(2000);
-  expect(replicator.lagMs).toBe(2000);
-  await clock.run(8000);
-  expect(contentOf(target) === contentOf(source)).toBe(true);
-  expect(target.store.view().key("elsewhere")).toBeUndefined();
-  expect(batches.length).toBe(Math.ceil(100_000 / 64));
-  expect(Math.max(...batches.map((ops) => ops.length))).toBe(64);
-  expect(replicator.state).toMatchObject({ Written: 100_000, Lag: 0, LastError: "" });
+for (const [keyCount, tags] of [
+  [10_000, "ci"],
+  [100_000, "nightly"],
+] as const) {
+  test(`copies ${keyCount} keys in bounded batches, then only changes`, { tags }, async () => {
+    const { source, target, clock, wan, batches, redundant, start, contentOf, set } = setup();
+    for (let i = 0; i < keyCount; i += 1) set(`config/${i}`, `value ${i}`);
+    set("elsewhere", "stays");
+    using replicator = start();
+    const earlyMs = keyCount / 50;
+    await clock.run(earlyMs);
+    expect(replicator.lagMs).toBe(earlyMs);
+    await clock.run(10_000 - earlyMs);
+    expect(contentOf(target) === contentOf(source)).toBe(true);
+    expect(target.store.view().key("elsewhere")).toBeUndefined();
+    expect(batches.length).toBe(Math.ceil(keyCount / 64));
+    expect(Math.max(...batches.map((ops) => ops.length))).toBe(64);
+    expect(replicator.state).toMatchObject({ Written: keyCount, Lag: 0, LastError: "" });
 
-  set("config/5", "another");
-  source.apply(kvs("delete", "config/6"));
-  source.apply(kvs("delete-tree", "config/7"));
-  await clock.run(2000);
-  expect(contentOf(target) === contentOf(source)).toBe(true);
-  expect(replicator.state.Index).toBe(source.store.lastIndex);
-  // One changed, one was deleted, and so were all keys that begin with a 7.
-  expect(replicator.state.Written).toBe(100_000 + 1 + 1 + 11_111);
-  expect(redundant).toEqual([]);
-  const callCount = wan.callCount;
-  await clock.run(60_000);
-  expect(wan.callCount - callCount).toBeLessThanOrEqual(6);
-});
+    set("config/5", "another");
+    source.apply(kvs("delete", "config/6"));
+    source.apply(kvs("delete-tree", "config/7"));
+    await clock.run(2000);
+    expect(contentOf(target) === contentOf(source)).toBe(true);
+    expect(replicator.state.Index).toBe(source.store.lastIndex);
+    // One changed, one was deleted, and so were all keys that begin with a 7.
+    expect(replicator.state.Written).toBe(keyCount + 1 + 1 + (keyCount - 1) / 9);
+    expect(redundant).toEqual([]);
+    const callCount = wan.callCount;
+    await clock.run(60_000);
+    expect(wan.callCount - callCount).toBeLessThanOrEqual(6);
+  });
+}
 
 test("WAN outages cause lag, but no lost or redundant writes", async () => {
   const { source, target, clock, wan, redundant, start, contentOf, set } = setup();

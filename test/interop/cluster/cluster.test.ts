@@ -119,20 +119,24 @@ test.concurrent("without a quorum, serves stale reads, and rejects others with t
   await waitUntilHealthy(own);
 });
 
-test.concurrent("a server that restarts with another address is a voter again", async () => {
-  await using own = await startStableCluster({ servers: NAMES.length });
-  const moved = own.agent("s3");
-  await moved.kill("SIGKILL");
-  moved.start({ address: nextAddress() });
-  // As in Consul, a member name cannot move to another address for 30 s.
-  await waitUntilHealthy(own);
-  const servers = await fetchRaftServers(own.agent("s1"));
-  expect(servers).toHaveLength(3);
-  expect(servers).toContainEqual(
-    expect.objectContaining({ Node: "s3", Address: `${moved.address}:8300`, Voter: true }),
-  );
-  expect((await put(moved, "/v1/kv/from/moved", "x")).body.trim()).toBe("true");
-});
+test.concurrent(
+  "a server that restarts with another address is a voter again",
+  { tags: "nightly" },
+  async () => {
+    await using own = await startStableCluster({ servers: NAMES.length });
+    const moved = own.agent("s3");
+    await moved.kill("SIGKILL");
+    moved.start({ address: nextAddress() });
+    // As in Consul, a member name cannot move to another address for 30 s.
+    await waitUntilHealthy(own);
+    const servers = await fetchRaftServers(own.agent("s1"));
+    expect(servers).toHaveLength(3);
+    expect(servers).toContainEqual(
+      expect.objectContaining({ Node: "s3", Address: `${moved.address}:8300`, Voter: true }),
+    );
+    expect((await put(moved, "/v1/kv/from/moved", "x")).body.trim()).toBe("true");
+  },
+);
 
 test.concurrent("a leader that leaves transfers leadership, and is removed from the voters", async () => {
   await using own = await startStableCluster({ servers: NAMES.length });

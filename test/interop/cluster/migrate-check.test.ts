@@ -20,7 +20,7 @@ const RULES = ['acl = "write"', 'operator = "read"', 'node_prefix "" { policy = 
 for (const implementation of ["consul-1.8", "consul-1.16"] as const) {
   test(
     `names an intention in another case, and a server with a small quota, beside ${implementation}`,
-    { tags: [...new Set([...tagsOf(implementation), ...tagsOf("consul-1.8")])] },
+    { tags: ["nightly", ...new Set([...tagsOf(implementation), ...tagsOf("consul-1.8")])] },
     async () => {
       using certificates = new Certificates();
       await certificates.createCa();

@@ -116,7 +116,7 @@ test.each([
 // With quadratic time, each of these requests takes minutes.
 test(
   "registers, changes and deregisters 10,000 checks in linear time",
-  { tags: "ci" },
+  { tags: "nightly" },
   async () => {
     await using agent = await startAttackedAgent();
     const cpuSeconds = startCpuTimer();

@@ -5,7 +5,7 @@ import { testSeeds } from "../harness/seed-tests.ts";
 
 testSeeds(
   "clusters keep the invariants under faults and recover",
-  { fixed: 80, random: 400 },
+  { fixed: 30, further: 50, random: 400 },
   async ({ from, count }) => {
     const failed: string[] = [];
     let [elections, answered] = [0, 0];

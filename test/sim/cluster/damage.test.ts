@@ -27,7 +27,7 @@ testSeeds(
 
 testSeeds(
   "datacenters understate no age and repair damaged agents",
-  { fixed: 3, random: 25 },
+  { fixed: 1, further: 2, random: 25 },
   async ({ from, count }) => {
     for (let seed = from; seed < from + count; seed += 1) {
       const { violation, timeline, agedAnswers } = await runDamagedDatacenter({ seed });

@@ -36,32 +36,32 @@ export const MUTANTS: readonly Mutant[] = [
   withRule("half of the voters are a majority", 1, {
     quorumSize: (voterCount) => Math.max(1, Math.floor(voterCount / 2)),
   }),
-  withRule("nonvoters count for the majority", 33, { countsForMajority: () => true }),
+  withRule("nonvoters count for the majority", 9, { countsForMajority: () => true }),
   withRule("votes twice in a term", 2, { mayVoteFor: () => true }),
-  withRule("votes for candidates with missing entries", 2, { isUpToDate: () => true }),
+  withRule("votes for candidates with missing entries", 1, { isUpToDate: () => true }),
   withRule("does not compare the previous entry", 1, { matchesPrevious: () => true }),
   withRule("truncates the log at every request", 1, { conflicts: () => true }),
-  withRule("commits entries that the leader has not verified", 145, {
+  withRule("commits entries that the leader has not verified", 44, {
     followerCommit: (leaderCommit, _lastVerified, lastIndex) => Math.min(leaderCommit, lastIndex),
     // The bug has no effect if the leader only sends commit indexes that the follower has verified.
     commitToSend: (commitIndex) => commitIndex,
   }),
-  withRule("commits an earlier term's entry by counting", 145, { mayCommit: () => true }),
-  withRule("changes members before the last change is committed", 44, {
+  withRule("commits an earlier term's entry by counting", 260, { mayCommit: () => true }),
+  withRule("changes members before the last change is committed", 2, {
     mayChangeConfiguration: () => true,
   }),
-  withRule("changes members before an entry of its term is committed", 2552, {
+  withRule("changes members before an entry of its term is committed", 1967, {
     mayChangeConfiguration: (latestChange, commitIndex) => latestChange <= commitIndex,
   }),
   withRule("reads before an entry of its term is committed", 5, { knowsCommitIndex: () => true }),
   withRule("reads without confirming leadership", 1, { isRoundConfirmed: () => true }),
-  withRule("the lease never expires", 35, { isLeaseValid: () => true }),
+  withRule("the lease never expires", 18, { isLeaseValid: () => true }),
   withRule("the lease is valid after a transfer", 1, { keepsLeaseAfterTransfer: () => true }),
-  withRule("votes while there is a leader", 85, { refusesVotes: () => false }),
+  withRule("votes while there is a leader", 18, { refusesVotes: () => false }),
   withRule("votes at once after a restart", 1, { refusesVotesAfterRestart: () => false }),
-  inCores("acknowledges before the sync", 2, { reports: "early" }),
-  inCores("loses term and vote", 38, { persisted: losesTermAndVote }),
-  inCores("loses the vote", 102, { persisted: losesVote }),
+  inCores("acknowledges before the sync", 57, { reports: "early" }),
+  inCores("loses term and vote", 30, { persisted: losesTermAndVote }),
+  inCores("loses the vote", 30, { persisted: losesVote }),
   inClusters("the log acknowledges before the sync", 69, { wal: acknowledgesEarly }),
   inClusters("the disk ignores syncs", 3, { disk: unsyncedDisk }),
   inClusters("the log loses term and vote", 10, {
@@ -69,9 +69,9 @@ export const MUTANTS: readonly Mutant[] = [
   }),
   inClusters("applies out of order", 1, { wal: readsOutOfOrder }),
   inClusters("applies an entry twice", 1, { stateMachine: appliesTwice }),
-  inClusters("a snapshot is older than its index", 6, { stateMachine: oldSnapshots }),
-  inClusters("a restored snapshot does not replace the state", 20, { stateMachine: keepsState }),
-  inClusters("does not truncate conflicting entries on disk", 6, {
+  inClusters("a snapshot is older than its index", 1, { stateMachine: oldSnapshots }),
+  inClusters("a restored snapshot does not replace the state", 1, { stateMachine: keepsState }),
+  inClusters("does not truncate conflicting entries on disk", 1, {
     wal: (wal) => override(wal, { truncateFrom: () => Promise.resolve() }),
   }),
   inReads("a follower reads without waiting for its read index", 1, { hasApplied: () => true }),
@@ -86,7 +86,7 @@ export const MUTANTS: readonly Mutant[] = [
       trailingLogs: 0,
     },
   },
-  withDamage("a truncated log counts as never written", 7, /leads in term \d+ without entry/, {
+  withDamage("a truncated log counts as never written", 14, /leads in term \d+ without entry/, {
     disk: hidesManifest,
   }),
   {
@@ -110,7 +110,7 @@ export const MUTANTS: readonly Mutant[] = [
     swarm: { faults: ["interrupted restore"], faultIntervalMs: 4000 },
   },
   {
-    ...withRestores("a damaged one of two voters refuses the other one", 28, /no leader after/, {
+    ...withRestores("a damaged one of two voters refuses the other one", 41, /no leader after/, {
       hasLostEntries: () => false,
     }),
     swarm: { faults: ["dead server", "crash with damage"], serverCount: 3, faultIntervalMs: 4000 },

@@ -6,7 +6,7 @@ import { testSeeds } from "../harness/seed-tests.ts";
 
 testSeeds(
   "cores keep the invariants under faults and recover",
-  { fixed: 300, random: 1500 },
+  { fixed: 150, further: 150, random: 1500 },
   ({ from, count }) => {
     const failed: string[] = [];
     let elections = 0;

@@ -8,7 +8,7 @@ import { testSeeds } from "../harness/seed-tests.ts";
 
 testSeeds(
   "datacenters keep their guarantees under faults and recover",
-  { fixed: 10, random: 25 },
+  { fixed: 4, further: 6, random: 25 },
   async ({ from, count }) => {
     const failed: string[] = [];
     let [elections, answered, locks, lockers, fencedWrites] = [0, 0, 0, 0, 0];

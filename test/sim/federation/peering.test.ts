@@ -4,7 +4,7 @@ import { runPeering } from "./peering.ts";
 import { testSeeds } from "../harness/seed-tests.ts";
 
 const KINDS = [
-  ["model", { fixed: 60, random: 300 }],
+  ["model", { fixed: 25, further: 35, random: 300 }],
   ["agents", { fixed: 1, random: 3 }],
 ] as const;
 

@@ -4,7 +4,7 @@ import { runOperator } from "./operator-run.ts";
 
 testSeeds(
   "a cluster keeps its leader, data and features while an operator changes its servers",
-  { fixed: 12, random: 150 },
+  { fixed: 5, further: 7, random: 150 },
   async ({ from, count }) => {
     for (let seed = from; seed < from + count; seed += 1) {
       const { violation, timeline } = await runOperator({ seed });

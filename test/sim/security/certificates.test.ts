@@ -6,7 +6,7 @@ import { testSeeds } from "../harness/seed-tests.ts";
 
 testSeeds(
   "servers accept only valid certificates, and agents recover when theirs change",
-  { fixed: 3, random: 10 },
+  { fixed: 1, further: 2, random: 10 },
   async ({ from, count }) => {
     for (let seed = from; seed < from + count; seed += 1) {
       const { violation, operations, accepted, refused } = await runCertificates({ seed });

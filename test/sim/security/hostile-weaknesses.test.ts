@@ -10,7 +10,7 @@ import { testSeeds } from "../harness/seed-tests.ts";
 
 testSeeds(
   "a hostile peer changes nothing from outside the pool, and causes no lasting damage from inside",
-  { fixed: 10, random: 30 },
+  { fixed: 4, further: 6, random: 30 },
   async ({ from, count }) => {
     const failed: string[] = [];
     let operations = 0;

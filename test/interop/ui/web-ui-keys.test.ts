@@ -148,7 +148,8 @@ test("tells a weak token what it cannot see, and does not count its visit as a u
   );
   const { page } = opened;
   await page.getByText("You need write access to this key to see earlier values").waitFor();
-  await page.getByText(/^Unknown: .* needs/).waitFor();
+  // The deny rule also covers the folder in which the rollout keeps a copy of the key.
+  await page.getByText(`Rollout unknown: your token needs key:read on ${FOLDER}.run/`).waitFor();
   await click(page, "Export");
   await page.getByText("Not exported: your token can't read all keys").waitFor();
   expect(await faultsOfLooks(opened, "keys-weak")).toEqual([]);
@@ -162,6 +163,16 @@ test("tells a weak token what it cannot see, and does not count its visit as a u
   await page.goto(cluster.urlOf("changes?kind=access"));
   await page.getByRole("heading", { name: /^No visible changes/ }).waitFor();
   expect(await faultsOfLooks(opened, "changes-weak")).toEqual([]);
+});
+
+test("does not judge a rollout whose instances the token cannot see", async () => {
+  const rules = 'key_prefix "config/" { policy = "read" } service "payments" { policy = "read" }';
+  await using opened = await cluster.visit(
+    `kv/${FOLDER}?open=currency`,
+    await cluster.createToken("auditor", rules),
+  );
+  await opened.page.getByText("Unknown: your token needs service:read and node:read").waitFor();
+  expect(await opened.page.getByText("Rollout unknown").count()).toBe(0);
 });
 
 test("names who watches a folder, and follows a new value", async () => {

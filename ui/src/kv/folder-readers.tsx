@@ -19,6 +19,7 @@ const watcherOf = ({ TokenDescription, Node }: Use): string =>
 export function FolderReaders({
   folder,
   rollouts,
+  hiddenFolders,
   error,
 }: ReturnType<typeof useRollouts> & { readonly folder: string }) {
   const usage = useUsage(
@@ -26,7 +27,8 @@ export function FolderReaders({
   );
   const watches = (usage?.report?.Uses ?? []).filter(({ IsWatching }) => IsWatching);
   const names = [...new Set(watches.map(watcherOf))];
-  if (names.length + rollouts.length === 0 && error === undefined) return null;
+  if (names.length + rollouts.length + hiddenFolders.length === 0 && error === undefined)
+    return null;
 
   // The servers record keys by their first two segments, so a watch may be on a sibling folder.
   const group = /^[^/]*\/[^/]*\/(?=.)/.exec(folder)?.[0];
@@ -34,6 +36,11 @@ export function FolderReaders({
     <section class="card folder-readers" aria-label="Readers">
       {rollouts.map((rollout) => (
         <RolloutLine key={rollout.prefix + rollout.service} folder={folder} rollout={rollout} />
+      ))}
+      {hiddenFolders.map((hidden) => (
+        <div key={hidden} class="detail">
+          Rollout unknown: your token needs key:read on {hidden}
+        </div>
       ))}
       {error !== undefined && <div class="warning">Can't load the rollout: {error.message}</div>}
       {names.length > 0 && rollouts.length === 0 && (

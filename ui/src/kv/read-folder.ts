@@ -79,27 +79,34 @@ export interface FolderRollout extends RolloutTarget, Rollout {
   readonly entries: readonly KvEntry[];
 }
 
-/** Returns the rollouts of the services that take their settings from a folder or a parent. */
+/**
+ * Returns the rollouts of the services that take their settings from a folder or a parent.
+ * `hiddenFolders` lists the `.run/` folders with rollouts that the token may not see.
+ */
 export function useRollouts(folder: string, index: string) {
   const found = useLive(folder, async (options) => {
-    const lists = foldersOf(folder).map((prefix) => readTargets(prefix, withoutIndex(options)));
-    return { value: (await Promise.all(lists)).flat(), index: "", text: "", isPartial: false };
+    const reads = foldersOf(folder).map((prefix) => readTargets(prefix, withoutIndex(options)));
+    return { value: await Promise.all(reads), index: "", text: "", isPartial: false };
   });
+  const lists = found.value ?? [];
 
   const { value, error } = useRefreshed(`${index} ${found.loadedMs}`, async (options) => {
-    const rollouts = await Promise.all((found.value ?? []).map((one) => readRollout(one, options)));
+    const targets = lists.flatMap((list) => list.targets);
+    const rollouts = await Promise.all(targets.map((target) => readRollout(target, options)));
     return { rollouts, sizeBytes: sizeOf(rollouts.flatMap(({ entries }) => entries)) };
   });
-  return { rollouts: value?.rollouts ?? [], error };
+  const hiddenFolders = lists.filter(({ isPartial }) => isPartial).map(({ state }) => state);
+  return { rollouts: value?.rollouts ?? [], hiddenFolders, error };
 }
 
-async function readTargets(prefix: string, options: CallOptions): Promise<RolloutTarget[]> {
+async function readTargets(prefix: string, options: CallOptions) {
   const state = `${prefix}.run/`;
   // A token may be allowed to list a folder but not its parents.
   const answer = await readNames(state, options).catch(() => undefined);
-  return (answer?.value.names ?? [])
+  const targets = (answer?.value.names ?? [])
     .filter((name) => name.endsWith("/"))
-    .map((name) => ({ prefix, service: name.slice(state.length, -1) }));
+    .map((name): RolloutTarget => ({ prefix, service: name.slice(state.length, -1) }));
+  return { state, targets, isPartial: answer?.isPartial === true };
 }
 
 async function readRollout(target: RolloutTarget, options: CallOptions): Promise<FolderRollout> {

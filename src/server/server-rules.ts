@@ -30,6 +30,8 @@ export interface ServerRules {
   readonly wakesQueries: boolean;
   /** Whether a leader maintains the cluster. The read-only copy of `migrate compare` does not. */
   readonly runsLeaderTasks: boolean;
+  /** How many secrets of deleted tokens the leader remembers, besides the permanent ones. */
+  readonly temporaryMarksMax: number;
   /** Lets a simulation watch the condition and the configuration of the server. */
   readonly observe?: (consensus: Consensus) => void;
   /** Changes the server's gossip tags, so that the feature gates take it for an older version. */
@@ -45,4 +47,5 @@ export const SERVER_RULES: ServerRules = {
   awaitsInvalidations: true,
   wakesQueries: true,
   runsLeaderTasks: true,
+  temporaryMarksMax: 10_000,
 };

@@ -22,6 +22,7 @@ import {
 import { AclReplicator } from "../leader/acl-replicator.ts";
 import { createInitialAcls } from "../leader/initial-acls.ts";
 import { TokenMaintenance } from "../leader/token-maintenance.ts";
+import { SERVER_RULES } from "../server-rules.ts";
 
 const idOf = (n: number): string => `5ec4e700-0000-4000-8000-${String(n).padStart(12, "0")}`;
 const [SECRET, ACCESSOR, ROLE] = [idOf(1), idOf(2), idOf(3)];
@@ -64,7 +65,11 @@ async function createCluster() {
       return store.view().acl.tokenBySecret(secret) !== undefined;
     },
     async maintain(durationMs: number): Promise<void> {
-      using _ = new TokenMaintenance({ ...options, createInitialAcls: () => Promise.resolve() });
+      using _ = new TokenMaintenance({
+        ...options,
+        temporaryMarksMax: SERVER_RULES.temporaryMarksMax,
+        createInitialAcls: () => Promise.resolve(),
+      });
       await acl.platform.clock.run(durationMs);
     },
   };

@@ -27,7 +27,6 @@ const KEY_PREFIX = "deleted-initial-token-";
 /** The values of a mark. Version 1.3.0 writes only the first, but respects both. */
 const PERMANENT = "true";
 const TEMPORARY = "temporary";
-const TEMPORARY_MARKS_MAX = 10_000;
 /** A log command changes only one mark, so this many commands are proposed at once. */
 const CONCURRENT_WRITES = 64;
 
@@ -73,14 +72,14 @@ export function markSecrets(writer: MarkWriter, tokens: readonly AclToken[]): Pr
 export const markSecretPermanently = (writer: MarkWriter, secret: string): Promise<void> =>
   writeMarks(writer, [[secret, PERMANENT]]);
 
-/** Deletes the oldest temporary marks while there are too many. */
-export function pruneMarks(writer: MarkWriter): Promise<void> {
+/** Deletes all temporary marks except the newest `keptCount`. */
+export function pruneMarks(writer: MarkWriter, keptCount: number): Promise<void> {
   const findSurplus = (view: ReadView): readonly string[] =>
     view
       .systemMetadataWithPrefix(KEY_PREFIX)
       .filter(({ Value }) => Value === TEMPORARY)
       .toSorted((a, b) => b.ModifyIndex - a.ModifyIndex)
-      .slice(TEMPORARY_MARKS_MAX)
+      .slice(keptCount)
       .map(({ Key }) => Key);
   const keys = writer.store.read("SurplusSecretMarks", findSurplus).value;
   return applyAll(writer, keys.map(deleteSystemMetadataCommand));

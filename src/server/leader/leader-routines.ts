@@ -69,6 +69,8 @@ export interface LeaderRoutinesOptions {
   readonly consensus: Consensus;
   readonly lookup: ServerLookup;
   readonly gates: FeatureGates;
+  /** See `ServerRules`. */
+  readonly temporaryMarksMax: number;
   readonly pool: Pick<ServerPool, "members" | "forceLeave">;
   readonly rpc: Pick<RpcPool, "call">;
   /** Handles calls for all datacenters. */

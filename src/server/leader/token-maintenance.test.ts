@@ -3,6 +3,7 @@ import { MINUTE } from "../../encoding/go/index.ts";
 import { GLOBAL_MANAGEMENT_ID, tokenHash, ZERO_TOKEN, type Command } from "../../model/index.ts";
 import { noLogger } from "../../platform/index.ts";
 import { aclUnderTest } from "../access/testkit.ts";
+import { SERVER_RULES } from "../server-rules.ts";
 import { TokenMaintenance } from "./token-maintenance.ts";
 
 async function maintained({ isPrimary = true } = {}) {
@@ -15,6 +16,7 @@ async function maintained({ isPrimary = true } = {}) {
     store,
     isPrimary,
     gates: acl.gates,
+    temporaryMarksMax: SERVER_RULES.temporaryMarksMax,
     createInitialAcls: () => Promise.reject(new Error("the first leader has created them")),
     apply: async (command) => {
       written.push(command);

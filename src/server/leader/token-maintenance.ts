@@ -36,6 +36,8 @@ export interface TokenMaintenanceOptions {
    */
   readonly isPrimary: boolean;
   readonly gates: Gates;
+  /** See `ServerRules`. */
+  readonly temporaryMarksMax: number;
   /**
    * Creates the ACL records that a cluster needs. It is called again if the feature gate for the
    * ACLs of Consul 1.16 opens after the election.
@@ -68,7 +70,7 @@ export class TokenMaintenance implements Disposable {
     const { store, gates, isPrimary, createInitialAcls } = this.#options;
     try {
       await this.#deleteExpired();
-      await pruneMarks(this.#options);
+      await pruneMarks(this.#options, this.#options.temporaryMarksMax);
       if (isPrimary) await this.#upgradeLegacy();
       if (gates.isOpen("ACLs of Consul 1.16")) {
         if (store.view().systemMetadata(SYSTEM_METADATA.managementToken) === undefined) {

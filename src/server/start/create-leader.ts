@@ -128,6 +128,7 @@ function createRoutines(
     consensus,
     lookup,
     gates,
+    temporaryMarksMax: setup.rules.temporaryMarksMax,
     migrateIntentions: migrate,
     pool,
     rpc,

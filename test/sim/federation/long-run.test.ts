@@ -34,7 +34,15 @@ test(
   `renews all certificates and keeps its tables small for ${DAYS} days`,
   { tags: "nightly" },
   async () => {
-    const { certificates, growing } = await runLong({ seed: 1, days: DAYS, takesCensus: true });
+    // The census can't tell the store's tables apart, so the marks of deleted tokens must reach
+    // their bound before it starts.
+    const rules = { temporaryMarksMax: 50 };
+    const { certificates, growing } = await runLong({
+      seed: 1,
+      days: DAYS,
+      takesCensus: true,
+      rules,
+    });
     const kinds = ["leaf at e1", "leaf at t1", "intermediate at t1"];
     for (const kind of [
       ...kinds,

@@ -9,7 +9,7 @@ import { CREATE_MACHINES, EDITING } from "./namespace-machines.ts";
 import { blocksOf, type Block } from "./page-blocks.ts";
 import { PageShell, SHELL_TAGS } from "./page-shell.ts";
 import { readGuide } from "./read-guide.ts";
-import { prepare } from "./secure-guide.ts";
+import { prepare, withPreviousWording } from "./secure-guide.ts";
 
 const follow = (path: string, heading?: string): readonly Block[] =>
   blocksOf(readGuide(path.slice("docs/".length, -".md".length), heading));
@@ -115,9 +115,7 @@ test(
   async () => {
     const program = await buildPreviousRelease();
     await followGuides((text) =>
-      text
-        .replace(/^rollcall(?= secure init)/, program)
-        .replace(/^Wrote the files for (a cluster .*),$/m, "Wrote the files of $1:"),
+      withPreviousWording(text).replace(/^rollcall(?= secure init)/, program),
     );
   },
 );

@@ -6,7 +6,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { blocksOf, type Block } from "../docs/page-blocks.ts";
 import { PageShell } from "../docs/page-shell.ts";
-import { prepare } from "../docs/secure-guide.ts";
+import { prepare, withPreviousWording } from "../docs/secure-guide.ts";
 import { buildPreviousFiles } from "../packaging/release-files.ts";
 import { dockerTags, IMAGE, startDocker } from "./docker.ts";
 
@@ -18,14 +18,14 @@ const read = (page: string): string => readFileSync(new URL(page, DOCS), "utf8")
 /**
  * Returns the commands below a heading.
  *
- * @param image takes the place of the one in the page
+ * @param edit changes the text of the section first
  */
-function sectionOf(page: string, heading: string, image = IMAGE): readonly Block[] {
+function sectionOf(page: string, heading: string, edit = (text: string) => text): readonly Block[] {
   const section = read(page)
     .split(/^## /m)
     .find((text) => text.startsWith(`${heading}\n`));
   if (section === undefined) throw new Error(`${page} has no section "${heading}"`);
-  return blocksOf(section.replaceAll(IMAGE, image));
+  return blocksOf(edit(section));
 }
 
 const prints = (command: string, output: string): Block => {
@@ -87,7 +87,9 @@ test.concurrent(
     using shell = new PageShell(box.command([]));
     shell.write("writer.sh", WRITER);
     const runbook = (heading: string): readonly Block[] => sectionOf(RUNBOOK, heading);
-    const install = sectionOf("deploy/image.md", "Start a secure cluster", "rollcall:previous");
+    const install = sectionOf("deploy/image.md", "Start a secure cluster", (text) =>
+      withPreviousWording(text).replaceAll(IMAGE, "rollcall:previous"),
+    );
     await shell.runBlocks([
       prints(`mkdir ~/old && ln -s ${previous.executable} ~/old/rollcall && PATH=~/old:$PATH`, ""),
       ...install,

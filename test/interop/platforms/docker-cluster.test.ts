@@ -28,6 +28,12 @@ function sectionOf(page: string, heading: string, edit = (text: string) => text)
   return blocksOf(edit(section));
 }
 
+/** Adapts the installation guide to the image of the previous release, and to what it prints. */
+const forPreviousRelease = (guide: string): string =>
+  withPreviousWording(guide)
+    .replace("All agent tokens exist.", "All tokens of the agents exist.")
+    .replaceAll(IMAGE, "rollcall:previous");
+
 const prints = (command: string, output: string): Block => {
   return { kind: "command", command, output, until: "output matches", order: "same" };
 };
@@ -87,9 +93,7 @@ test.concurrent(
     using shell = new PageShell(box.command([]));
     shell.write("writer.sh", WRITER);
     const runbook = (heading: string): readonly Block[] => sectionOf(RUNBOOK, heading);
-    const install = sectionOf("deploy/image.md", "Start a secure cluster", (text) =>
-      withPreviousWording(text).replaceAll(IMAGE, "rollcall:previous"),
-    );
+    const install = sectionOf("deploy/image.md", "Start a secure cluster", forPreviousRelease);
     await shell.runBlocks([
       prints(`mkdir ~/old && ln -s ${previous.executable} ~/old/rollcall && PATH=~/old:$PATH`, ""),
       ...install,

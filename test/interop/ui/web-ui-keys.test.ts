@@ -140,6 +140,8 @@ test("masks a secret in the table, its versions, Changes and Undo, until a click
   expect(await page.getByRole("main").innerText()).not.toContain("USD");
 });
 
+const UNKNOWN_READERS = "Your token can't see whether a service reads its settings from here.";
+
 test("tells a weak token what it cannot see, and does not count its visit as a use", async () => {
   const rules = `key_prefix "config/" { policy = "read" } key "${FOLDER}api_key" { policy = "deny" } service "payments" { policy = "read" }`;
   await using opened = await cluster.visit(
@@ -149,7 +151,7 @@ test("tells a weak token what it cannot see, and does not count its visit as a u
   const { page } = opened;
   await page.getByText("You need write access to this key to see earlier values").waitFor();
   // The deny rule also covers the folder in which the rollout keeps a copy of the key.
-  await page.getByText(`Rollout unknown: your token needs key:read on ${FOLDER}.run/`).waitFor();
+  await page.getByText(UNKNOWN_READERS).waitFor();
   await click(page, "Export");
   await page.getByText("Not exported: your token can't read all keys").waitFor();
   expect(await faultsOfLooks(opened, "keys-weak")).toEqual([]);
@@ -165,14 +167,14 @@ test("tells a weak token what it cannot see, and does not count its visit as a u
   expect(await faultsOfLooks(opened, "changes-weak")).toEqual([]);
 });
 
-test("does not judge a rollout whose instances the token cannot see", async () => {
-  const rules = 'key_prefix "config/" { policy = "read" } service "payments" { policy = "read" }';
+test("shows a team its rollout, but no verdict on instances that it cannot see", async () => {
+  const rules = `key_prefix "${FOLDER}" { policy = "read" } service "payments" { policy = "read" }`;
   await using opened = await cluster.visit(
     `kv/${FOLDER}?open=currency`,
-    await cluster.createToken("auditor", rules),
+    await cluster.createToken("team", rules),
   );
   await opened.page.getByText("Unknown: your token needs service:read and node:read").waitFor();
-  expect(await opened.page.getByText("Rollout unknown").count()).toBe(0);
+  expect(await opened.page.getByText(UNKNOWN_READERS).count()).toBe(0);
 });
 
 test("names who watches a folder, and follows a new value", async () => {

@@ -119,7 +119,7 @@ async function waitForOutcome(cluster: OrdersCluster, mode: string): Promise<str
 
 testSeeds(
   "bad settings take out one instance at most, and every rollout finishes or is reported",
-  { fixed: 2, further: 3, random: 100 },
+  { fixed: 5, random: 100 },
   async ({ from, count }) => {
     let failedTrialCount = 0;
     for (let seed = from; seed < from + count; seed += 1) failedTrialCount += await simulate(seed);

@@ -9,7 +9,7 @@ import { testSeeds } from "../harness/seed-tests.ts";
 
 testSeeds(
   "a deleted or expired token is refused as soon as an agent can know of it",
-  { fixed: 1, further: 2, random: 10 },
+  { fixed: 3, random: 10 },
   async ({ from, count }) => {
     const totals = { deleted: 0, expired: 0, accepted: 0, refused: 0 };
     for (let seed = from; seed < from + count; seed += 1) {

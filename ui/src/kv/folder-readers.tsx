@@ -19,7 +19,7 @@ const watcherOf = ({ TokenDescription, Node }: Use): string =>
 export function FolderReaders({
   folder,
   rollouts,
-  hiddenFolders,
+  isUnknown,
   error,
 }: ReturnType<typeof useRollouts> & { readonly folder: string }) {
   const usage = useUsage(
@@ -27,8 +27,7 @@ export function FolderReaders({
   );
   const watches = (usage?.report?.Uses ?? []).filter(({ IsWatching }) => IsWatching);
   const names = [...new Set(watches.map(watcherOf))];
-  if (names.length + rollouts.length + hiddenFolders.length === 0 && error === undefined)
-    return null;
+  if (names.length + rollouts.length === 0 && !isUnknown && error === undefined) return null;
 
   // The servers record keys by their first two segments, so a watch may be on a sibling folder.
   const group = /^[^/]*\/[^/]*\/(?=.)/.exec(folder)?.[0];
@@ -37,11 +36,11 @@ export function FolderReaders({
       {rollouts.map((rollout) => (
         <RolloutLine key={rollout.prefix + rollout.service} folder={folder} rollout={rollout} />
       ))}
-      {hiddenFolders.map((hidden) => (
-        <div key={hidden} class="detail">
-          Rollout unknown: your token needs key:read on {hidden}
+      {isUnknown && rollouts.length === 0 && (
+        <div class="detail">
+          Your token can't see whether a service reads its settings from here.
         </div>
-      ))}
+      )}
       {error !== undefined && <div class="warning">Can't load the rollout: {error.message}</div>}
       {names.length > 0 && rollouts.length === 0 && (
         <div>

@@ -98,7 +98,11 @@ function Folder({ dc, folder, names, index, exists, isPartial }: ListedProps) {
       ) : (
         <>
           <RunStateNote path={folder} />
-          <FolderReaders folder={folder} {...readers} />
+          <FolderReaders
+            folder={folder}
+            {...readers}
+            isUnknown={readers.isUnknown && names.length > 0}
+          />
           <PartialNote isPartial={isPartial && names.length > 0} />
           {names.length === 0 ? (
             <NoKeys folder={folder} isPartial={isPartial} lastWrite={writes[0]} />

@@ -81,7 +81,7 @@ export interface FolderRollout extends RolloutTarget, Rollout {
 
 /**
  * Returns the rollouts of the services that take their settings from a folder or a parent.
- * `hiddenFolders` lists the `.run/` folders with rollouts that the token may not see.
+ * `isUnknown` means that the token can't read the folder's own `.run/`, which may not even exist.
  */
 export function useRollouts(folder: string, index: string) {
   const found = useLive(folder, async (options) => {
@@ -95,8 +95,8 @@ export function useRollouts(folder: string, index: string) {
     const rollouts = await Promise.all(targets.map((target) => readRollout(target, options)));
     return { rollouts, sizeBytes: sizeOf(rollouts.flatMap(({ entries }) => entries)) };
   });
-  const hiddenFolders = lists.filter(({ isPartial }) => isPartial).map(({ state }) => state);
-  return { rollouts: value?.rollouts ?? [], hiddenFolders, error };
+  const isUnknown = lists.some(({ prefix, isPartial }) => prefix === folder && isPartial);
+  return { rollouts: value?.rollouts ?? [], isUnknown, error };
 }
 
 async function readTargets(prefix: string, options: CallOptions) {
@@ -106,7 +106,7 @@ async function readTargets(prefix: string, options: CallOptions) {
   const targets = (answer?.value.names ?? [])
     .filter((name) => name.endsWith("/"))
     .map((name): RolloutTarget => ({ prefix, service: name.slice(state.length, -1) }));
-  return { state, targets, isPartial: answer?.isPartial === true };
+  return { prefix, targets, isPartial: answer?.isPartial === true };
 }
 
 async function readRollout(target: RolloutTarget, options: CallOptions): Promise<FolderRollout> {

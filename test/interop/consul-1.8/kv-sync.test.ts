@@ -27,7 +27,9 @@ test("adapts to the size of its transactions, and exports only with a management
 
   const files = createDirectory();
   for (let at = 0; at < 65; at++) writeFileSync(join(files, `k${at}`), "1");
-  expect(await rollcall(`kv sync -yes ${files} app`)).toContain("Nothing was written. -batches");
+  expect(await rollcall(`kv sync -yes ${files} app`)).toContain(
+    "Nothing was written. Pass -batches",
+  );
   expect(await rollcall(`kv sync -yes -batches ${files} app`)).toContain(
     "Applied 65 changes in 2 transactions.",
   );

@@ -7,6 +7,8 @@ import { NO_SNAPSHOT } from "./core/raft-log.ts";
 import { memorySnapshotStore } from "./snapshots/snapshot-store.ts";
 import { memoryWal } from "./wal/index.ts";
 
+const onIdle = (): void => {};
+
 test.each([
   [300, 1],
   [1, 10],
@@ -22,7 +24,7 @@ test.each([
     applied.push(index);
     scheduler.spend(entryMs);
   };
-  const options = { scheduler, wal, stateMachine: { apply }, skipped: new Set() };
+  const options = { scheduler, wal, stateMachine: { apply }, skipped: new Set(), onIdle };
   const applier = new Applier(options as never, { index: 0, term: 0 });
   applier.commit(40);
   await clock.settle();
@@ -47,6 +49,7 @@ test("rejects a read that waits for an entry that cannot be applied", async () =
     skipped: new Set(),
     beforeRebuild: async () => {},
     onChange: () => {},
+    onIdle,
   };
   const applier = new Applier(options as never, { index: 0, term: 0 });
   const reading = applier.waitForIndex(1);
@@ -82,6 +85,7 @@ test.each([
       skipped: new Set(),
       beforeRebuild: async () => {},
       onChange: () => {},
+      onIdle,
       onFailure: ({ message }: Error) => failures.push(message),
     };
     const applier = new Applier(options as never, { index: 5, term: 1 });
@@ -96,7 +100,7 @@ test.each([
 /** Returns an applier whose state is at index 5, and whose log is empty. */
 function idleApplier() {
   const { clock, scheduler } = simPlatform({ seed: 1 });
-  const options = { scheduler, wal: memoryWal(), stateMachine: {}, skipped: new Set() };
+  const options = { scheduler, wal: memoryWal(), stateMachine: {}, skipped: new Set(), onIdle };
   return { clock, applier: new Applier(options as never, { index: 5, term: 1 }) };
 }
 

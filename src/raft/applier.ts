@@ -43,6 +43,8 @@ export interface ApplierOptions<Result> {
   readonly beforeRebuild: () => Promise<void>;
   /** Called when `failure` or `hasState` has changed. */
   readonly onChange: () => void;
+  /** Called when there is nothing more to apply. */
+  readonly onIdle: () => void;
   /** The log or a snapshot is unreadable: the server must stop. */
   readonly onFailure: (error: Error) => void;
 }
@@ -196,7 +198,7 @@ export class Applier<Result> {
       else {
         // There is no await before the return, so a later commit starts a new run.
         this.#isRunning = false;
-        return;
+        return this.#options.onIdle();
       }
     }
   }

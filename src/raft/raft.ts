@@ -215,6 +215,11 @@ class RaftServer<Result> implements Raft<Result> {
           await this.#gate.idle;
         },
         onChange: () => this.#review(),
+        // A server that has caught up answers reads at once, so it must not wait for the next
+        // message to tell its listeners.
+        onIdle: () => {
+          if (!this.#announced.hasState) this.#review();
+        },
         onFailure: (error) => this.#onUnreadable(error),
       },
       { index: core.state.log.snapshot.index, term: core.state.log.snapshot.term },

@@ -194,6 +194,21 @@ async function started(ids = "abc", settings: Settings = {}) {
   return { cluster, leader, f: f as TestServer, g: g as TestServer };
 }
 
+test("a restarted server reports that it has a state as soon as it has caught up", async () => {
+  const { cluster, f } = await started();
+  await cluster.write(3);
+  await cluster.until(f.stop());
+  await cluster.until(f.start());
+  let reported = f.raft.condition;
+  f.raft.subscribe((event) => {
+    if (event.kind === "condition") reported = event.condition;
+  });
+  expect(reported.hasState).toBe(false);
+
+  for (let ms = 0; ms < 1000 && !f.raft.condition.hasState; ms += 1) await cluster.run(1);
+  expect(reported).toMatchObject({ kind: "current", hasState: true });
+});
+
 describe("a damaged snapshot", () => {
   test("of the leader is taken again, and never reaches a follower", async () => {
     const { cluster, leader, g } = await started("abc", OFTEN);

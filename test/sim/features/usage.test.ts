@@ -28,6 +28,12 @@ test("is exact once a new server has learned that another one left", { tags: "ci
   expect(counts["unknown"]).toBeUndefined();
 });
 
+test("is safe if a restarted server is lost just after it has caught up", async () => {
+  const counts = await runSeeds({ from: 987_661_490_122, count: 1 });
+  expect(counts).toMatchObject({ "damaged file": 1, "lost server": 1 });
+  expect(counts["unknown"]).toBeGreaterThan(0);
+});
+
 test("finds servers that hide their gaps", { tags: "nightly" }, async () => {
   using _mutant = vi.spyOn(ServerRuns.prototype, "gaps").mockReturnValue([]);
   await expect(runSeeds({})).rejects.toThrow("was used, but is reported as unused");

@@ -51,8 +51,8 @@ export class Manifest {
   /**
    * Reads both files, and rewrites them if they differ.
    *
-   * @throws {RollcallError} `disk/failed` if there are segments, but neither file is readable: the
-   *   server could vote twice
+   * @throws {RollcallError} `disk/failed` if the log has any file, but neither of these two is
+   *   readable: the server could vote twice
    */
   static async open(options: ManifestOptions): Promise<Manifest> {
     const { disk, directory, logger } = options;
@@ -132,5 +132,7 @@ function newerOf(a: HardState | undefined, b: HardState | undefined): HardState 
 
 async function isNew({ disk, directory }: ManifestOptions): Promise<boolean> {
   const files = (await disk.list(directory)) ?? [];
-  return !files.some(({ name }) => name === "hard-state" || parseSegmentName(name) !== undefined);
+  return !files.some(
+    ({ name }) => name === NAME || name === "hard-state" || parseSegmentName(name) !== undefined,
+  );
 }

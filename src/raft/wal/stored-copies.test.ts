@@ -56,6 +56,17 @@ test("uses the intact copy in hard-state, whichever byte of the other is wrong",
   }
 });
 
+test.each([FILES, [FILES[1], FILES[0]] as const])(
+  "a log without entries is not taken for a new one if %s is missing and %s is corrupt",
+  async (missing, corrupt) => {
+    const platform = simPlatform({ seed: 1 });
+    await save(platform, { term: 3, vote: "a" });
+    await platform.disk.remove(missing);
+    await platform.disk.replace(corrupt, Buffer.from("invalid"));
+    await expect(open(platform)).rejects.toThrow("term and vote are missing or corrupt");
+  },
+);
+
 const COPY_BYTES = HEADER_BYTES / 2;
 
 test.each([

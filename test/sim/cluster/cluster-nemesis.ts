@@ -17,6 +17,12 @@ const LONG = 6;
  */
 const HANG_FACTOR = 2.5;
 
+/**
+ * Whether a server has any file. One that has lost the last of them looks like a new server, so the
+ * operator must replace it (docs/internals/guarantees.md).
+ */
+const hasFiles = ({ disk }: SimServer): boolean => disk.filesBelow(DIRECTORY).size > 0;
+
 export class ClusterNemesis extends Nemesis<FaultKind, SimServer> {
   readonly #cluster: Cluster;
   readonly #swarm: Swarm;
@@ -98,7 +104,9 @@ export class ClusterNemesis extends Nemesis<FaultKind, SimServer> {
   #damageFile(target: SimServer, crashed: readonly SimServer[]): void {
     if (!this.#damaged.mayDamage(target)) return;
     for (const server of crashed) if (server.isUp) this.crash(server);
+    const hadFiles = hasFiles(target);
     this.log(`  ${this.#damaged.damageFile(target)}`);
+    if (hadFiles && !hasFiles(target)) target.hasLostDirectory = true;
     if (!target.isUp || this.random.chance(0.2)) return;
     this.endLater([target], () => {
       if (target.isUp && !this.isStopped) this.#restart(target);
@@ -116,7 +124,7 @@ export class ClusterNemesis extends Nemesis<FaultKind, SimServer> {
     for (const server of crashed) if (server.isUp) this.crash(server);
     const path = this.#damaged.losePath(target);
     this.log(`  ${path ?? "no path"}`);
-    if (path === DIRECTORY || path === `${DIRECTORY}/*`) target.hasLostDirectory = true;
+    if (path !== undefined && !hasFiles(target)) target.hasLostDirectory = true;
     if (target.isUp || target.isStarting) this.endLater([target], () => this.#restart(target));
   }
 

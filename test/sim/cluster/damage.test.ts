@@ -44,6 +44,13 @@ test("a server whose raft directory was emptied does not return as the same vote
   expect(violation).toBeUndefined();
 });
 
+// The server has a term, but no entries yet, so the two copies of the term are its only files.
+test("a new server that loses all its files one by one is replaced again", async () => {
+  const { violation, timeline } = await runDamagedCluster({ seed: 157_176_073_316 });
+  expect(timeline.join("\n")).toMatch(/wal\/hard-state\n.* b\n.*wal\/manifest/);
+  expect(violation).toBeUndefined();
+});
+
 const SWARM = { ...drawDamageSwarm(new SimRandom(1)), serverCount: 3, nonvoterCount: 0 };
 
 async function startCluster(): Promise<Cluster> {

@@ -137,6 +137,9 @@ test(
       clientCount: 1,
       settings: SETTINGS,
       token: MANAGEMENT_TOKEN,
+      // The census can't tell the store's tables apart, so the marks of deleted tokens must reach
+      // their bound in the first round.
+      rules: { temporaryMarksMax: NAMES_PER_ROUND / 3 },
     });
     /** As JSON, so that the next census does not count it. */
     const censuses: string[] = [];

@@ -358,6 +358,24 @@ describe("a server that has lost its log together with its term", () => {
     await expect(cluster.until(leader.start())).rejects.toThrow("Restore a backup");
   });
 
+  test("refuses to start although its first write of the voters has failed", async () => {
+    const cluster = new TestCluster("abc", {});
+    const server = cluster.servers[0] as TestServer;
+    const { disk } = server.platform;
+    disk.failSyncs = (path) => path.includes("voters.json");
+    for (const one of cluster.servers) await cluster.until(one.start());
+    await cluster.run(3000);
+    disk.failSyncs = () => false;
+
+    // A disk that fails is not tried at each step.
+    await cluster.run(5000);
+    expect(server.file("voters.json")).toBe("");
+    await cluster.run(5000);
+    await cluster.until(server.stop());
+    loseLog(server);
+    await expect(cluster.until(server.start())).rejects.toThrow("replace this server");
+  });
+
   test("refuses to start if only its damage mark shows that it has run", async () => {
     const { cluster, f } = await started();
     await cluster.until(f.raft.markDamaged("its state differs"));

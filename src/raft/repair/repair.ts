@@ -35,6 +35,7 @@ const VERIFY_INTERVAL_MS = 24 * 3_600_000;
  */
 const LEADER_TIMEOUTS = 2;
 const LEADER_WAIT_MAX_MS = 3_600_000;
+const VOTERS_RETRY_MS = 10_000;
 
 export interface RepairParts {
   readonly core: RaftCore;
@@ -54,6 +55,8 @@ export class Repair implements Disposable {
   /** The leader that this server has followed without a break while it needs a copy. */
   #source: { readonly term: number; readonly since: number } | undefined;
   #savedConfiguration: Configuration | undefined;
+  /** The time before which a failed write of that configuration's voters is not repeated. */
+  #votersRetryAt = Number.POSITIVE_INFINITY;
   /** Files that were already set aside at the last daily pass. */
   #oldFiles: readonly string[] = [];
   #timer: Disposable;
@@ -102,10 +105,18 @@ export class Repair implements Disposable {
     const { configuration, state } = this.#parts.core;
     // The voters on a disk without a term would look like the remains of a lost log.
     const isKnown = configuration.servers.length > 0 && state.durableTerm > 0;
-    if (configuration !== this.#savedConfiguration && isKnown) {
+    const isDue = configuration !== this.#savedConfiguration || state.now >= this.#votersRetryAt;
+    if (isDue && isKnown) {
       this.#savedConfiguration = configuration;
+      this.#votersRetryAt = Number.POSITIVE_INFINITY;
       const voters = votersOf(configuration).map(({ id }) => id);
-      this.#writes.run(() => saveKnownVoters(this.#options, voters)).catch(warn);
+      this.#writes
+        .run(() => saveKnownVoters(this.#options, voters))
+        .catch((error: unknown) => {
+          // Until the first snapshot, only this file shows that a server without a log has run.
+          this.#votersRetryAt = state.now + VOTERS_RETRY_MS;
+          warn(error);
+        });
     }
     if (this.#mark === undefined || !hasState) return;
     this.#mark = undefined;

@@ -89,6 +89,14 @@ test("repeated queries get only the changes, which do not add up", async () => {
   }
 });
 
+test.for([{ IsRefresh: true }, { IsVisit: true }, { MaxStaleMs: 5000 }])(
+  "a query with %j shares the base of one without",
+  async (option) => {
+    const { read } = await start();
+    expect([await read(), await read("a", option)]).toEqual(["whole", "delta"]);
+  },
+);
+
 test("a query with another token has its own base", async () => {
   const { read } = await start();
   expect([await read(), await read("a", { Token: "other" })]).toEqual(["whole", "whole"]);

@@ -24,6 +24,7 @@ import {
   type MsgpackWriter,
 } from "../../encoding/msgpack/index.ts";
 import { SizedCache } from "../../platform/index.ts";
+import type { QueryOptions } from "../methods/query.ts";
 import { METHODS, type RemoteMethodName } from "../methods/table.ts";
 import { rpcReplyReader } from "../wire/index.ts";
 import { applyDelta, computeDelta } from "./delta.ts";
@@ -61,6 +62,18 @@ const ENTRY_BYTES = 512;
 const OUTDATED_SHARE = 0.25;
 /** The largest number of queries for which a caller knows the ID of the latest base. */
 const QUERIES_MAX = 4096;
+
+/**
+ * The options of a query that don't select its result. The agent cache, for example, sets them
+ * differently for its first query and for the refreshes.
+ */
+const IGNORED_OPTIONS = {
+  MinQueryIndex: undefined,
+  MaxQueryTimeMs: undefined,
+  MaxStaleMs: undefined,
+  IsRefresh: undefined,
+  IsVisit: undefined,
+} satisfies Partial<Record<keyof QueryOptions, undefined>>;
 
 /** The queries that list instances or nodes, apart from those that can also read imported ones. */
 const OTHER_CATALOG_QUERIES: readonly RemoteMethodName[] = [
@@ -186,7 +199,7 @@ export class DeltaDecoder {
 
   /** Selects the base for a call: the latest one of an equal query with the same token. */
   startCall(method: string, args: object): DeltaCall {
-    const query = { ...args, MinQueryIndex: undefined, MaxQueryTimeMs: undefined };
+    const query = { ...args, ...IGNORED_OPTIONS };
     const key = hash("sha256", method + JSON.stringify(query), "base64");
     const latestId = this.#latestIds.get(key) ?? NO_BASE;
     const baseId = this.#bases.get(latestId) === undefined ? NO_BASE : latestId;

@@ -196,14 +196,13 @@ class RaftServer<Result> implements Raft<Result> {
     this.#core = core;
     this.#votingPartner = votingPartner;
     const { clock, scheduler, wal, snapshots, stateMachine, transport, logger, random } = options;
-    const onFailure = (error: Error): void => this.#fail(error);
     this.#refusals = new RepeatLimit(clock);
     this.#eventLog = new EventLog({ ...options, addressOf: (id) => this.#peer(id)?.address });
 
     this.#writer = new DiskWriter({
       wal,
       onDurable: (ticket) => this.#step({ kind: "persisted", ticket }),
-      onFailure,
+      onFailure: (error) => this.#fail(error),
     });
     this.#gate = new SnapshotGate(snapshots, this.#writer);
     this.#applier = new Applier(
@@ -215,11 +214,7 @@ class RaftServer<Result> implements Raft<Result> {
           await this.#gate.idle;
         },
         onChange: () => this.#review(),
-        // A server that has caught up answers reads at once, so it must not wait for the next
-        // message to tell its listeners.
-        onIdle: () => {
-          if (!this.#announced.hasState) this.#review();
-        },
+        onIdle: () => this.#reviewCatchUp(),
         onFailure: (error) => this.#onUnreadable(error),
       },
       { index: core.state.log.snapshot.index, term: core.state.log.snapshot.term },
@@ -452,6 +447,14 @@ class RaftServer<Result> implements Raft<Result> {
     }
     this.#announce(condition);
     this.#repair.review(condition.hasState);
+  }
+
+  /**
+   * Tells the listeners if the server has just caught up. It answers reads at once, so they must
+   * not have to wait for the next message.
+   */
+  #reviewCatchUp(): void {
+    if (!this.#announced.hasState) this.#review();
   }
 
   #announce(condition: Condition): void {

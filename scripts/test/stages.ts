@@ -35,6 +35,7 @@ export const SIMULATIONS: Stage = {
     "test/sim/federation/long-run.test.ts",
     "test/sim/federation/peering.test.ts",
     "test/sim/operator/operator-run.test.ts",
+    "test/sim/scenarios/churn.test.ts",
     "test/sim/security/certificates.test.ts",
     "test/sim/security/hostile-weaknesses.test.ts",
     "src/**/*.sim.test.ts",

@@ -45,6 +45,8 @@ const BOUNDS: Readonly<Record<string, number>> = {
   // A metric keeps up to 64 idle label sets. All metrics have about 500 labels together, and a
   // label counts as three references.
   "Object.labels": 3 * 700,
+  // The same labels form a tree, in which each name and each value is one entry of a map.
+  "Object.next": 4 * 700,
   // Two agents get HTTP requests. Each empties this cache at 256 entries, which have a key and a
   // value.
   "PlainRequestParser.#headerCache": 2 * 2 * 256,

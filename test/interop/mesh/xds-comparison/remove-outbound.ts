@@ -296,9 +296,17 @@ export function sharedClusters(pair: Pair): void {
       }
     }
   }
+  // A service that is redirected to another datacenter shares its cluster with an upstream there.
+  const isRedirectedTo = (name: string): boolean => {
+    const { Datacenter } = findEntry(pair, "service-resolver", serviceOf(name))?.Redirect ?? {};
+    // A registration can spell its field names in several ways.
+    const upstream = new RegExp(`"${serviceOf(name)}","datacenter":"${Datacenter}"`, "i");
+    return name.includes(`.${Datacenter}.`) && upstream.test(JSON.stringify(proxyOf(pair)));
+  };
   // Several services of an ingress gateway can lead to one cluster.
   const isShared = (name: string): boolean =>
     (users.get(name)?.size ?? 0) > 1 ||
+    isRedirectedTo(name) ||
     pair.mesh.entries.some(
       ({ entry }) =>
         /resolver|splitter|router/.test(entry.Kind) &&

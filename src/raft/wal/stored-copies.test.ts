@@ -67,6 +67,13 @@ test.each([FILES, [FILES[1], FILES[0]] as const])(
   },
 );
 
+test("a log is new if its directory has only other files", async () => {
+  const platform = simPlatform({ seed: 1 });
+  await platform.disk.makeDirectory("/wal");
+  await platform.disk.replace("/wal/manifest.tmp", Buffer.from("{"));
+  expect(await storedHardState(platform)).toEqual({ term: 0, vote: "" });
+});
+
 const COPY_BYTES = HEADER_BYTES / 2;
 
 test.each([

@@ -296,12 +296,15 @@ export function sharedClusters(pair: Pair): void {
       }
     }
   }
-  // A service that is redirected to another datacenter shares its cluster with an upstream there.
+  // In a transparent proxy, a service that is redirected to another datacenter shares its cluster
+  // with an upstream there.
   const isRedirectedTo = (name: string): boolean => {
     const { Datacenter } = findEntry(pair, "service-resolver", serviceOf(name))?.Redirect ?? {};
     // A registration can spell its field names in several ways.
     const upstream = new RegExp(`"${serviceOf(name)}","datacenter":"${Datacenter}"`, "i");
-    return name.includes(`.${Datacenter}.`) && upstream.test(JSON.stringify(proxyOf(pair)));
+    const proxy = JSON.stringify(proxyOf(pair) ?? {});
+    const isTransparent = `${proxy}${JSON.stringify(pair.mesh.entries)}`.includes(':"transparent"');
+    return isTransparent && name.includes(`.${Datacenter}.`) && upstream.test(proxy);
   };
   // Several services of an ingress gateway can lead to one cluster.
   const isShared = (name: string): boolean =>

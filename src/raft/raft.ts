@@ -450,8 +450,8 @@ class RaftServer<Result> implements Raft<Result> {
   }
 
   /**
-   * Tells the listeners if the server has just caught up. It answers reads at once, so they must
-   * not have to wait for the next message.
+   * Notifies the listeners as soon as the server has caught up. It starts answering reads at that
+   * moment, so the event can't wait for the next Raft message.
    */
   #reviewCatchUp(): void {
     if (!this.#announced.hasState) this.#review();

@@ -55,7 +55,7 @@ export class Repair implements Disposable {
   /** The leader that this server has followed without a break while it needs a copy. */
   #source: { readonly term: number; readonly since: number } | undefined;
   #savedConfiguration: Configuration | undefined;
-  /** The time before which a failed write of that configuration's voters is not repeated. */
+  /** When to retry a failed write of `voters.json`; Infinity if no retry is pending. */
   #votersRetryAt = Number.POSITIVE_INFINITY;
   /** Files that were already set aside at the last daily pass. */
   #oldFiles: readonly string[] = [];

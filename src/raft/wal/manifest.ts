@@ -51,8 +51,8 @@ export class Manifest {
   /**
    * Reads both files, and rewrites them if they differ.
    *
-   * @throws {RollcallError} `disk/failed` if the log has any file, but neither of these two is
-   *   readable: the server could vote twice
+   * @throws {RollcallError} `disk/failed` if the log is not new and neither file is readable,
+   *   because the server could then vote twice
    */
   static async open(options: ManifestOptions): Promise<Manifest> {
     const { disk, directory, logger } = options;

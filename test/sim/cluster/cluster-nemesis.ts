@@ -18,8 +18,8 @@ const LONG = 6;
 const HANG_FACTOR = 2.5;
 
 /**
- * Whether a server has any file. One that has lost the last of them looks like a new server, so the
- * operator must replace it (docs/internals/guarantees.md).
+ * Whether a server's Raft directory contains files. A server that has lost all of them looks like a
+ * new one, so the operator must replace it (docs/internals/guarantees.md).
  */
 const hasFiles = ({ disk }: SimServer): boolean => disk.filesBelow(DIRECTORY).size > 0;
 

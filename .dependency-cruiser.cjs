@@ -63,7 +63,8 @@ const MODULES = {
   ],
   "mesh/proxy-config": ["mesh/discovery-chain", "model", "encoding/go", "errors"],
   "mesh/intentions": ["model", "encoding/go", "model/filter", "errors"],
-  "mesh/proxy": ["mesh/csr", "tls", "model", "encoding/go", ...BASE],
+  forward: BASE,
+  "mesh/proxy": ["forward", "mesh/csr", "tls", "model", "encoding/go", ...BASE],
   "mesh/troubleshoot": [
     "mesh/api-gateway",
     "mesh/intentions",

@@ -75,6 +75,7 @@ export const PART_ROWS: readonly Row[] = [
   { name: "remote-watchers", files: [REMOTE_WATCHERS] },
   { name: "cluster", files: ["test/interop/cluster/"], fileShards: 4 },
   { name: "agent", files: ["test/interop/agent/"] },
+  { name: "forward", files: ["test/interop/forward/"] },
   { name: "security", files: ["test/interop/security/"], fileShards: 2 },
   { name: "mesh", files: ["test/interop/mesh/"], except: [XDS, MESH_ENTRIES], fileShards: 3 },
   { name: "mesh-entries", files: [MESH_ENTRIES], inputShards: 4 },

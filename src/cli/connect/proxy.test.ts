@@ -157,6 +157,66 @@ test.each(["main.query", "main.query.consul", "db.service"])(
   },
 );
 
+test.each([
+  { fault: "refuses", worstMs: 0 },
+  { fault: "drops packets", worstMs: 300 },
+  { fault: "accepts and never answers", worstMs: 300 },
+])("connects within $worstMs ms if one of two instances $fault", async ({ fault, worstMs }) => {
+  await using agent = await startTestAgent("");
+  const { platform } = agent;
+  const { clock, network } = platform;
+  await startService(platform, 5001, "one");
+  await register(agent, proxyOf("db1", 21_001, 5001));
+  const db = startProxy(platform, "-sidecar-for=db1");
+  const web = startProxy(platform, "-service=web", "-upstream=db:9191");
+  for (const proxy of [db, web]) await proxy.waitFor("ready to serve");
+  const measureDelayMs = async (): Promise<number> => {
+    const beganMs = clock.now();
+    const remote = { host: "127.0.0.1", port: 9191 };
+    const stream = await network.connect(remote, { signal: NO_SIGNAL });
+    stream.write("hi");
+    return new Promise((resolve) => {
+      stream.on("data", () => resolve(clock.now() - beganMs)).on("close", () => resolve(Infinity));
+    });
+  };
+  const open = (count: number) =>
+    clock.until(Promise.all(Array.from({ length: count }, measureDelayMs)));
+  await open(3);
+
+  const broken = { host: "10.0.0.7", port: 21_002 };
+  if (fault === "drops packets") network.silence(broken.host);
+  if (fault === "accepts and never answers") await network.listen(broken, () => {});
+  await register(agent, { ...proxyOf("db2", broken.port, 5002), Address: broken.host });
+  await clock.run(1000);
+
+  expect(Math.round(Math.max(...(await open(20))))).toBe(worstMs);
+  expect(Math.round(Math.max(...(await open(20))))).toBe(0);
+  expect(web.output.stdout.match(/Cannot connect to an instance.*10.0.0.7/g)).toHaveLength(1);
+  for (const proxy of [db, web]) expect(await proxy.stop()).toBe(0);
+});
+
+test("follows the weights of the instances", async () => {
+  await using agent = await startTestAgent("");
+  const { platform } = agent;
+  await startService(platform, 5001, "one");
+  await startService(platform, 5002, "two");
+  await register(agent, { ...proxyOf("db1", 21_001, 5001), Weights: { Passing: 4, Warning: 1 } });
+  await register(agent, proxyOf("db2", 21_002, 5002));
+  const proxies = [
+    startProxy(platform, "-sidecar-for=db1"),
+    startProxy(platform, "-sidecar-for=db2"),
+    startProxy(platform, "-service=web", "-upstream=db:9191"),
+  ];
+  for (const proxy of proxies) await proxy.waitFor("ready to serve");
+
+  const programs: Program[] = [];
+  for (let i = 0; i < 10; i += 1) programs.push(await connect(platform, 9191));
+  for (const { stream } of programs) stream.write("hi");
+  await platform.clock.run(1000);
+  expect(programs.filter(({ received }) => received() === "one: hi")).toHaveLength(8);
+  for (const proxy of proxies) expect(await proxy.stop()).toBe(0);
+});
+
 test("clients that do not complete their TLS handshake do not delay others", async () => {
   await using agent = await startTestAgent("");
   const { platform } = agent;

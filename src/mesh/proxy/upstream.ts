@@ -2,19 +2,19 @@
  * A listener on loopback for one upstream: programs connect to it without TLS, and it connects to a
  * healthy instance of the upstream with the certificate of the proxied service.
  *
- * The instance with the fewest connections comes first. If it does not accept the connection, the
- * next one is tried.
+ * An attempt succeeds only with its TLS handshake, so the balancer also passes over an instance
+ * that accepts connections and never answers.
  */
 import type { Duplex } from "node:stream";
-import { getOrCreate } from "../../collections/index.ts";
 import { messageOf } from "../../errors/index.ts";
+import { Balancer, type Target } from "../../forward/index.ts";
 import { int, jsonDecoder, list, struct, text } from "../../model/index.ts";
 import {
   deadlineExceeded,
   deadlineSignal,
   hostPort,
   pause,
-  type Instant,
+  RepeatLimit,
   type Logger,
   type Platform,
 } from "../../platform/index.ts";
@@ -22,7 +22,7 @@ import { spiffeUri } from "../csr/index.ts";
 import type { AgentApi } from "./agent-api.ts";
 import type { Identity } from "./identity.ts";
 import { relay } from "./relay.ts";
-import type { Address, UpstreamSettings } from "./settings.ts";
+import type { UpstreamSettings } from "./settings.ts";
 import type { Traffic } from "./traffic.ts";
 
 export interface UpstreamOptions {
@@ -34,15 +34,17 @@ export interface UpstreamOptions {
   readonly identity: () => Identity;
 }
 
-/** For how long an instance that has refused a connection is tried last. */
-const AVOID_MS = 10_000;
 /** How often the prepared query of an upstream is executed again. */
 const QUERY_INTERVAL_MS = 10_000;
 
 const Instances = list(
   struct("ServiceEntry", {
     Node: struct("Node", { Address: text(), Datacenter: text() }),
-    Service: struct("Service", { Address: text(), Port: int() }),
+    Service: struct("Service", {
+      Address: text(),
+      Port: int(),
+      Weights: struct("Weights", { Passing: int() }),
+    }),
   }),
 );
 const decodeInstances = jsonDecoder(Instances, { unknown: "ignore" });
@@ -51,15 +53,9 @@ const decodeQueryResult = jsonDecoder(
   { unknown: "ignore" },
 );
 
-interface Instance {
-  readonly address: Address;
+interface Instance extends Target {
   readonly service: string;
   readonly datacenter: string;
-}
-/** The open connections to an instance, and its last failure. */
-interface Load {
-  connectionCount: number;
-  avoidUntil: Instant;
 }
 
 const rejection = (signal: AbortSignal): Promise<never> =>
@@ -103,9 +99,7 @@ export async function listenUpstream(options: UpstreamOptions): Promise<AsyncDis
 
 class Upstream {
   readonly #options: UpstreamOptions;
-  /** The current load of each instance, by its address. */
-  readonly #loads = new Map<string, Load>();
-  #instances: readonly Instance[] = [];
+  readonly #balancer: Balancer<Instance>;
   /** Resolves when the instances are known for the first time. */
   readonly #known: Promise<void>;
   #setKnown = (): void => {};
@@ -113,6 +107,26 @@ class Upstream {
   constructor(options: UpstreamOptions) {
     this.#options = options;
     this.#known = new Promise((resolve) => (this.#setKnown = resolve));
+
+    const {
+      platform: { clock, random },
+      settings,
+      logger,
+    } = options;
+    const failures = new RepeatLimit(clock);
+    this.#balancer = new Balancer({
+      clock,
+      random,
+      timeoutMs: settings.connectTimeoutMs,
+      dial: (instance, signal) => this.#dial(instance, signal),
+      onFailure: ({ address }, error) => {
+        const instance = hostPort(address);
+        const admitted = failures.admit(instance, error);
+        if (admitted === undefined) return;
+        const fields = { upstream: settings.name, instance, error, ...admitted };
+        logger.warn("Cannot connect to an instance; preferring the others", fields);
+      },
+    });
   }
 
   async follow(signal: AbortSignal): Promise<void> {
@@ -156,75 +170,27 @@ class Upstream {
     });
     client.once("close", () => deadline.abort(new Error("the application closed the connection")));
     await Promise.race([this.#known, rejection(deadline.signal)]);
-    const { service, load } = await this.#connect(deadline.signal);
+    if (this.#balancer.isEmpty) throw new Error(`no healthy instances of ${settings.name}`);
+    const { stream, release } = await this.#balancer.connect(deadline.signal);
     deadline[Symbol.dispose]();
-    load.connectionCount += 1;
-    try {
-      await relay(client, service, traffic, clock);
-    } finally {
-      load.connectionCount -= 1;
-    }
+    await relay(client, stream, traffic, clock);
+    release();
   }
 
-  async #connect(signal: AbortSignal): Promise<{ readonly service: Duplex; readonly load: Load }> {
-    const { platform, identity, settings, logger } = this.#options;
-    const { clock, network } = platform;
-    let failure = new Error(`no healthy instances of ${settings.name}`);
-    for (const instance of this.#inOrder()) {
-      const { address, service, datacenter } = instance;
-      const load = this.#loadOf(address);
-      const { tls, trustDomain } = identity();
-      try {
-        const stream = await network.connect(address, {
-          signal,
-          tls: {
-            context: tls,
-            uri: spiffeUri({ kind: "service", trustDomain, datacenter, service }),
-            serverName: `${service}.default.${datacenter}.internal.${trustDomain}`,
-          },
-        });
-        return { service: stream, load };
-      } catch (error) {
-        if (signal.aborted) throw signal.reason;
-        load.avoidUntil = (clock.now() + AVOID_MS) as Instant;
-        failure = error instanceof Error ? error : new Error(messageOf(error));
-        const { name: upstream } = settings;
-        const text = messageOf(error);
-        logger.warn("an instance refused a connection", { upstream, ...address, error: text });
-      }
-    }
-    throw failure;
-  }
-
-  /** Returns the instances, the preferred one first. Equal ones are in random order. */
-  #inOrder(): readonly Instance[] {
-    const { clock, random } = this.#options.platform;
-    const now = clock.now();
-    return this.#instances
-      .map((instance) => {
-        const { connectionCount, avoidUntil } = this.#loadOf(instance.address);
-        return { instance, isAvoided: avoidUntil > now, connectionCount, tie: random.float() };
-      })
-      .toSorted(
-        (a, b) =>
-          Number(a.isAvoided) - Number(b.isAvoided) ||
-          a.connectionCount - b.connectionCount ||
-          a.tie - b.tie,
-      )
-      .map(({ instance }) => instance);
-  }
-
-  #loadOf(address: Address): Load {
-    const key = hostPort(address);
-    return getOrCreate(this.#loads, key, () => ({ connectionCount: 0, avoidUntil: 0 as Instant }));
+  async #dial({ address, service, datacenter }: Instance, signal: AbortSignal): Promise<Duplex> {
+    const { tls, trustDomain } = this.#options.identity();
+    return this.#options.platform.network.connect(address, {
+      signal,
+      tls: {
+        context: tls,
+        uri: spiffeUri({ kind: "service", trustDomain, datacenter, service }),
+        serverName: `${service}.default.${datacenter}.internal.${trustDomain}`,
+      },
+    });
   }
 
   #replace(instances: readonly Instance[]): void {
-    this.#instances = instances;
-    const keys = new Set(instances.map(({ address }) => hostPort(address)));
-    for (const [key, { connectionCount }] of this.#loads) {
-      if (connectionCount === 0 && !keys.has(key)) this.#loads.delete(key);
-    }
+    this.#balancer.replace(instances);
     this.#setKnown();
   }
 }
@@ -235,6 +201,7 @@ function toInstances(
 ): readonly Instance[] {
   return entries.map(({ Node, Service }) => ({
     address: { host: Service.Address || Node.Address, port: Service.Port },
+    weight: Math.max(1, Service.Weights.Passing),
     service,
     datacenter: Node.Datacenter,
   }));

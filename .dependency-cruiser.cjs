@@ -6,7 +6,7 @@ const BASE = ["errors", "platform"];
 const MODULES = {
   errors: [],
   collections: [],
-  status: [],
+  status: ["errors"],
   "encoding/syntax": [],
   platform: ["errors"],
   "encoding/msgpack": ["errors"],

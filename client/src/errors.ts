@@ -1,12 +1,15 @@
+import { classifyError, type ErrorReason, type MissingPermission } from "./classify-error.ts";
+
 /**
- * The agent has responded with an error. `message` is the text of the response.
+ * The agent has responded with an error. `message` is the text of the response. It can quote a key
+ * or another name, so react to `reason` instead of searching it.
  *
  * @example
  *   try {
  *     await client.kv.put("app/color", "green");
  *   } catch (error) {
- *     if (error instanceof ApiError && error.status === 403) console.error("ask for a token");
- *     else throw error;
+ *     if (!(error instanceof ApiError) || error.reason !== "permission-denied") throw error;
+ *     console.error("ask for a token with", error.missingPermission?.access);
  *   }
  */
 export class ApiError extends Error {
@@ -16,11 +19,21 @@ export class ApiError extends Error {
   readonly status: number;
   /** The endpoint that was called, such as `PUT /v1/session/create`. */
   readonly endpoint: string;
+  /** The cause, such as `permission-denied` or `no-leader`. Undefined for other errors. */
+  readonly reason: ErrorReason | undefined;
+  /** Whether the agent reports that the write may have been executed, or may still be. */
+  readonly mayHaveTakenEffect: boolean;
+  /** The permission that the token lacks, if the error names it. */
+  readonly missingPermission: MissingPermission | undefined;
 
   constructor(status: number, text: string, endpoint: string) {
     super(text.trim() || `status ${status}`);
     this.status = status;
     this.endpoint = endpoint;
+    const meaning = classifyError(text);
+    this.reason = meaning.reason;
+    this.mayHaveTakenEffect = meaning.mayHaveTakenEffect;
+    this.missingPermission = meaning.missingPermission;
   }
 }
 

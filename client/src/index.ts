@@ -4,6 +4,7 @@
  * @module @rollcall/client
  */
 /// <reference lib="esnext.disposable" preserve="true" />
+export type { ErrorReason, MissingPermission } from "./classify-error.ts";
 export { Client, type ClientOptions } from "./client.ts";
 export type * from "./endpoints.ts";
 export {

@@ -56,13 +56,14 @@ const RETRY_PAUSE_MS = 1000;
  * The session has ended, or the node is unhealthy or not registered completely. Does not match a
  * check set by the caller.
  */
-const TRANSIENT_ERROR =
-  /invalid session "|Check '.*' is in critical state|Missing check 'serfHealth' registration/;
+const TRANSIENT_REASONS: ReadonlySet<ApiError["reason"]> = new Set([
+  "session-invalid",
+  "session-check-failing",
+]);
 /**
- * Transient in a new cluster, until the agent has registered its node. Permanent in another
- * datacenter.
+ * How long a missing node counts as transient. It is transient in a new cluster, until the agent
+ * has registered its node, and permanent in another datacenter.
  */
-const UNKNOWN_NODE = /Missing node registration/;
 const UNKNOWN_NODE_MAX_MS = 60_000;
 
 /**
@@ -206,12 +207,12 @@ export async function acquireLock(
 }
 
 const isUnknownNode = (error: unknown): boolean =>
-  error instanceof ApiError && UNKNOWN_NODE.test(error.message);
+  error instanceof ApiError && error.reason === "node-missing";
 
 function isWorthWaiting(error: unknown, { session }: LockOptions, unknownMs: number): boolean {
   if (error instanceof LockLostError || isTransient(error)) return true;
   if (!(error instanceof ApiError)) return false;
-  if (TRANSIENT_ERROR.test(error.message)) return true;
+  if (TRANSIENT_REASONS.has(error.reason)) return true;
   return !session?.Node && unknownMs < UNKNOWN_NODE_MAX_MS && isUnknownNode(error);
 }
 

@@ -68,14 +68,14 @@ const IDEMPOTENT =
   /^GET |^PUT \/v1\/(?:agent\/(?:service|check|maintenance)|session\/(?:renew|destroy))/;
 /** Statuses of proxies, and errors of Consul during a leader election. */
 const TRANSIENT_STATUSES = new Set([429, 502, 503, 504]);
-const TRANSIENT_ERRORS = new RegExp(
-  "No cluster leader|No known Consul servers|leadership lost|not the leader|" +
-    "Not ready to serve consistent reads|rpc error getting client: |" +
-    // Errors of Go or of Node, depending on the agent.
-    "rpc error making call: .*(?:EOF|reset|refused|timed? ?out|deadline reached|closed|shutdown|broken pipe|" +
-    "no route to host|unreach|EPIPE)",
-  "i",
-);
+const TRANSIENT_REASONS: ReadonlySet<ApiError["reason"]> = new Set([
+  "no-leader",
+  "no-servers",
+  "leadership-lost",
+  "server-not-ready",
+  "server-unreachable",
+  "connection-lost",
+]);
 /** Node's error codes for requests that were not sent. Browsers do not have them. */
 const NOT_SENT_CODES = new Set([
   "ECONNREFUSED",
@@ -315,5 +315,5 @@ export function isBodyTimeout(failure: unknown): boolean {
 export function isTransient(failure: unknown): boolean {
   if (failure instanceof NoAnswerError) return true;
   if (!(failure instanceof ApiError)) return false;
-  return TRANSIENT_STATUSES.has(failure.status) || TRANSIENT_ERRORS.test(failure.message);
+  return TRANSIENT_STATUSES.has(failure.status) || TRANSIENT_REASONS.has(failure.reason);
 }

@@ -5,6 +5,8 @@
  * Texts that Consul's clients match on are mostly created where the error occurs, and passed as
  * `detail`.
  */
+import { classifyError, type ErrorMeaning, type ErrorReason } from "./classify-error.ts";
+
 export const ERRORS = {
   "request/bad": { status: 400, text: "Bad request" },
   "request/forbidden": { status: 403, text: "Permission denied" },
@@ -48,7 +50,15 @@ export class RollcallError extends Error {
   get status(): number {
     return ERRORS[this.code].status;
   }
+  /** The facts that the message states. They are the same on each agent that passes it on. */
+  get meaning(): ErrorMeaning {
+    return classifyError(this.message);
+  }
 }
+
+/** Returns the known cause of an error. Code reacts to this or to `code`, never to a message. */
+export const reasonOf = (error: unknown): ErrorReason | undefined =>
+  error instanceof RollcallError ? error.meaning.reason : undefined;
 
 /** Returns the error for a request that is refused, usually with Consul's text. */
 export function refused(text: string): RollcallError {

@@ -3,7 +3,16 @@
  * `CallFailure` is the error of a call without a reply. `serverFaultOf` says whether an error
  * concerns the server or the request.
  */
-import { messageOf, refused, RollcallError, type ErrorCode } from "../errors/index.ts";
+import {
+  classifyError,
+  messageOf,
+  reasonOf,
+  refused,
+  RollcallError,
+  UNKNOWN_EFFECT,
+  type ErrorCode,
+  type ErrorReason,
+} from "../errors/index.ts";
 import { codeOfLimitMessage, heapFull } from "../limits/index.ts";
 
 /** The text that each forwarding server puts before an error. */
@@ -16,43 +25,30 @@ const TOKENS_NOT_REPLICATED = "This server has not replicated the latest tokens 
 export const KEEPALIVE_TIMEOUT = "keepalive timeout";
 const NOT_SENT = "rpc error getting client: ";
 
-/** The prefixes of forwarding servers, and those of Consul for errors of Raft. */
-const PREFIXES =
-  /^(?:rpc error making call: |(?:raft )?apply failed: |[Ff]ailed to [A-Za-z ]{1,60}: ){0,16}/;
-
 /**
- * Whether an error text starts with a cause, after the prefixes of forwarding servers. Errors quote
- * names and IDs that clients choose, so only the start of a text can be trusted.
+ * Whether the text of an error starts with a cause that only this file knows, after the prefixes of
+ * forwarding servers. Errors quote names that clients choose, so only their start can be trusted.
  */
-const startsWithCause = (text: string, cause: string): boolean =>
-  text.replace(PREFIXES, "").startsWith(cause);
 const hasCause = (error: unknown, cause: string): boolean =>
-  error instanceof RollcallError && startsWithCause(error.message, cause);
+  error instanceof RollcallError &&
+  error.message.replace(/^(?:rpc error making call: )+/, "").startsWith(cause);
 
-type CodesByText = readonly (readonly [text: string, code: ErrorCode])[];
-
-/** The codes of the errors that concern other calls too, by the start of their texts. */
-const CLUSTER_CODES: CodesByText = [
-  ["No cluster leader", "raft/no-leader"],
-  // Sent by a leader that transfers its leadership: it has not accepted the command.
-  ["leadership transfer in progress", "raft/no-leader"],
-  // Sent by a former leader: it has not accepted the command either.
-  ["node is not the leader", "raft/no-leader"],
-  ["ACL support disabled", "feature/disabled"],
-  [TOKENS_NOT_REPLICATED, "request/overloaded"],
-];
-/** The codes of the remaining errors, by any part of their texts. The first match applies. */
-const CODES: CodesByText = [
-  ["No path to datacenter", "dc/unknown"],
-  ["Query not found", "request/not-found"],
-  ["Permission denied", "request/forbidden"],
-  ["ACL not found", "request/forbidden"],
-  ["invalid peering establishment secret", "request/forbidden"],
-  ["Rate limit reached, try again later", "request/rate-limited"],
-  [RATE_LIMIT_OF_AGENT, "request/rate-limited"],
-  [RATE_LIMIT_OF_SERVER, "request/rate-limited"],
-  [RATE_LIMIT_OF_LEADER, "request/overloaded"],
-];
+/** The codes of the reasons that have another HTTP status than 500, or that concern other calls. */
+const CODES: Readonly<Partial<Record<ErrorReason, ErrorCode>>> = {
+  "permission-denied": "request/forbidden",
+  "token-unknown": "request/forbidden",
+  "token-unresolved": "request/forbidden",
+  "acl-record-missing": "request/forbidden",
+  "peering-secret-invalid": "request/forbidden",
+  "acls-disabled": "feature/disabled",
+  "no-leader": "raft/no-leader",
+  "datacenter-unknown": "dc/unknown",
+  "query-missing": "request/not-found",
+  "rate-limited": "request/rate-limited",
+  "server-rate-limited": "request/rate-limited",
+  "leader-rate-limited": "request/overloaded",
+  "tokens-not-replicated": "request/overloaded",
+};
 
 /** Returns the error that a server replied with. */
 export function errorOfText(text: string): RollcallError {
@@ -65,12 +61,9 @@ export function plainErrorOfText(text: string): RollcallError {
 }
 
 function codeOf(text: string): ErrorCode {
-  return (
-    CLUSTER_CODES.find(([cause]) => startsWithCause(text, cause))?.[1] ??
-    CODES.find(([part]) => text.includes(part))?.[1] ??
-    codeOfLimitMessage(text) ??
-    "request/refused"
-  );
+  const { reason } = classifyError(text);
+  const isOther = reason === undefined || reason === "connection-lost";
+  return (isOther ? codeOfLimitMessage(text) : CODES[reason]) ?? "request/refused";
 }
 
 /** Whether the server did not know a leader: nothing was done. */
@@ -79,16 +72,16 @@ export function isNoLeader(error: unknown): boolean {
 }
 
 export function noServers(): RollcallError {
-  return refused(NO_SERVERS);
+  return refused("No known Consul servers");
 }
-const NO_SERVERS = "No known Consul servers";
 
 /**
  * Whether no other call can succeed at present either: there is no leader, or no server can be
  * reached.
  */
 export function isOutage(error: unknown): boolean {
-  const hasNoServers = error instanceof RollcallError && error.message === NO_SERVERS;
+  // A forwarded text concerns the agent that has sent it.
+  const hasNoServers = reasonOf(error) === "no-servers" && !messageOf(error).startsWith(PREFIX);
   return hasNoServers || isNoLeader(error) || outcomeOf(error) === "not sent";
 }
 
@@ -97,7 +90,7 @@ export function isOutage(error: unknown): boolean {
  * be.
  */
 export function isLeadershipLost(error: unknown): boolean {
-  return hasCause(error, "leadership lost while ");
+  return reasonOf(error) === "leadership-lost";
 }
 
 /** Returns the error of `limits.rpc_rate`. */
@@ -119,11 +112,11 @@ export const serverRateLimited = (retry: "elsewhere" | "later"): RollcallError =
 /**
  * Whether a server has refused the call because of its rate limit, and another one may accept it.
  */
-const isServerRateLimited = (error: unknown): boolean => hasCause(error, RATE_LIMIT_OF_SERVER);
+const isServerRateLimited = (error: unknown): boolean => reasonOf(error) === "server-rate-limited";
 
 /** Whether another server has refused a write because of its rate limit as the leader. */
 export const isLeaderRateLimited = (error: unknown): boolean =>
-  hasCause(error, RATE_LIMIT_OF_LEADER) && messageOf(error).startsWith(PREFIX);
+  reasonOf(error) === "leader-rate-limited" && messageOf(error).startsWith(PREFIX);
 
 export const tokensNotReplicated = (): RollcallError =>
   new RollcallError("request/overloaded", TOKENS_NOT_REPLICATED);
@@ -133,7 +126,7 @@ export const NO_GRPC = "The request reached a server that does not support it, s
 
 /** Whether the server does not have the method: it is older, or not a Rollcall server. */
 export function isUnknownMethod(error: unknown): boolean {
-  return hasCause(error, "rpc: can't find method ") || hasCause(error, "rpc: can't find service ");
+  return reasonOf(error) === "method-unknown";
 }
 
 /** Whether the called server itself lacks the method, and not one that it has forwarded to. */
@@ -177,8 +170,13 @@ export function outcomeOf(error: unknown): Outcome | undefined {
   return error instanceof CallFailure ? error.outcome : undefined;
 }
 
-/** The errors that a server returns before it handles a call, so that the call had no effect. */
-const REFUSALS = [RATE_LIMIT_OF_SERVER, heapFull().text, "Not ready to serve consistent reads"];
+/** Whether a server has refused a call before it handled it, so that the call had no effect. */
+const isRefusedEarly = (error: unknown): boolean =>
+  isServerRateLimited(error) ||
+  reasonOf(error) === "server-not-ready" ||
+  hasCause(error, HEAP_FULL);
+const HEAP_FULL = heapFull().text;
+
 /** The errors of a connection on which the other side has been silent for seconds. */
 const SILENCES = [KEEPALIVE_TIMEOUT, "connection write timeout", `${NOT_SENT}i/o timeout`];
 
@@ -212,13 +210,13 @@ export function interruptionOf(error: unknown): Outcome | undefined {
 export function serverFaultOf(error: unknown, target: "own" | "remote"): Outcome | undefined {
   const outcome = interruptionOf(error);
   if (outcome !== undefined) return outcome;
-  if (REFUSALS.some((cause) => hasCause(error, cause))) return "not sent";
+  if (isRefusedEarly(error)) return "not sent";
   // A server can hit the limit for a reply after it has applied the write, so the outcome is
   // unknown.
   if (isOverloaded(error)) return "unknown";
   if (target === "remote") return undefined;
   // The server could not reach its leader, so it has not forwarded the call.
-  if (hasCause(error, NOT_SENT)) return "not sent";
+  if (reasonOf(error) === "server-unreachable") return "not sent";
   return isSilence(error) ? "unknown" : undefined;
 }
 
@@ -227,23 +225,20 @@ export const isOverloaded = (error: unknown): boolean =>
   isServerRateLimited(error) ||
   (error instanceof RollcallError &&
     error.code === "request/overloaded" &&
-    !hasCause(error, RATE_LIMIT_OF_LEADER));
-
-/**
- * The warning that is appended to the error of a write whose outcome is unknown. Consul's text
- * stays in front, because clients match on it.
- */
-const UNKNOWN_EFFECT = " (the write may have taken effect: read the data before you repeat it)";
+    reasonOf(error) !== "leader-rate-limited");
 
 /** Whether a write that ended with this error may have been executed, or may still be. */
 export function hasUnknownEffect(error: unknown): boolean {
-  const isInLog = error instanceof RollcallError && error.message.includes(" while committing log");
+  const isInLog = error instanceof RollcallError && error.meaning.mayHaveTakenEffect;
   return isInLog || outcomeOf(error) === "unknown";
 }
 
-/** Returns the error of a write whose effect is unknown, with a text that says so. */
+/**
+ * Returns the error of a write whose effect is unknown, with a text that says so. Consul's text
+ * stays in front, because clients match on it.
+ */
 export function withUnknownEffect(error: unknown): unknown {
-  if (!(error instanceof RollcallError) || error.message.includes(UNKNOWN_EFFECT)) return error;
+  if (!(error instanceof RollcallError) || error.message.endsWith(UNKNOWN_EFFECT)) return error;
   const text = `${error.message}${UNKNOWN_EFFECT}`;
   const outcome = outcomeOf(error);
   if (outcome !== undefined) return new CallFailure(outcome, text, { cause: error });

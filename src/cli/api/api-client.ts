@@ -5,7 +5,13 @@
  * Failures are RollcallErrors with the messages of Go's HTTP client.
  */
 import type { Duplex } from "node:stream";
-import { messageOf, refused, RollcallError } from "../../errors/index.ts";
+import {
+  classifyError,
+  messageOf,
+  RollcallError,
+  type ErrorMeaning,
+  type ErrorReason,
+} from "../../errors/index.ts";
 import { escapePath, escapeQuery, type Query } from "../../encoding/go/index.ts";
 import { jsonDecoder, struct, text } from "../../model/index.ts";
 import { deadlineSignal, type Platform } from "../../platform/index.ts";
@@ -37,6 +43,8 @@ export interface ApiRequest {
 export interface ApiResponse {
   readonly status: number;
   readonly body: string;
+  /** The known cause of an error response, such as `permission-denied`. */
+  readonly reason?: ErrorReason | undefined;
   /** X-Consul-Index, or 0 if it is missing. Indexes of events use all 64 bits. */
   readonly index: bigint;
   readonly headers: HttpResponse["headers"];
@@ -87,7 +95,9 @@ export class ApiClient implements Disposable {
         response = await this.#open(request, next);
         body = await readText(response);
       }
-      return { status: response.status, body, index: indexOf(response), headers: response.headers };
+      const { status, headers } = response;
+      const reason = status >= 400 ? classifyError(body).reason : undefined;
+      return { status, body, reason, index: indexOf(response), headers };
     });
   }
 
@@ -277,11 +287,13 @@ const SELF_ERROR_PREFIX = "Error querying Consul agent";
  * @throws {Failure}
  */
 export function readSelfIfAllowed(api: ApiClient): Promise<string | undefined> {
-  const request = api.send({ method: "GET", path: "/v1/agent/self" }).then(({ status, body }) => {
-    if (status === 200) return body;
-    if (status === 403 && body.includes("Permission denied")) return undefined;
-    throw unexpectedStatus(status, body);
-  });
+  const request = api
+    .send({ method: "GET", path: "/v1/agent/self" })
+    .then(({ status, body, reason }) => {
+      if (status === 200) return body;
+      if (reason === "permission-denied" || reason === "token-unresolved") return undefined;
+      throw unexpectedStatus(status, body);
+    });
   return prefixErrors(SELF_ERROR_PREFIX, request);
 }
 
@@ -376,10 +388,22 @@ function failed(message: string, cause?: unknown): RollcallError {
 export const isPathRefused = ({ status, body }: ApiResponse): boolean =>
   status === 400 && body === "";
 
-export function unexpectedStatus(status: number, body: string): RollcallError {
-  const text = `Unexpected response code: ${status} (${body.trim()})`;
-  return refused(text);
+/** The error for an unexpected response. Its meaning is that of the response's body. */
+class ResponseError extends RollcallError {
+  readonly #body: string;
+
+  constructor(status: number, body: string) {
+    super("request/refused", `Unexpected response code: ${status} (${body.trim()})`);
+    this.#body = body;
+  }
+
+  override get meaning(): ErrorMeaning {
+    return classifyError(this.#body);
+  }
 }
+
+export const unexpectedStatus = (status: number, body: string): RollcallError =>
+  new ResponseError(status, body);
 
 function aborted(cause: unknown): RollcallError {
   return new RollcallError("request/aborted", "context canceled", { cause });

@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { createSecureServer } from "node:http2";
 import type { AddressInfo } from "node:net";
+import { gzipSync } from "node:zlib";
 import { expect, test } from "vitest";
 import { SECOND } from "../encoding/go/index.ts";
 import type { CheckDefinition } from "../model/index.ts";
@@ -25,7 +26,8 @@ async function firstReport(fields: Partial<CheckDefinition>): Promise<string | u
 async function withHttpServer<T>(use: (port: number) => Promise<T>): Promise<T> {
   const server = createServer((request, response) => {
     response.statusCode = request.url === "/busy" ? 429 : 200;
-    response.end(`${request.headers["user-agent"]}`);
+    if (request.url === "/gzip") response.setHeader("Content-Encoding", "gzip").end(gzipSync("ok"));
+    else response.end(`${request.headers["user-agent"]}`);
   });
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   try {
@@ -43,6 +45,9 @@ test("HTTP and TCP checks of a real server", () =>
     );
     expect(await firstReport({ HTTP: `${url}/busy` })).toBe(
       `warning: HTTP GET ${url}/busy: 429 Too Many Requests Output: Consul Health Check`,
+    );
+    expect(await firstReport({ HTTP: `${url}/gzip` })).toBe(
+      `passing: HTTP GET ${url}/gzip: 200 OK Output: ok`,
     );
     expect(await firstReport({ TCP: `localhost:${port}` })).toBe(
       `passing: TCP connect localhost:${port}: Success`,

@@ -1,10 +1,11 @@
 /**
  * Sends one HTTP/1.1 request on its own connection. Keeps only the end of the response body, and
- * does not read the body of a redirect that will be followed. Errors have the messages of Go's
- * client.
+ * does not read the body of a redirect that will be followed. Like Go's client, it decompresses
+ * gzip. Errors have the messages of that client.
  */
 import { request as startRequest, type IncomingHttpHeaders, type IncomingMessage } from "node:http";
 import type { Duplex } from "node:stream";
+import { createGunzip } from "node:zlib";
 import { messageOf } from "../errors/index.ts";
 import { disableParserPool, OutputTail } from "../platform/index.ts";
 import { repairResponse } from "./repair-response.ts";
@@ -43,6 +44,11 @@ export interface RoundTripOptions {
 }
 
 const HEADERS_MAX_BYTES = 1024 * 1024;
+/**
+ * The size at which decompression stops, unless `bodyMaxBytes` is larger. A small body can expand
+ * a thousandfold, so a server could otherwise keep the agent busy at little cost.
+ */
+const DECOMPRESSED_MAX_BYTES = 16 * 1024 * 1024;
 
 const SWITCHING_PROTOCOLS = 101;
 const REDIRECT_STATUSES = new Set([301, 302, 303, 307, 308]);
@@ -83,7 +89,7 @@ export async function roundTrip(
     if (isFollowed || statusCode === SWITCHING_PROTOCOLS) {
       return { ...head, body: tail.bytes(), bodyTotalBytes: 0, bodyProblem: undefined };
     }
-    const bodyProblem = await readBody(response, tail, options);
+    const bodyProblem = await readBody(response, isGzipped(request, response), tail, options);
     return { ...head, body: tail.bytes(), bodyTotalBytes: tail.totalBytes, bodyProblem };
   } finally {
     options.signal.removeEventListener("abort", onAbort);
@@ -157,18 +163,32 @@ function encodeHeaders(headers: HttpRequest["headers"]): Record<string, string |
 }
 
 /**
+ * Returns whether the body must be decompressed. Some servers compress it without being asked. A
+ * caller that has chosen an encoding or a range of bytes gets the body as it was sent.
+ */
+const isGzipped = (request: HttpRequest, { headers }: IncomingMessage): boolean =>
+  headers["content-encoding"]?.toLowerCase() === "gzip" &&
+  !Object.keys(request.headers).some((name) => /^(accept-encoding|range)$/i.test(name));
+
+/**
  * Reads the body of a response into `tail`.
  *
  * @returns an error message if the body is incomplete
  */
 function readBody(
   response: IncomingMessage,
+  isCompressed: boolean,
   tail: OutputTail,
   { signal, bodyMaxBytes, rejectsLongBody = false, onData }: RoundTripOptions,
 ): Promise<string | undefined> {
   return new Promise((resolve) => {
+    const gunzip = isCompressed ? createGunzip() : undefined;
+    const end = (problem?: string): void => {
+      gunzip?.destroy();
+      resolve(problem);
+    };
     const onEarlyEnd = (): void => {
-      resolve(
+      end(
         signal.aborted
           ? "context deadline exceeded (Client.Timeout or context cancellation while reading body)"
           : "unexpected EOF",
@@ -179,16 +199,31 @@ function readBody(
       onEarlyEnd();
       return;
     }
-    response.on("data", (bytes: Uint8Array) => {
+
+    const body = gunzip === undefined ? response : response.pipe(gunzip);
+    const decompressedMaxBytes = Math.max(bodyMaxBytes, DECOMPRESSED_MAX_BYTES);
+    body.on("data", (bytes: Uint8Array) => {
       tail.push(bytes);
       onData?.(bytes);
       if (rejectsLongBody && tail.totalBytes > bodyMaxBytes) {
-        resolve(`response body exceeds ${bodyMaxBytes} bytes`);
+        end(`response body exceeds ${bodyMaxBytes} bytes`);
+      } else if (isCompressed && tail.totalBytes > decompressedMaxBytes) {
+        end(`decompressed response body exceeds ${decompressedMaxBytes} bytes`);
       }
     });
-    response.on("end", () => resolve(undefined));
+    body.on("end", () => end());
+
+    gunzip?.on("error", (error: NodeJS.ErrnoException) => {
+      if (error.code !== "Z_BUF_ERROR") end(`gzip: ${error.message}`);
+      // A response without a body, such as that to HEAD, can have the header too.
+      else if (gunzip.bytesWritten === 0) end();
+      else onEarlyEnd();
+    });
     response.on("error", onEarlyEnd);
-    response.on("close", onEarlyEnd);
+    // A complete response closes before its last bytes are decompressed.
+    response.on("close", () => {
+      if (!response.readableEnded) onEarlyEnd();
+    });
   });
 }
 

@@ -19,6 +19,7 @@ const REPAIRED_MAX_BYTES = 16 * 1024;
  */
 const USED_HEADERS = new Set([
   "connection",
+  "content-encoding",
   "content-length",
   "etag",
   "location",

@@ -502,7 +502,7 @@ export interface Settings {
   readonly http_config?: {
     /** Networks allowed to send HTTP write requests. If empty, all networks are allowed. */
     readonly allow_write_http_from?: readonly string[];
-    /** Hostnames to accept in addition to `localhost` and the node name. Applies to requests to a loopback address and to writes from web pages that don't send a secret token. */
+    /** Hostnames to accept in addition to `localhost`, the node name and names in the cluster's DNS domain. Applies to requests to a loopback address and to writes from web pages that don't send a secret token. */
     readonly allowed_hosts?: readonly string[];
     /** Path prefixes to block, such as `/v1/kv`. Matching HTTP requests return 403. */
     readonly block_endpoints?: readonly string[];

@@ -10,6 +10,8 @@ function browserRequests(http: Http = {}, httpAddrs = [LOOPBACK]): BrowserReques
   return new BrowserRequests({
     ...TEST_CONFIG,
     nodeName: "Node-A",
+    dnsDomain: "consul.",
+    dnsAltDomain: "Alt.Example.",
     httpAddrs,
     ports: { ...TEST_CONFIG.ports, http: 8500 },
     http: { ...TEST_CONFIG.http, allowedHosts: ["consul.example"], ...http },
@@ -21,11 +23,17 @@ describe("the Host header of a request to a loopback address", () => {
     "evil.example:8500",
     "localhost.evil.example:8500",
     "127.0.0.1.evil.example:8500",
+    "consul.service.consul.evil.example:8500",
+    "evilconsul:8500",
+    "salt.example:8500",
   ];
   const own = "127.0.0.1 [::1] localhost LOCALHOST. a.localhost node-a host.docker.internal";
   const accepted = [
     ...own.split(" ").map((name) => `${name}:8500`),
     "consul.example:8500",
+    "consul.service.consul:8500",
+    "s1.node.dc1.CONSUL.:8500",
+    "consul.service.alt.example:8500",
     // Reverse proxies forward the names and ports that their clients use.
     "proxy.example",
     "proxy.example:8443",
@@ -60,6 +68,13 @@ function writeWithoutToken(requests: BrowserRequests, headers: Record<string, st
   const refusal = requests.checkWrite("PUT", headers);
   if (refusal !== undefined) throw refusal;
 }
+
+test("accepts a write from its own page in the DNS domain, but not from another service's", () => {
+  const host = "consul.service.consul:8500";
+  writeWithoutToken(browserRequests(), { host, origin: `http://${host}` });
+  const foreign = { host, origin: "http://blog.service.consul" };
+  expect(() => writeWithoutToken(browserRequests(), foreign)).toThrow("on another origin");
+});
 
 const OWN = { host: "127.0.0.1:8500" };
 const CORS = {

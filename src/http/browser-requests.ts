@@ -32,15 +32,21 @@ export class BrowserRequests {
   /** The host names from `http_config.allowed_hosts`, normalized. */
   readonly #configuredNames: ReadonlySet<string>;
   readonly #ownNames: ReadonlySet<string>;
+  /** `.localhost` and the cluster's DNS domains, in which outsiders cannot create names. */
+  readonly #ownSuffixes: readonly string[];
   readonly #cors: { readonly origin: string; readonly methods: ReadonlySet<string> };
   /** The last accepted values of Host: clients send the same one with each request. */
   readonly #acceptedHosts = new Set<string>();
 
-  constructor({ http, httpAddrs, nodeName, ports }: RuntimeConfig) {
+  constructor({ http, httpAddrs, nodeName, ports, dnsDomain, dnsAltDomain }: RuntimeConfig) {
     this.#port = String(ports.http);
     this.#checksLoopback = !httpAddrs.some((address) => WILDCARDS.has(address));
     this.#configuredNames = new Set(http.allowedHosts.map(normalizeName));
     this.#ownNames = new Set(["localhost", normalizeName(nodeName), ...CONTAINER_HOST_NAMES]);
+    this.#ownSuffixes = ["localhost", dnsDomain, dnsAltDomain]
+      .map(normalizeName)
+      .filter((domain) => domain !== "")
+      .map((domain) => `.${domain}`);
     const headers = new Map(
       Object.entries(http.responseHeaders).map(([name, value]) => [name.toLowerCase(), value]),
     );
@@ -123,7 +129,7 @@ export class BrowserRequests {
       isIp(name) ||
       this.#ownNames.has(normalized) ||
       this.#configuredNames.has(normalized) ||
-      normalized.endsWith(".localhost")
+      this.#ownSuffixes.some((suffix) => normalized.endsWith(suffix))
     );
   }
 

@@ -55,7 +55,13 @@ test.each([
   ["PUT", "/v1/kv/slots/ID?acquire=ID", "/v1/kv/slots/<hidden>?acquire=<hidden>"],
   ["PUT", "/v1/kv/a?flags=1&release=ID", "/v1/kv/a?flags=1&release=<hidden>"],
   ["GET", "/v1/kv/_rexec/ID/job", "/v1/kv/_rexec/<hidden>/job"],
-  ["GET", "/v1/kv/orders/ID", "/v1/kv/orders/ID"],
+  ["GET", "/v1/kv/slots/ID", "/v1/kv/slots/<hidden>"],
+  ["DELETE", "/v1/kv/slots/ID", "/v1/kv/slots/<hidden>"],
+  ["GET", "/v1/watch/kv/slots/ID", "/v1/watch/kv/slots/<hidden>"],
+  ["GET", "/v1/usage/key/slots/ID", "/v1/usage/key/slots/<hidden>"],
+  ["GET", "/v1/history?name=slots/ID", "/v1/history?name=slots/<hidden>"],
+  ["GET", "/v1/acl/explain?name=slots/ID", "/v1/acl/explain?name=slots/<hidden>"],
+  ["GET", "/v1/catalog/node/ID", "/v1/catalog/node/ID"],
 ])("logs %s %s as %s", async (method, path, logged) => {
   const id = "8f246b77-f3e1-ff88-5b48-8ec93abf3e05";
   const platform = simPlatform({ seed: 1 });
@@ -71,6 +77,26 @@ test.each([
   const urls = new Set(server.lines.map(({ fields }) => fields["url"]));
   expect([...urls]).toEqual([logged.replace("ID", id)]);
   expect(JSON.stringify(server.lines).includes(id)).toBe(logged.includes("ID"));
+});
+
+test("hides a session ID in the name of a denied key, but not the token's accessor", async () => {
+  const id = "8f246b77-f3e1-ff88-5b48-8ec93abf3e05";
+  const accessor = "5e551011-0000-4000-8000-000000000001";
+  const text = `Permission denied: token with AccessorID '${accessor}' lacks permission 'key:write' on "slots/${id}"`;
+  const handlers = {
+    "KVS.Apply": () => {
+      throw new RollcallError("request/forbidden", text);
+    },
+  };
+  await using server = await startTestServer({ platform: simPlatform({ seed: 1 }), handlers });
+
+  await server.send({ method: "DELETE", path: `/v1/kv/slots/${id}` });
+
+  expect(JSON.stringify(server.lines)).not.toContain(id);
+  expect(server.lines[0]?.fields).toMatchObject({
+    error: text.replace(id, "<hidden>"),
+    permission: 'key:write on "slots/<hidden>"',
+  });
 });
 
 // V8 keeps the whole string in memory for each part of it.

@@ -324,7 +324,8 @@ export class Dispatcher {
     const { method, path } = describe(logged);
     const omitted = this.#denied.admit(method, path, error);
     if (omitted === undefined) return;
-    const fields = { ...logFields(logged), error, ...parseDeniedError(error), ...omitted };
+    const shown = withoutSecretIds(logged, error);
+    const fields = { ...logFields(logged), error: shown, ...parseDeniedError(shown), ...omitted };
     this.#logger.error("Request error", fields);
   }
 
@@ -363,8 +364,7 @@ export class Dispatcher {
     const isUnexpected = error instanceof Error && !(error instanceof RollcallError);
     const stack = isUnexpected && error.stack !== undefined ? { stack: error.stack } : {};
     // An error can quote an ID that is still valid, such as one sent to the wrong datacenter.
-    const { path, rawQuery } = logged.target;
-    const shown = SECRET_ID_URL.test(`${path}?${rawQuery}`) ? hideUuids(text) : text;
+    const shown = withoutSecretIds(logged, text);
     this.#logger.error("Request error", { ...logFields(logged), error: shown, ...stack });
   }
 }
@@ -394,15 +394,22 @@ const describe = ({ exchange, target }: LoggedRequest) => ({
   from: hostPort(exchange.peer),
 });
 
-/** Matches the URLs that can contain the ID of a session or a prepared query. */
-const SECRET_ID_URL = /^\/v1\/(?:session|query|kv\/_rexec)\/|[?&](?:acquire|release)=/;
+/**
+ * Matches the URLs of requests that can contain the ID of a session or a prepared query. These
+ * include all requests that name a key, because semaphores name their keys after sessions.
+ */
+const SECRET_ID_URL = /\/(?:session|query|kv|txn|history|usage\/key|acl\/explain)(?:\/|$)/;
+
+/** Returns a text about a request for the log, without the secret IDs that it may quote. */
+const withoutSecretIds = ({ target }: LoggedRequest, text: string): string =>
+  SECRET_ID_URL.test(target.path) ? hideUuids(text) : text;
 
 function logFields(logged: LoggedRequest): LogFields {
   const { rawQuery } = logged.target;
   const { method, path, from } = describe(logged);
   const url =
     rawQuery === "" ? path : `${path}?${withoutTokens(rawQuery.slice(0, LOGGED_QUERY_CHARS))}`;
-  return { method, url: SECRET_ID_URL.test(url) ? hideUuids(url) : url, from };
+  return { method, url: withoutSecretIds(logged, url), from };
 }
 
 /**

@@ -43,7 +43,8 @@ export function validateUuidPrefix(text: string): string | undefined {
 
 /**
  * Replaces each UUID in a text for the log, which `agent:read` can follow. Session and prepared
- * query IDs are secrets: a query's ID is enough to run it with its stored token.
+ * query IDs are secrets: a query's ID is enough to run it with its stored token. The accessor ID
+ * in a denial stays, because it is no secret and identifies the caller.
  */
 export const hideUuids = (text: string): string =>
-  text.replaceAll(/[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}/gi, "<hidden>");
+  text.replaceAll(/(?<!AccessorID ')[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}/gi, "<hidden>");

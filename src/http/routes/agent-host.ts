@@ -4,7 +4,7 @@
  */
 import { messageOf } from "../../errors/index.ts";
 import { any, map } from "../../model/index.ts";
-import type { Host, Platform } from "../../platform/index.ts";
+import type { Disk, Host, Platform } from "../../platform/index.ts";
 import { operator } from "../permission.ts";
 import { TOKEN_PARAMETERS } from "../query-options.ts";
 import { plainJsonBody, respond } from "../response.ts";
@@ -42,7 +42,40 @@ async function diskInfo(host: Host) {
   }
 }
 
-async function hostInfo({ host, clock }: Pick<Platform, "host" | "clock">) {
+/** Consul's names for the distributions whose `ID` in `/etc/os-release` differs. */
+const PLATFORM_NAMES = new Map([
+  ["rhel", "redhat"],
+  ["amzn", "amazon"],
+  ["ol", "oracle"],
+]);
+const PLATFORM_FAMILIES: readonly (readonly [platforms: RegExp, family: string])[] = [
+  [/^(debian|ubuntu|linuxmint|raspbian)$/, "debian"],
+  [/^(redhat|centos|rocky|almalinux|oracle|amazon|cloudlinux)$/, "rhel"],
+  [/^(opensuse|sle[sd]$)/, "suse"],
+];
+/** The distributions that are a family of their own. */
+const OWN_FAMILY = /^(alpine|arch|fedora|gentoo|slackware)$/;
+
+/** Returns the fields that describe the Linux distribution. They are empty on other systems. */
+async function distributionInfo(disk: Disk) {
+  const read = async (path: string): Promise<string> =>
+    Buffer.from((await disk.read(path).catch(() => undefined)) ?? "").toString();
+  const release = (await read("/etc/os-release")) || (await read("/usr/lib/os-release"));
+  const valueOf = (name: string): string =>
+    new RegExp(`^${name}=["']?([^"'\\s]*)`, "m").exec(release)?.[1] ?? "";
+
+  const platform = PLATFORM_NAMES.get(valueOf("ID")) ?? valueOf("ID");
+  const [, family = ""] = PLATFORM_FAMILIES.find(([names]) => names.test(platform)) ?? [];
+  // Debian's `VERSION_ID` lacks the point release.
+  const pointRelease = platform === "debian" ? (await read("/etc/debian_version")).trim() : "";
+  return {
+    platform,
+    platformFamily: OWN_FAMILY.test(platform) ? platform : family,
+    platformVersion: pointRelease || valueOf("VERSION_ID"),
+  };
+}
+
+async function hostInfo({ host, clock, disk }: Pick<Platform, "host" | "clock" | "disk">) {
   const { Disk, Errors } = await diskInfo(host);
   const usage = host.usage();
   const uptimeS = host.uptimeS();
@@ -80,9 +113,7 @@ async function hostInfo({ host, clock }: Pick<Platform, "host" | "clock">) {
       bootTime: Math.floor(wallMs / 1000) - uptimeS,
       procs: 0,
       os: host.os,
-      platform: "",
-      platformFamily: "",
-      platformVersion: "",
+      ...(await distributionInfo(disk)),
       kernelVersion: usage.kernelVersion,
       kernelArch: usage.kernelArch,
       virtualizationSystem: "",
@@ -100,6 +131,8 @@ export const agentHostRoutes = [
     scope: "cluster",
     GET: {
       summary: "Get information about this agent's host",
+      description:
+        "Memory details beyond the totals, CPU details beyond the model and speed, the process count, the host ID and the virtualization fields are always 0 or empty. The `platform` fields are set only on Linux.",
       permission: operator("read"),
       query: TOKEN_PARAMETERS,
       responses: { 200: { description: "Memory, CPU, Host, Disk", schema: map(any()) } },

@@ -189,3 +189,26 @@ test("/v1/agent/host reports the root file system, or why it cannot", async () =
   platform.host.rootFileSystem = () => Promise.reject(new Error("permission denied"));
   expect(await read()).toMatchObject({ Disk: null, Errors: ["permission denied"] });
 });
+
+test.for<[expected: string, osRelease: string, debianVersion?: string]>([
+  ["debian debian 12.11", 'VERSION_ID="12"\nID=debian\n', "12.11\n"],
+  ["ubuntu debian 24.04", 'ID_LIKE=debian\nID=ubuntu\nVERSION_ID="24.04"\n', "trixie/sid\n"],
+  ["redhat rhel 9.4", 'ID="rhel"\nID_LIKE="fedora"\nVERSION_ID="9.4"\n'],
+  ["amazon rhel 2023", "ID='amzn'\nVERSION_ID='2023'\n"],
+  ["alpine alpine 3.20.1", "ID=alpine\nVERSION_ID=3.20.1\n"],
+  ["nixos  24.05", "ID=nixos\nVERSION_ID=24.05\n"],
+  ["  ", ""],
+])("/v1/agent/host reports the distribution %j", async ([expected, osRelease, debianVersion]) => {
+  const platform = simPlatform({ seed: 1 });
+  await platform.disk.makeDirectory("/etc");
+  await platform.disk.replace("/etc/os-release", Buffer.from(osRelease));
+  if (debianVersion) await platform.disk.replace("/etc/debian_version", Buffer.from(debianVersion));
+  await using server = await startTestServer({ platform });
+
+  const { Host } = JSON.parse((await server.send({ path: "/v1/agent/host" })).body) as {
+    Host: Record<string, string>;
+  };
+  expect([Host["platform"], Host["platformFamily"], Host["platformVersion"]].join(" ")).toBe(
+    expected,
+  );
+});

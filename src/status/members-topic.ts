@@ -22,6 +22,7 @@ import {
 import { isMaintenanceCheck, reasonOf } from "./status.ts";
 
 const [ALIVE, FAILED] = [1, 4];
+const NAMED_NODES_MAX = 3;
 const HIDDEN = "The token cannot see all members: it needs node:read for all nodes";
 export const FAULT_RUNBOOKS: Record<Exclude<keyof MemberFaults, "services" | "denied">, string> = {
   conflicts: "docs/runbooks/hidden-failures.md#two-agents-have-the-same-name",
@@ -63,6 +64,15 @@ function outcomeOfCheck({ value, isPartial }: Facts["catalog"], name: string): O
   return status === "passing" ? resolved(`${name} is passing its checks`) : UNKNOWN;
 }
 
+/** Returns the end of the summary for the nodes in maintenance, which are easy to forget. */
+function maintenanceNote({ value }: Facts["catalog"]): string {
+  const nodes = (value?.Nodes ?? []).filter(({ Status }) => Status === "maintenance");
+  if (nodes.length === 0) return "";
+  const names = nodes.slice(0, NAMED_NODES_MAX).map(({ Node }) => Node);
+  const rest = nodes.length > NAMED_NODES_MAX ? ", …" : "";
+  return `, ${nodes.length} in maintenance (${names.join(", ")}${rest})`;
+}
+
 export function judgeMembers({ members, catalog }: Facts): Findings {
   if (members.error !== undefined) return unread("members", members.error);
   const faults = faultsOf(members);
@@ -83,7 +93,7 @@ export function judgeMembers({ members, catalog }: Facts): Findings {
   const aliveCount = members.value.filter(({ Status }) => Status === ALIVE).length;
   const runbook = "docs/runbooks/servers.md#a-client-agent-has-failed";
   return {
-    Summary: `${aliveCount} alive, ${failed.length} failed`,
+    Summary: `${aliveCount} alive, ${failed.length} failed${maintenanceNote(catalog)}`,
     Problems: [
       ...(members.isPartial ? [unknown("members:hidden", HIDDEN)] : []),
       ...reported,

@@ -64,7 +64,9 @@ export function judgeServices(facts: Facts, expect: Expectations): Findings {
   // A title such as "All 3 services are healthy" would contradict the doubts.
   const isMisleading = doubts.length > 0 && problems.length === 0;
   return {
-    Summary: isMisleading ? "" : overviewTitle({ ...overview, affectedCount }),
+    Summary: isMisleading
+      ? ""
+      : overviewTitle({ ...overview, affectedCount }) + maintenanceNote(overview),
     Problems: [...doubts, ...problems],
     outcomeOf(name, id) {
       if (id.startsWith("services:denied/")) {
@@ -76,6 +78,13 @@ export function judgeServices(facts: Facts, expect: Expectations): Findings {
       return (health === undefined ? gone : resolved)(countText(name, health));
     },
   };
+}
+
+/** Returns the end of the summary for the instances in maintenance, which are easy to forget. */
+function maintenanceNote({ all }: Overview): string {
+  let count = 0;
+  for (const { counts } of all.values()) count += counts.maintenance;
+  return count === 0 ? "" : ` (${count} ${count === 1 ? "instance" : "instances"} in maintenance)`;
 }
 
 /** Returns the health of a sidecar proxy, which the overview has only as a part of its service. */

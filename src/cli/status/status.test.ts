@@ -176,6 +176,50 @@ test.for([
   expect([exitCode, /\bok\b/.test(stdout)]).toEqual([3, false]);
 });
 
+test("reports once that no agent is running, with a hint", async () => {
+  const { exitCode, stdout, stderr } = await runScripted({
+    args: ["status", "-http-addr=127.0.0.1:1"],
+  });
+  expect(stdout).toMatch(/^Status: unknown\n\n[^\n]*connection refused\nSee [^\n]*\n$/);
+  expect(stderr).toContain("No agent is listening at this address");
+  expect(exitCode).toBe(3);
+});
+
+test("reports once that the token does not exist", async () => {
+  await using agent = await startTestAgent(ACLS);
+  const { text, exitCode } = await runStatus(agent, "-token=unknown");
+  expect([text.match(/ACL not found/g)?.length, exitCode], text).toEqual([1, 3]);
+});
+
+test("counts the nodes in maintenance, which are no problem", async () => {
+  await using agent = await startTestAgent("");
+  const Check = { CheckID: "_node_maintenance", Name: "Maintenance", Status: "critical" };
+  const membersWith = async (...nodes: string[]) => {
+    for (const Node of nodes) {
+      await put(agent, "catalog/register", { Node, Address: "10.0.9.9", Check });
+    }
+    const { text, exitCode } = await runStatus(agent);
+    expect(exitCode).toBe(0);
+    return /Members +ok +(.*)/.exec(text)?.[1];
+  };
+  expect(await membersWith()).toBe("1 alive, 0 failed");
+  expect(await membersWith("a")).toBe("1 alive, 0 failed, 1 in maintenance (a)");
+  expect(await membersWith("b", "c", "d")).toBe("1 alive, 0 failed, 4 in maintenance (a, b, c, …)");
+});
+
+test("counts the instances in maintenance", async () => {
+  await using agent = await startTestAgent("");
+  await register(agent, "a", "shop", "passing");
+  await put(agent, "catalog/register", {
+    Node: "b",
+    Address: "10.0.9.9",
+    Service: { Service: "shop" },
+    Check: { CheckID: "_service_maintenance:shop", ServiceID: "shop", Status: "critical" },
+  });
+  const { text } = await runStatus(agent);
+  expect(text).toMatch(/Services +ok +No service needs attention \(1 instance in maintenance\)\n/);
+});
+
 test("gives a development agent no advice for production", async () => {
   await using agent = await startTestAgent("");
   const { text, exitCode } = await runStatus(agent);

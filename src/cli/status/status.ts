@@ -113,7 +113,8 @@ Usage: rollcall status [options]
     } else {
       const max = flags.bool("all") ? Infinity : SHOWN_PROBLEMS_MAX;
       const paint = painterFor(context, "stdout");
-      const topics = Topics.flatMap((topic) => formatTopic(topic, max, paint));
+      const topics =
+        formatCommonFailure(Topics) ?? Topics.flatMap((topic) => formatTopic(topic, max, paint));
       const note = Ignored.length === 0 ? "" : ` (ignoring ${Ignored.join(", ")})`;
       const verdict = `Status: ${paint(STYLES[Status], Status)}${note}`;
       const lines = [verdict, "", ...topics, ...formatServers(Servers)];
@@ -143,8 +144,15 @@ async function readFacts(context: CommandContext, timeoutMs: number): Promise<Fa
   // Each request selects its datacenter, because some of them go to the other datacenters.
   const query = config.query.filter(([name]) => name !== "dc");
   using api = new ApiClient({ ...config, query }, platform, context.setAdvice);
+  // Each connection error names its URL, but all requests go to one agent. The first error stands
+  // for the others, so that the topics have the same reason.
+  let connectionError: unknown;
   const reader = new FactReader({
-    get: (request) => api.send({ method: "GET", ...request }),
+    get: (request) =>
+      api.send({ method: "GET", ...request }).catch((error: unknown) => {
+        const isOfConnection = error instanceof RollcallError && error.code === "net/dial";
+        throw isOfConnection && !request.signal.aborted ? (connectionError ??= error) : error;
+      }),
     clock: platform.clock,
     isAnonymous: config.headers["X-Consul-Token"] === undefined,
     datacenter: flags.text("datacenter"),
@@ -167,6 +175,16 @@ function ignoredNames(topics: readonly Topic[], values: readonly string[]): stri
   if (areAllKnown && ignored.length < names.length) return ignored;
   const choices = known.join(", ");
   throw new Failure(`-ignore takes some, but not all, of: ${choices}`, EXIT_CODES.unknown);
+}
+
+/** Returns the reason once if all topics are unknown for it, as when no agent is running. */
+function formatCommonFailure(topics: readonly Topic[]): string[] | undefined {
+  const [first] = topics[0]?.Problems ?? [];
+  const isCommon = topics.every(
+    ({ Status, Problems }) =>
+      Status === "unknown" && Problems.every(({ Text }) => Text === first?.Text),
+  );
+  return first && isCommon ? [printable(first.Text), `See ${first.Runbook}`] : undefined;
 }
 
 /** Problems that follow each other and have the same runbook name it once. */

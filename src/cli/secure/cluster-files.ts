@@ -354,17 +354,39 @@ telemetry {
 export function environmentScript(server: string, outputDir: string, token?: string): string {
   const host = server.includes(":") ? `[${server}]` : server;
   const variables = {
-    ...(server === "" ? {} : { CONSUL_HTTP_ADDR: `https://${host}:${HTTPS_PORT}` }),
-    CONSUL_CACERT: `${outputDir}/operator/ca.pem`,
-    CONSUL_CLIENT_CERT: `${outputDir}/operator/certificate.pem`,
-    CONSUL_CLIENT_KEY: `${outputDir}/operator/key.pem`,
-    ...(token === undefined ? {} : { CONSUL_HTTP_TOKEN: token }),
+    ...(server === "" ? {} : { CONSUL_HTTP_ADDR: shellQuote(`https://${host}:${HTTPS_PORT}`) }),
+    CONSUL_CACERT: '"$rollcall_dir/ca.pem"',
+    CONSUL_CLIENT_CERT: '"$rollcall_dir/certificate.pem"',
+    CONSUL_CLIENT_KEY: '"$rollcall_dir/key.pem"',
+    ...(token === undefined ? {} : { CONSUL_HTTP_TOKEN: shellQuote(token) }),
   };
-  const lines = Object.entries(variables).map(
-    ([name, value]) => `export ${name}=${shellQuote(value)}`,
-  );
+  const lines = Object.entries(variables).map(([name, value]) => `export ${name}=${value}`);
   const permissions = token === undefined ? "" : ", with all permissions";
-  return `# Connects commands to ${server === "" ? "the cluster" : "the first server"}${permissions}.\n${lines.join("\n")}\n`;
+  return `# Connects commands to ${server === "" ? "the cluster" : "the first server"}${permissions}.
+
+${findOwnDirectory(`${outputDir}/operator`)}
+
+${lines.join("\n")}
+unset rollcall_dir rollcall_file rollcall_pid
+`;
 }
+
+/**
+ * Returns shell code that sets `rollcall_dir` to the directory of the sourced script. POSIX has no
+ * way to do that, so the code has one for each common shell.
+ */
+const findOwnDirectory = (original: string): string =>
+  `# Finds the certificates next to this file, so that you can move or share the directory.
+rollcall_file=\${BASH_SOURCE:-\${ZSH_VERSION:+$0}}
+if [ -z "$rollcall_file" ] && [ -r /proc/self/stat ]; then
+  # dash and BusyBox don't have a variable for this file, but they keep it open.
+  read -r rollcall_pid rollcall_file </proc/self/stat
+  rollcall_file=$(for fd in /proc/"$rollcall_pid"/fd/*; do readlink "$fd" || :; done |
+    sed -n '/\\/environment\\.sh$/p' | tail -n 1)
+fi
+rollcall_dir=$(CDPATH= cd -- "$(dirname -- "$rollcall_file")" >/dev/null && pwd)
+if [ -z "$rollcall_file" ] || [ ! -f "$rollcall_dir/ca.pem" ]; then
+  rollcall_dir=${shellQuote(original)}
+fi`;
 
 export const shellQuote = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;

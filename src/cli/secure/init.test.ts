@@ -38,7 +38,7 @@ test("writes the files of one server with a host name, and tells where to copy t
   );
   const environment = await read("operator/environment.sh");
   expect(environment).toContain("export CONSUL_HTTP_ADDR='https://db.example:8501'\n");
-  expect(environment).toContain("export CONSUL_CACERT='/out/operator/ca.pem'\n");
+  expect(environment).toContain("rollcall_dir='/out/operator'\n");
 });
 
 test.for([{ PWD: "/elsewhere" }, {}])(
@@ -47,7 +47,7 @@ test.for([{ PWD: "/elsewhere" }, {}])(
     const { disk } = await runScripted({ args: ["secure", "init", "10.0.0.1"], env });
     const script = Buffer.from((await disk.read("secure/operator/environment.sh")) ?? "");
     // The working directory of the simulated machine is `/`.
-    expect(script.toString()).toContain("CONSUL_CACERT='/secure/operator/ca.pem'\n");
+    expect(script.toString()).toContain("rollcall_dir='/secure/operator'\n");
   },
 );
 

@@ -24,6 +24,40 @@ const OPTIONS: BootstrapOptions = {
   env: () => undefined,
 };
 
+test("connects Envoy directly, unless -follow-token-file asks for the relay", async () => {
+  await using agent = await startTestAgent("ports { grpc = 9502 }");
+  const { platform, put } = agent;
+  const service = { Name: "web", Port: 8080, Connect: { SidecarService: {} } };
+  await platform.clock.until(put("/v1/agent/service/register", service));
+  await platform.disk.makeDirectory("/tmp");
+  await platform.disk.replace("/token", Buffer.from("secret"));
+  const run = async (...flags: readonly string[]) => {
+    let config = "";
+    const { host, output } = createTestHost(platform, {
+      async startChild({ argv }) {
+        config = Buffer.from((await platform.disk.read(argv[2] ?? "")) ?? "").toString();
+        throw new Error("Envoy is not installed");
+      },
+    });
+    await platform.clock.until(runCli(["connect", "envoy", "-sidecar-for=web", ...flags], host));
+    return { config, stderr: output.stderr };
+  };
+
+  const direct = await run("-token-file=/token");
+  const grpc = { address: { host: "127.0.0.1", port: 9502 } };
+  expect(direct.config).toBe(bootstrap({ ...OPTIONS, grpc }));
+  expect(direct.stderr).toContain("-follow-token-file");
+
+  const relayed = await run("-token-file=/token", "-follow-token-file");
+  expect(relayed.config).toContain("x-consul-token");
+  expect(relayed.config).not.toMatch(/9502|"secret"/);
+
+  for (const flags of [["-token=secret"], ["-token-file=/token", "-bootstrap"]]) {
+    const stderr = expect.stringMatching(/^-follow-token-file /) as string;
+    expect(await run(...flags, "-follow-token-file")).toEqual({ config: "", stderr });
+  }
+});
+
 test("prints the configuration of a registered sidecar, and Consul's errors", async () => {
   await using agent = await startTestAgent("ports { grpc = 9502 }");
   const { platform, put } = agent;

@@ -117,6 +117,11 @@ Usage: rollcall connect envoy [options] [-- envoy options]
       "envoy-version",
       "Has no effect: the configuration works with all supported versions.",
     ),
+    flag(
+      "bool",
+      "follow-token-file",
+      "Use the new token when the token file changes, without restarting Envoy. Envoy then connects to the agent through a loopback port, so it must run in this command's network namespace.",
+    ),
     flag("text", "gateway", "Kind of gateway to run: api, ingress, terminating or mesh."),
     flag(
       "text",
@@ -200,7 +205,7 @@ Usage: rollcall connect envoy [options] [-- envoy options]
     const { flags, stdout } = context;
     const isBootstrap = flags.bool("bootstrap");
     const options = await fetchBootstrapOptions(context);
-    await using relay = isBootstrap ? undefined : await followTokenFile(context, options);
+    await using relay = await followTokenFile(context, options);
     const json = await prefixErrors(
       "Error",
       Promise.resolve().then(() => bootstrap({ ...options, ...relay?.bootstrap })),
@@ -213,13 +218,34 @@ Usage: rollcall connect envoy [options] [-- envoy options]
 
 type EnvoyOptions = BootstrapOptions & { readonly tokenFile: ApiConfig["tokenFile"] };
 
-/** Starts a relay if the token comes from a file, so that the token can rotate while Envoy runs. */
+/**
+ * Starts a relay for `-follow-token-file`, so that the token can rotate while Envoy runs. That is
+ * not the default, because Envoy cannot reach the relay from another network namespace.
+ *
+ * @throws {Failure} if the flag cannot have its effect
+ */
 async function followTokenFile(
   context: CommandContext,
   { config, grpc, token, tokenFile }: EnvoyOptions,
 ): Promise<XdsRelay | undefined> {
   // A custom template can have the agent's address built in, where the relay's password would fail.
-  if (tokenFile === undefined || "envoy_bootstrap_json_tpl" in config) return undefined;
+  const canRelay = !context.flags.bool("bootstrap") && !("envoy_bootstrap_json_tpl" in config);
+  if (!context.flags.bool("follow-token-file")) {
+    if (canRelay && tokenFile !== undefined && context.isCalledAsConsul !== true) {
+      context.stderr(
+        "Envoy keeps its token until it restarts. To rotate the token while Envoy runs, add -follow-token-file.\n",
+      );
+    }
+    return undefined;
+  }
+  if (tokenFile === undefined) {
+    throw new Failure("-follow-token-file requires -token-file or CONSUL_HTTP_TOKEN_FILE");
+  }
+  if (!canRelay) {
+    throw new Failure(
+      "-follow-token-file cannot be used with -bootstrap or a custom bootstrap template",
+    );
+  }
 
   // The agent keeps using the token of a gateway's last registration.
   const kind = context.flags.bool("register") ? GATEWAYS[readGatewayType(context)] : undefined;

@@ -90,7 +90,7 @@ for (const implementation of ["rollcall", "consul-1.16"] as const) {
       await using lab = await start(implementation);
       const { root, host, address, file } = lab;
       const tls = `-ca-file=${PEMS}/ca.pem -client-cert=${PEMS}/client.pem -client-key=${PEMS}/client.key`;
-      const line = `connect envoy -gateway=ingress -register -service=orders -address=${host}:8443 -admin-bind=${host}:19000 -http-addr=${address} -grpc-addr=https://${host}:8503 ${tls} -token-file=${file} -- --concurrency 1`;
+      const line = `connect envoy -gateway=ingress -register -service=orders -address=${host}:8443 -admin-bind=${host}:19000 -http-addr=${address} -grpc-addr=https://${host}:8503 ${tls} -token-file=${file} -follow-token-file -- --concurrency 1`;
       await using envoy = new Program([ROLLCALL, ...line.split(" ")]);
       const readAdmin = async (path: string) =>
         (await fetch(`http://${host}:19000/${path}`)).text();

@@ -4650,8 +4650,6 @@ export interface Member {
 export interface MeshConfigEntry {
   /** The kind of config entry, such as `service-defaults`. It determines which other fields the entry has. Required. */
   readonly Kind: string;
-  /** The name of the entry, which is unique within its kind. An entry that configures a service or gateway is named after that service or gateway. `proxy-defaults` is always named `global`, and `exported-services` is named `default`. */
-  readonly Name: string;
   /** Settings for all proxies in `transparent` mode. */
   readonly TransparentProxy: TransparentProxyMeshConfig;
   /** If true, services can set `MutualTLSMode` to `permissive`, which admits clients without a certificate. Default: false. */

@@ -198,7 +198,11 @@ function contentDoc(response: ResponseDoc, addComponent: AddComponent): JsonSche
   const plain = (one: TSchema): JsonSchema => plainSchema(one, addComponent);
   const asText = orText === undefined ? {} : { [orText]: { schema: { type: "string" } } };
   if (alternatives !== undefined) {
-    return { [contentType]: { schema: { anyOf: alternatives.map(plain) } }, ...asText };
+    const anyOf = alternatives.map(plain);
+    if (response.hasMixedLists) {
+      anyOf.push({ type: "array", items: { anyOf: anyOf.flatMap(({ items }) => items ?? []) } });
+    }
+    return { [contentType]: { schema: { anyOf } }, ...asText };
   }
   // A content type without a schema, for example an archive.
   if (schema === undefined && response.contentType !== undefined) return { [contentType]: {} };

@@ -48,6 +48,8 @@ export interface ResponseDoc {
   readonly schema?: TSchema;
   /** The possible schemas if they depend on the parameters. */
   readonly alternatives?: readonly TSchema[];
+  /** Whether one list can contain the items of all the lists among `alternatives`. */
+  readonly hasMixedLists?: true;
   /** The media type of the body. The default is `application/json`. */
   readonly contentType?: string;
   /** Content type of the text that the client can request instead of JSON. */

@@ -246,7 +246,7 @@ const CAS: Parameters = {
     type: "integer",
   },
 };
-const ENTRIES = Object.values(CONFIG_ENTRIES);
+const ENTRIES = Object.values(ENTRY_JSON);
 const chain = {
   summary: "Get a service's discovery chain, which describes how proxies reach it",
   permission: "by-server",
@@ -290,8 +290,10 @@ export const configEntryRoutes = [
       responseHeaders: "index",
       responses: {
         200: {
-          description: "The entry; a list of entries if the path has no name",
+          description:
+            "The entry; a list of entries if the path has no name. Without a kind, the list contains the entries of all kinds",
           alternatives: ENTRIES.flatMap((entry) => [entry, list(entry)]),
+          hasMixedLists: true,
         },
         404: { description: "The entry doesn't exist" },
       },

@@ -107,11 +107,7 @@ test("/v1/openapi.json declares each response, and each JSON operation was calle
       .findViolations(method, path, response)
       .map((text) => `${method} ${path.replace(/\?.*/, "")}: ${text}`),
   );
-  // A known issue: the schemas of these two responses are too narrow.
-  const known = ["GET /v1/config/", "GET /v1/config/mesh/mesh"];
-  const requestOf = (violation: string): string => violation.replace(/: .*/s, "");
-  expect.soft(violations.filter((one) => !known.includes(requestOf(one)))).toEqual([]);
-  expect.soft(violations.map(requestOf)).toEqual(expect.arrayContaining(known));
+  expect.soft(violations).toEqual([]);
 
   // ../acl-errors.test.ts checks the operations of ACLs.
   const unchecked = openApi.jsonOperations.filter(

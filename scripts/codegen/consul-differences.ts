@@ -92,7 +92,6 @@ const PATTERNS: Readonly<Record<keyof typeof API, Patterns>> = {
       /→ "Permission denied.* on \\"<hidden>\\"/,
       /^acl .* headers\.x-consul-results-filtered-by-acls: missing → "true"/,
       /^acl PUT \/v1\/txn with the body (Service get|Check get|a missing key) as .* status/,
-      /^acl PUT \/v1\/txn .* body\.ResultsFilteredByACLs: true/,
       /^acl GET \S+\/WEB as weak/,
     ],
   },

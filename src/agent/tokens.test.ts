@@ -422,3 +422,15 @@ test.each(["acl-tokens.json", "serf/local.keyring"])(
     expect(output).not.toContain("hunter2");
   },
 );
+
+test("a check for an unknown service gets 404 also without permissions, as in Consul", async () => {
+  await using agent = await startTestAgent('acl { enabled = true default_policy = "deny" }');
+  const register = async (check: object) => {
+    const body = JSON.stringify({ Name: "c", TTL: "10s", ...check });
+    const sending = agent.send({ method: "PUT", path: "/v1/agent/check/register", body });
+    return await agent.platform.clock.until(sending);
+  };
+  const missing = { status: 404, body: 'ServiceID "web" does not exist' };
+  expect(await register({ ServiceID: "web" })).toMatchObject(missing);
+  expect((await register({})).status).toBe(403);
+});

@@ -94,8 +94,10 @@ export async function authorizeCheck(
   const { permissions, agent } = request.context;
   if (permissions === undefined) return;
   const caller = await callerOf(request);
-  // An unknown service is an error only for callers that can write the node.
-  const ServiceName = agent.services().get(ServiceID)?.service.Service ?? "";
+  const ServiceName = ServiceID === "" ? "" : agent.services().get(ServiceID)?.service.Service;
+  if (ServiceName === undefined) {
+    throw new RollcallError("request/not-found", `ServiceID "${ServiceID}" does not exist`);
+  }
   requireCheckWrite(request, caller, { ServiceName });
   requireCheckWrites(request, caller, CheckID || Name);
 }

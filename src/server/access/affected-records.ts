@@ -252,17 +252,15 @@ export function requireDeregistration(
   { Node: node, ServiceID, CheckID }: Pick<DeregisterRequest, "Node" | "ServiceID" | "CheckID">,
   records: Records,
 ): void {
-  // These are the texts of Consul 1.8. Consul 1.16 writes `service ID` and `check ID`, and its
-  // agents match both forms.
   if (ServiceID !== "") {
     const owners = ownersOfService(node, ServiceID, records);
-    requireRemoval(caller, node, owners, `Unknown service '${ServiceID}'`);
+    requireRemoval(caller, node, owners, `Unknown service ID '${ServiceID}'`);
   } else if (CheckID !== "") {
     requireRemoval(
       caller,
       node,
       ownersOfCheck(node, CheckID, records),
-      `Unknown check '${CheckID}'`,
+      `Unknown check ID '${CheckID}'`,
     );
   } else requireAccess(caller, "node", node, "write");
 }

@@ -118,3 +118,19 @@ test("a list does not search for each of thousands of rules", async () => {
   expect(value.Entries).toMatchObject([{ Key: "500/a" }]);
   expect(search).toHaveBeenCalledTimes(4);
 });
+
+test.each([
+  ["get-tree", "m", true],
+  ["get-tree", "hr/", true],
+  ["get", "hr/salary", true],
+  // The note must not reveal whether a hidden key exists.
+  ["get-tree", "absent/", true],
+  ["get", "absent", true],
+  ["get-tree", "mine/", false],
+  ["get", "mine/shift", false],
+] as const)("a transaction with %s %j notes hidden results: %s", async (verb, key, expected) => {
+  const rules = 'key_prefix "mine/" { policy = "write" }';
+  const { delegate, Token } = await setUp(rules, ["hr/salary", "mine/shift"]);
+  const { meta } = await delegate.call("Txn.Read", query({ Ops: [txnOp(verb, key)], Token }));
+  expect(meta.IsFilteredByAcls === true).toBe(expected);
+});

@@ -49,7 +49,7 @@ export { hasName } from "./prepared-query.ts";
 export { canReadKey, requireKeyWrite } from "./kv.ts";
 export { summarizeInPortions } from "./catalog-summary.ts";
 export { TokenResolver } from "./token-resolver.ts";
-export { isIgnored, readableResults, txnAccessFaults } from "./txn.ts";
+export { isIgnored, mayHideResults, readableResults, txnAccessFaults } from "./txn.ts";
 
 export const ACCESS_RULES: { readonly [M in MethodName]: AccessRule<M> } = {
   ...statusAccess,

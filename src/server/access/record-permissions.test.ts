@@ -202,11 +202,11 @@ test.each([
   [{ CheckID: "c" }, "service:old:write", "denied"],
   [{ CheckID: "disk" }, "service:web:write service:n1:write", "denied"],
   [{ CheckID: "disk" }, "node:n1:write", "allowed"],
-  [{ CheckID: "x" }, "service:web:write", "Unknown check 'x'"],
+  [{ CheckID: "x" }, "service:web:write", "Unknown check ID 'x'"],
   [{ CheckID: "x" }, "node:n1:write", "allowed"],
   [{ ServiceID: "s" }, "service:web:write", "allowed"],
   [{ ServiceID: "s" }, "service:web:read node:n1:read", "denied"],
-  [{ ServiceID: "x" }, "service:x:write", "Unknown service 'x'"],
+  [{ ServiceID: "x" }, "service:x:write", "Unknown service ID 'x'"],
   [{ ServiceID: "x" }, "node:n1:write", "allowed"],
   [{}, "service:web:write node:n1:read", "denied"],
 ])("the deregistration of %j with '%s': %s", async (target, permissions, outcome) => {

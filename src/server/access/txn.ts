@@ -126,6 +126,15 @@ export function isIgnored({ authorizer }: ResolvedToken, op: TxnOp): boolean {
 }
 
 /**
+ * Whether the caller's permissions can remove results of the operation. Like the note on a list of
+ * keys, this does not depend on the records, so it does not reveal that a hidden one exists.
+ */
+export const mayHideResults = (caller: ResolvedToken, op: TxnOp): boolean =>
+  op.KV?.Verb === "get-tree"
+    ? !caller.authorizer.allowsPrefix("key", op.KV.DirEnt.Key, "read")
+    : isIgnored(caller, op);
+
+/**
  * Whether the caller may read some records of this kind, but not this one, or it does not exist.
  */
 function isHidden(caller: ResolvedToken, op: TxnOp, view: ReadView): boolean {

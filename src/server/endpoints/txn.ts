@@ -17,7 +17,13 @@ import {
   type TxnOp,
   type TxnResponse,
 } from "../../model/index.ts";
-import { isIgnored, readableResults, txnAccessFaults } from "../access/index.ts";
+import {
+  isIgnored,
+  mayHideResults,
+  readableResults,
+  txnAccessFaults,
+  withFilterNote,
+} from "../access/index.ts";
 import { faultOfCheckKey, type ReadView } from "../state/index.ts";
 import {
   ANY_ADDRESSES,
@@ -116,7 +122,12 @@ export const txnHandlers: Handlers<"Txn"> = {
     const caller = resolved instanceof Promise ? await resolved : resolved;
     const evaluate = (view: ReadView) => read(context, view, Ops, caller);
     const value = longReadsOf(context).readUncached(evaluate, Token, signal);
-    return { value: value instanceof Promise ? await value : value, meta: metaOf(context, 1) };
+    const reply = {
+      value: value instanceof Promise ? await value : value,
+      meta: metaOf(context, 1),
+    };
+    if (caller === undefined || reply.value.Errors?.length) return reply;
+    return Ops.some((op) => mayHideResults(caller, op)) ? withFilterNote(caller, reply) : reply;
   },
 };
 

@@ -58,7 +58,7 @@ test.each(RUNS)(
       const [consul, rollcall] = await sendToBoth(operation, request, ids, token);
       counts.set(consul.status, (counts.get(consul.status) ?? 0) + 1);
       if (JSON.stringify(consul) === JSON.stringify(rollcall)) return;
-      if (isIntended(operation, token) || isKnownIssue(operation, consul, rollcall)) return;
+      if (isIntended(operation, token) || isDeliberate(token, consul, rollcall)) return;
       if (STRICTER[operation]?.test(JSON.stringify(request)) === true) return;
       if (rollcall.status === 403 && JSON.stringify(request).includes(UNCHANGED_NODE)) return;
       differences.push({ operation, request, token, caller, consul, rollcall });
@@ -129,15 +129,21 @@ const STRICTER: Readonly<Record<string, RegExp>> = {
  */
 const UNCHANGED_NODE = '"Node":"n3","Address":"10.0.0.3","SkipNodeUpdate":false';
 
-/** The differences that docs/reference/known-issues.md lists. None of them gives more access. */
-function isKnownIssue(operation: string, ...responses: readonly ComparableResponse[]): boolean {
-  const [consul = "", rollcall = ""] = responses.map((response) => JSON.stringify(response));
-  const statuses = responses.map(({ status }) => status).join();
-  if (/^DELETE \/v1\/acl\/|check\/register$/.test(operation) && statuses === "404,403") return true;
-  const adjusted = consul
-    .replace(/(?<=Unknown (service|check) )ID (?=')/, "")
-    .replace('"ResultsFilteredByACLs":true', '"ResultsFilteredByACLs":false');
-  return /deregister$|txn$/.test(operation) && adjusted === rollcall;
+/** Recognizes two differences that docs/migrate/differences.md explains. */
+function isDeliberate(
+  token: string,
+  consul: ComparableResponse,
+  rollcall: ComparableResponse,
+): boolean {
+  // Consul mistakes the caller's unknown token for a missing record.
+  const isNotFound = /Cannot find [a-z ]+ to delete/.test(JSON.stringify(consul));
+  if (token === UNKNOWN && isNotFound) return rollcall.status === 403;
+  // Rollcall also notes hidden results if no hidden record exists.
+  const noted = JSON.stringify(consul).replace(
+    '"ResultsFilteredByACLs":false',
+    '"ResultsFilteredByACLs":true',
+  );
+  return token !== "" && noted === JSON.stringify(rollcall);
 }
 
 const isIntended = (operation: string, token: string): boolean =>

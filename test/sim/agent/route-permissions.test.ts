@@ -288,7 +288,7 @@ test.each(OWN)("%s does and shows nothing without permission", async (name, oper
   }
 });
 
-test("a check of an unknown service needs write access to the node", async () => {
+test("a check of an unknown service gets 404 with and without write access to the node", async () => {
   const { server, acl, denied } = await setUp();
   await using _open = server;
   const Rules = 'node_prefix "" { policy = "write" }';
@@ -300,5 +300,5 @@ test("a check of an unknown service needs write access to the node", async () =>
     const body = JSON.stringify({ Name: "x", TTL: "1m", ServiceID: "unknown" });
     return (await server.send({ ...request, body })).status;
   };
-  expect([await register(denied), await register(SecretID)]).toEqual([403, 200]);
+  expect([await register(denied), await register(SecretID)]).toEqual([404, 404]);
 });

@@ -221,7 +221,7 @@ export const ACCESS_CONTROL: Rows = {
       "`?filter=`, `?node-meta=`, `?tag=`, `?passing`, checks by state, and key listings, with a token that can read only some records",
     consul: "The result and its index can reveal the contents of records that the token can't read",
     rollcall:
-      "These requests consider only the records that the token can read. The `X-Consul-Results-Filtered-By-Acls` header is `true` whenever the token can't read all records, even if no hidden record matches",
+      "These requests consider only the records that the token can read. The `X-Consul-Results-Filtered-By-Acls` header is `true` whenever the token can't read all records, even if no hidden record matches. So is `ResultsFilteredByACLs` in a read-only transaction",
     reason: "A token must not learn about records that it can't read",
     noDetector: BY_REQUESTS,
   },
@@ -230,6 +230,13 @@ export const ACCESS_CONTROL: Rows = {
     consul: "The response includes the `X-Consul-Results-Filtered-By-Acls` header",
     rollcall: "The response omits the header, just as it does for a request without a token",
     reason: "Anyone can send this token, so it must not reveal that hidden records exist",
+    noDetector: BY_REQUESTS,
+  },
+  "deletion-with-unknown-token": {
+    subject: "A request to delete an ACL record, sent with a token that doesn't exist",
+    consul: "The response is 404, as if the record didn't exist",
+    rollcall: "The response is 403, `ACL not found`",
+    reason: "A failed attempt to revoke a token must not suggest that the token is already gone",
     noDetector: BY_REQUESTS,
   },
   "jwt-algorithms": {

@@ -89,7 +89,8 @@ export function messageType<F extends Fields>(fields: F): MessageType<MessageOf<
       if (typeof json !== "object" || json === null) throw malformed("not a JSON object");
       return convert((name, field) => {
         const value = (json as Values)[name] ?? undefined;
-        const converted: unknown = value === undefined ? field.zero : field.fromJson(value);
+        if (value === undefined) return field.zero;
+        const converted: unknown = field.fromJson(value);
         if (converted === undefined) throw malformed(`invalid value of ${name}`);
         return converted;
       }) as MessageOf<F>;

@@ -28,6 +28,11 @@ export type ResolverOptions = InstanceOptions & WatchOptions;
  */
 const AVOID_MS = 15_000;
 /**
+ * An instance that has left a request unanswered for so long, and has answered no other since, is
+ * selected only if all are as silent.
+ */
+const SILENCE_MS = 2000;
+/**
  * An agent that has just started may not know any instance yet. For so long after a lost
  * connection, the last ones remain.
  */
@@ -51,6 +56,8 @@ export class Resolver implements AsyncDisposable {
   readonly #listeners = new Listeners<readonly Instance[]>();
   /** By address, the oldest failure first. */
   readonly #failedAtMs = new Map<string, number>();
+  /** By address, the oldest pending request that was sent after the last response. */
+  readonly #unanswered = new Map<string, { readonly sentAtMs: number }>();
   #instances: readonly Instance[] = [];
   #lostAtMs = -Infinity;
   #emptying: Timer | undefined;
@@ -98,8 +105,8 @@ export class Resolver implements AsyncDisposable {
   }
 
   /**
-   * Selects one of `instances` at random by weight, and avoids those that have just failed. Returns
-   * undefined if there is none.
+   * Selects one of `instances` at random by weight, and avoids those that have just failed or are
+   * silent. Returns undefined if there is none.
    */
   async pick(signal?: AbortSignal): Promise<Instance | undefined> {
     const instances = await this.instances(signal);
@@ -109,11 +116,33 @@ export class Resolver implements AsyncDisposable {
       if (atMs + AVOID_MS <= runtime.nowMs()) failed.delete(address);
     }
     const others = instances.filter((instance) => !failed.has(addressOf(instance)));
-    if (others.length > 0) return selectByWeight(others, runtime.random());
+    const responsive = others.filter((instance) => {
+      const { sentAtMs = Infinity } = this.#unanswered.get(addressOf(instance)) ?? {};
+      return runtime.nowMs() < sentAtMs + SILENCE_MS;
+    });
+    const candidates = responsive.length > 0 ? responsive : others;
+    if (candidates.length > 0) return selectByWeight(candidates, runtime.random());
     const order = [...failed.keys()];
     return instances.toSorted(
       (a, b) => order.indexOf(addressOf(a)) - order.indexOf(addressOf(b)),
     )[0];
+  }
+
+  /**
+   * Waits for the response to a request, and returns it. While the instance leaves the request
+   * unanswered for more than two seconds, and answers no other, `pick` avoids it.
+   */
+  async track<T>(instance: Instance, response: Promise<T>): Promise<T> {
+    const address = addressOf(instance);
+    const request = { sentAtMs: this.#transport.runtime.nowMs() };
+    if (!this.#unanswered.has(address)) this.#unanswered.set(address, request);
+    try {
+      const result = await response;
+      this.#unanswered.delete(address);
+      return result;
+    } finally {
+      if (this.#unanswered.get(address) === request) this.#unanswered.delete(address);
+    }
   }
 
   /** Reports that a request to the instance has failed. */

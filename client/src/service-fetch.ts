@@ -123,7 +123,7 @@ async function send(
     const instance = await resolver.pick(signal);
     if (instance === undefined) throw new NoInstanceError(service);
     try {
-      return await transport.serviceFetch(urlAt(instance, url), init);
+      return await resolver.track(instance, transport.serviceFetch(urlAt(instance, url), init));
     } catch (error) {
       if (!signal?.aborted || (error as Error).name === "TimeoutError") {
         resolver.markFailed(instance);

@@ -18,6 +18,7 @@ import {
   localFeedServers,
   noServers,
   requestRestore,
+  requireResponse,
   RpcPool,
   requestSnapshot,
   ServerList,
@@ -91,10 +92,7 @@ export function startClient(options: ClientOptions): Client {
   const delegate = createDelegate({ ...options, logger }, scope, connections, () => isLeaving);
   const feeds = { clock, scheduler, memory, config, pool };
   const lookups = new FeedLookups({ ...feeds, servers: localFeedServers(datacenter, servers) });
-  const current = (): RemoteServer => {
-    if (servers.current !== undefined) return servers.current;
-    throw noServers();
-  };
+  const current = () => findRespondingServer(connections);
 
   return {
     kind: "client",
@@ -109,9 +107,9 @@ export function startClient(options: ClientOptions): Client {
         ),
       ),
     markAsJoining: () => servers.markAsJoining(),
-    fireEvent: async (event) => pool.call(current(), "Internal.EventFire", event),
-    datacenterMaps: async () => pool.call(current(), "Coordinate.ListDatacenters", {}),
-    keyring: async (request) => pool.call(current(), "Internal.KeyringOperation", request),
+    fireEvent: async (event) => pool.call(await current(), "Internal.EventFire", event),
+    datacenterMaps: async () => pool.call(await current(), "Coordinate.ListDatacenters", {}),
+    keyring: async (request) => pool.call(await current(), "Internal.KeyringOperation", request),
     get knownServerCount() {
       return servers.count;
     },
@@ -189,6 +187,26 @@ function connectServers(
   return { servers, pool };
 }
 
+/**
+ * Returns the server for a request that is sent only once. While there is a choice, the server must
+ * first respond to a ping, so that the request is not lost on a server that has failed.
+ *
+ * @throws {RollcallError} if the agent knows no server
+ */
+async function findRespondingServer({ servers, pool }: ServerConnections): Promise<RemoteServer> {
+  for (let leftCount = servers.count; ; leftCount -= 1) {
+    const server = servers.current;
+    if (server === undefined) throw noServers();
+    if (leftCount <= 1) return server;
+    try {
+      await requireResponse(pool, server);
+      return server;
+    } catch {
+      servers.demote(server);
+    }
+  }
+}
+
 /** Returns the delegate that takes a call to a server. */
 function createDelegate(
   { platform, logger, memory, config }: ClientOptions,
@@ -227,15 +245,15 @@ function createPermissions(
 /** Saves and restores snapshots through the current server, each on a connection of its own. */
 function forwardSnapshots(
   { platform: { clock }, config: { datacenter }, tls }: ClientOptions,
-  current: () => RemoteServer,
+  current: () => Promise<RemoteServer>,
 ): Snapshots {
   // A server treats an empty datacenter as an unknown one, so name the agent's own.
   const withDatacenter = (request: SnapshotOptions): SnapshotOptions => ({
     ...request,
     datacenter: request.datacenter === "" ? datacenter : request.datacenter,
   });
-  const dial = (): ReturnType<typeof dialServer> =>
-    dialServer({ clock, dial: tls.connect }, current().address, datacenter);
+  const dial = async (): ReturnType<typeof dialServer> =>
+    dialServer({ clock, dial: tls.connect }, (await current()).address, datacenter);
   return {
     save: async (request) => requestSnapshot(await dial(), withDatacenter(request), clock),
     restore: async (archive, request) =>

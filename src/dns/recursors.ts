@@ -1,6 +1,7 @@
 /**
  * Forwards queries for names outside our zones to the DNS servers in `recursors`, one after the
- * other, until one has an answer.
+ * other, until one has an answer. A recursor that has become silent delays the next one only
+ * briefly.
  *
  * To prevent spoofing, each attempt has a random ID and its own socket and port, which accepts
  * datagrams only from that recursor (RFC 5452 §9.2). A response must repeat the ID and the question
@@ -12,7 +13,10 @@
 import { RollcallError } from "../errors/index.ts";
 import {
   deadlineSignal,
+  hostPort,
   ioTimeout,
+  OrderedFailover,
+  STAGGER_MS,
   type Clock,
   type DeadlineSignal,
   type IpAddress,
@@ -60,6 +64,7 @@ export class Recursors implements Disposable {
   readonly #options: RecursorsOptions;
   readonly #randomInt: RandomInt;
   readonly #report: ReportFailure;
+  readonly #failover: OrderedFailover;
   /** The deadlines of the current exchanges, which the disposal aborts. */
   readonly #exchanges = new Set<DeadlineSignal>();
   #isClosed = false;
@@ -71,6 +76,7 @@ export class Recursors implements Disposable {
     this.#options = options;
     this.#randomInt = createRandomInt(options.random);
     const { clock, logger } = options;
+    this.#failover = new OrderedFailover(clock);
     this.#report = createFailureReporter(clock, (message, fields) => logger.error(message, fields));
   }
 
@@ -157,12 +163,14 @@ export class Recursors implements Disposable {
     }
     this.#outstanding += 1;
     try {
-      for (const recursor of this.#orderRecursors(recursion)) {
-        const response = await this.#exchange(recursor, recursion, query);
-        if (response !== undefined && isConclusive(response)) return response;
-        if (this.#isClosed) return undefined;
-      }
-      return undefined;
+      return await this.#failover.ask({
+        targets: this.#orderRecursors(recursion),
+        keyOf: hostPort,
+        ask: (recursor, signal) => this.#exchange(recursor, recursion, query, signal),
+        isFinal: isConclusive,
+        silenceMs: recursion.timeoutMs,
+        staggerMs: STAGGER_MS,
+      });
     } finally {
       this.#outstanding -= 1;
     }
@@ -176,14 +184,20 @@ export class Recursors implements Disposable {
     recursor: IpAddress,
     { timeoutMs }: Recursion,
     query: RecursiveQuery,
+    signal: AbortSignal | undefined,
   ): Promise<RecursorResponse | undefined> {
-    using deadline = deadlineSignal(this.#options.clock, timeoutMs, { timeoutError: ioTimeout });
+    if (this.#isClosed) return undefined;
+    using deadline = deadlineSignal(this.#options.clock, timeoutMs, {
+      signal,
+      timeoutError: ioTimeout,
+    });
     this.#exchanges.add(deadline);
     try {
       return await this.#sendWithRetry(recursor, query, deadline.signal);
     } catch (error) {
       const { host, port } = recursor;
-      if (!this.#isClosed) this.#report("recurse failed", error, { recursor: `${host}:${port}` });
+      const isNeeded = !this.#isClosed && signal?.aborted !== true;
+      if (isNeeded) this.#report("recurse failed", error, { recursor: `${host}:${port}` });
       return undefined;
     } finally {
       this.#exchanges.delete(deadline);

@@ -267,6 +267,7 @@ class GossipNode implements Gossip {
     { signal, except }: { readonly signal: AbortSignal; readonly except?: readonly string[] },
   ): Promise<number> {
     return joinAll(addresses, {
+      clock: this.#clock,
       network: this.#options.platform.network,
       defaultPort: this.#binding.port,
       pushPulls: this.#pushPulls,

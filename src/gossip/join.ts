@@ -1,12 +1,20 @@
 /** Joining a cluster: a push/pull with each of the given addresses. */
 import { messageOf, RollcallError } from "../errors/index.ts";
 import { PORT_MAX } from "../encoding/go/index.ts";
-import { hostPort, type IpAddress, type Logger, type Network } from "../platform/index.ts";
+import {
+  attemptAll,
+  hostPort,
+  type Clock,
+  type IpAddress,
+  type Logger,
+  type Network,
+} from "../platform/index.ts";
 import type { MemberAddress } from "./member.ts";
 import type { PushPulls } from "./push-pull.ts";
 import { NO_KEY_TEXT } from "./wire/index.ts";
 
 interface JoinOptions {
+  readonly clock: Clock;
   readonly network: Pick<Network, "resolve">;
   readonly defaultPort: number;
   readonly pushPulls: Pick<PushPulls, "exchange">;
@@ -18,38 +26,41 @@ interface JoinOptions {
 }
 
 /**
- * Joins the addresses one after the other, and continues after a failure. If a host name has
- * several addresses, all are joined: one of them may be this node's own (memberlist: `Join`).
+ * Joins the addresses in their order, and continues after a failure. If a host name has several
+ * addresses, all are joined: one of them may be this node's own (memberlist: `Join`). Unlike in
+ * memberlist, a silent address delays the next one only briefly.
  *
  * @returns the number of successful exchanges
  * @throws {RollcallError} `net/dial` with the reason for each address if all failed; the signal's
  *   reason
  */
 export async function joinAll(addresses: readonly string[], options: JoinOptions): Promise<number> {
-  const { logger, signal, keyAdvice } = options;
+  const { logger, signal, keyAdvice, except = [], pushPulls } = options;
   let joinedCount = 0;
-  const failures: string[] = [];
-  const recordFailure = (reason: string): void => {
-    signal.throwIfAborted();
-    const hasAdvice = keyAdvice !== undefined && reason.includes(NO_KEY_TEXT);
-    failures.push(hasAdvice ? `${reason}. ${keyAdvice}` : reason);
-  };
-  for (const text of addresses) {
-    signal.throwIfAborted();
+  // These two functions return the reasons of their failures.
+  const joinAddress = async (address: MemberAddress): Promise<readonly string[]> => {
     try {
-      for (const address of await addressesOf(text, options)) {
-        if (options.except?.includes(hostPort(address)) === true) continue;
-        try {
-          await options.pushPulls.exchange(address, "join", { signal });
-          joinedCount += 1;
-        } catch (error) {
-          recordFailure(`Failed to join ${hostPort(address)}: ${messageOf(error)}`);
-        }
-      }
+      await pushPulls.exchange(address, "join", { signal });
+      joinedCount += 1;
+      return [];
     } catch (error) {
-      recordFailure(messageOf(error));
+      return [`Failed to join ${hostPort(address)}: ${messageOf(error)}`];
     }
-  }
+  };
+  const joinName = async (text: string): Promise<readonly string[]> => {
+    try {
+      const resolved = await addressesOf(text, options);
+      const wanted = resolved.filter((address) => !except.includes(hostPort(address)));
+      return (await attemptAll(wanted, joinAddress, options)).flat();
+    } catch (error) {
+      return [messageOf(error)];
+    }
+  };
+
+  const failures = (await attemptAll(addresses, joinName, options)).flat().map((reason) => {
+    const hasAdvice = keyAdvice !== undefined && reason.includes(NO_KEY_TEXT);
+    return hasAdvice ? `${reason}. ${keyAdvice}` : reason;
+  });
   if (joinedCount === 0 && failures.length > 0) throw allFailed(failures);
   // Log the failures even after a success, which may be only the exchange with this node itself.
   for (const reason of failures) logger.warn(`memberlist: ${reason}`);

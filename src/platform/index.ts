@@ -66,6 +66,14 @@ export { paced, runInBatches } from "./long-loops.ts";
 export { readFairly } from "./fair-reading.ts";
 export { pauseReading, readInSlices, readThrough, resumeReading } from "./pause-reading.ts";
 export { hashableKeyOf } from "./hashable-key.ts";
+export {
+  attemptAll,
+  connectInTurn,
+  firstSuccess,
+  LONG_STAGGER_MS,
+  STAGGER_MS,
+} from "./staggered-attempts.ts";
+export { OrderedFailover } from "./ordered-failover.ts";
 export { KeyedQueue } from "./keyed-queue.ts";
 export { SerialQueue, SerialQueues } from "./serial-queue.ts";
 export {

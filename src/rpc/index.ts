@@ -77,7 +77,7 @@ export {
   TOKEN_METADATA,
 } from "./connections/connection-dispatcher.ts";
 export { TRANSFER_LEADER } from "./operator-proto.ts";
-export { callAsNewClient } from "./connections/new-client-call.ts";
+export { callAsNewClient, newClientErrorText } from "./connections/new-client-call.ts";
 export { ipAddress, isConsul, knownServer, serverLogName } from "./known-server.ts";
 export {
   dialServer,
@@ -109,7 +109,7 @@ export {
 } from "./feeds/select-instances.ts";
 export { deflateMessage } from "./feeds/deflated-events.ts";
 export { DeltaEncoder } from "./deltas/reply-deltas.ts";
-export { RpcPool } from "./connections/rpc-pool.ts";
+export { requireResponse, RpcPool } from "./connections/rpc-pool.ts";
 export { RpcServer } from "./connections/rpc-server.ts";
 export { sharingDelegate } from "./cache/shared-queries.ts";
 export { requestRestore, requestSnapshot, serveSnapshot } from "./connections/snapshot-stream.ts";

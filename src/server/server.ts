@@ -41,7 +41,11 @@ import { createAclContext, createPermissions, createTokenCatchUp } from "./start
 import { createCaContext } from "./start/ca-context.ts";
 import { ServiceFeeds } from "./endpoints/index.ts";
 import { createCallPath, createEntrances, type CallPath } from "./start/call-path.ts";
-import { connectDatacenters, createRpcPool } from "./start/connect-servers.ts";
+import {
+  connectDatacenters,
+  createDatacenterRouter,
+  createRpcPool,
+} from "./start/connect-servers.ts";
 import { createLeader, type Leader } from "./start/create-leader.ts";
 import {
   bootstrapCluster,
@@ -151,7 +155,8 @@ function createParts(setup: ServerSetup, isLeaving: () => boolean) {
 
   const state = createState(setup);
   const { store, quota } = state;
-  const rpc = createRpcPool(setup, store);
+  const datacenters = createDatacenterRouter(setup);
+  const rpc = createRpcPool(setup, store, datacenters);
   const raft = createRaft(setup, state, rpc, onApplied);
   const { consensus } = raft;
   const writes = createWrites(setup, state, raft);
@@ -168,7 +173,7 @@ function createParts(setup: ServerSetup, isLeaving: () => boolean) {
   const tokenCatchUp = createTokenCatchUp(setup, { state, raft, rpc, leader, delegate });
   const acl = createAclContext(setup, { state, raft, rpc, leader, delegate, tokenCatchUp });
   const tokens = acl && createPermissions(setup, { raft, delegate }, acl);
-  const wan = connectDatacenters(setup, rpc, tokens);
+  const wan = connectDatacenters(setup, rpc, datacenters, tokens);
   const snapshots: ServerSnapshots = createSnapshots(setup, {
     raft,
     wan,

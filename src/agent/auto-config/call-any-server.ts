@@ -3,10 +3,26 @@ import type { RuntimeConfig } from "../../config/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { parseJoinAddress } from "../../gossip/index.ts";
 import type { MemoryBudget } from "../../limits/index.ts";
-import { hostPort, type Logger, type Platform, type Random } from "../../platform/index.ts";
-import { callAsNewClient, type NewClientMethod, type RemoteMethods } from "../../rpc/index.ts";
+import {
+  connectInTurn,
+  deadlineSignal,
+  hostPort,
+  ioTimeout,
+  type Logger,
+  type Platform,
+  type Random,
+} from "../../platform/index.ts";
+import {
+  callAsNewClient,
+  newClientErrorText,
+  type NewClientMethod,
+  type RemoteMethods,
+} from "../../rpc/index.ts";
 import type { TlsConfigurator } from "../../tls/index.ts";
 import { discoverAddresses, type DiscoveryPlatform } from "../pools/discover-addresses.ts";
+
+/** The time limit for connecting. Servers queue the handshakes of agents that start together. */
+const CONNECT_TIMEOUT_MS = 30_000;
 
 export interface NewClientOptions {
   readonly platform: DiscoveryPlatform & Pick<Platform, "scheduler">;
@@ -48,19 +64,38 @@ export async function callAnyServer<M extends NewClientMethod, T>(
   const configured = await configuredServerAddresses(config(), { platform, logger }, signal);
   const addresses = shuffle([...new Set([...knownServers(), ...configured])], random);
   if (addresses.length === 0) logger.error("no server addresses available for use");
-  for (const address of addresses) {
-    if (signal.aborted) return undefined;
-    logger.debug(`making ${method} RPC`, { addr: address });
-    try {
-      const dial = (dialing: AbortSignal) => tls.connectAsNewClient(address, isExpired, dialing);
-      return accept(
-        await callAsNewClient({ clock, scheduler, memory, dial, signal }, method, args),
-      );
-    } catch (error) {
-      if (signal.aborted) return undefined;
-      if (!(error instanceof RollcallError)) throw error;
-      logger.error(`${method} RPC failed`, { addr: address, error: error.message });
+
+  const connect = async (address: string, lost: AbortSignal) => {
+    using deadline = deadlineSignal(clock, CONNECT_TIMEOUT_MS, {
+      signal: lost,
+      timeoutError: ioTimeout,
+    });
+    return await tls.connectAsNewClient(address, isExpired, deadline.signal);
+  };
+  const report = (addr: string, error: string): void =>
+    logger.error(`${method} RPC failed`, { addr, error });
+  const connections = connectInTurn(addresses, connect, {
+    clock,
+    signal,
+    discard: (connection) => connection.destroy(),
+    onFailure: (address, error) => report(address, newClientErrorText(error)),
+  });
+
+  try {
+    for await (const [address, connection] of connections) {
+      logger.debug(`making ${method} RPC`, { addr: address });
+      try {
+        const dial = async () => connection;
+        return accept(
+          await callAsNewClient({ clock, scheduler, memory, dial, signal }, method, args),
+        );
+      } catch (error) {
+        if (signal.aborted || !(error instanceof RollcallError)) throw error;
+        report(address, error.message);
+      }
     }
+  } catch (error) {
+    if (!signal.aborted) throw error;
   }
   return undefined;
 }

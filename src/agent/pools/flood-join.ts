@@ -3,7 +3,13 @@
  * to another datacenter (Consul: agent/router/serf_flooder.go).
  */
 import { messageOf } from "../../errors/index.ts";
-import { deadlineSignal, type Clock, type Logger } from "../../platform/index.ts";
+import {
+  deadlineSignal,
+  STAGGER_MS,
+  waitAtMost,
+  type Clock,
+  type Logger,
+} from "../../platform/index.ts";
 import { knownServer, type KnownServer } from "../../rpc/index.ts";
 import type { Pools } from "./pools.ts";
 
@@ -20,6 +26,8 @@ export interface FloodJoinOptions {
 export class FloodJoin implements Disposable {
   readonly #options: FloodJoinOptions;
   readonly #abort = new AbortController();
+  /** The RPC addresses of the servers whose join is in progress. */
+  readonly #joining = new Set<string>();
   #timer: Disposable | undefined;
   #isRunning = false;
   #isStale = false;
@@ -49,7 +57,11 @@ export class FloodJoin implements Disposable {
   async #run(): Promise<void> {
     while (this.#isStale && !this.#abort.signal.aborted) {
       this.#isStale = false;
-      for (const server of this.#missingServers()) await this.#join(server);
+      for (const server of this.#missingServers()) {
+        if (this.#joining.has(server.address)) continue;
+        // The join of a silent server continues in the background, so that it delays no other.
+        await waitAtMost(this.#options.clock, STAGGER_MS, this.#join(server));
+      }
     }
     this.#isRunning = false;
     if (this.#abort.signal.aborted) return;
@@ -74,6 +86,7 @@ export class FloodJoin implements Disposable {
     const { pools, logger, datacenter, clock } = this.#options;
     const host = address.slice(0, address.lastIndexOf(":"));
     using deadline = deadlineSignal(clock, JOIN_TIMEOUT_MS, { signal: this.#abort.signal });
+    this.#joining.add(address);
     try {
       await pools.join([`${host}:${tags.WanJoinPort}`], "wan", deadline.signal);
       logger.debug("Successfully performed flood-join for server at address", {
@@ -81,6 +94,8 @@ export class FloodJoin implements Disposable {
       });
     } catch (error) {
       logger.debug("Failed to flood-join server at address", { name, error: messageOf(error) });
+    } finally {
+      this.#joining.delete(address);
     }
   }
 }

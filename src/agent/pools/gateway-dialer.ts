@@ -15,8 +15,10 @@ import {
 } from "../../model/index.ts";
 import {
   deadlineSignal,
+  firstSuccess,
   hostPort,
   ioTimeout,
+  LONG_STAGGER_MS,
   type IpAddress,
   type Logger,
   type Random,
@@ -26,11 +28,11 @@ import type { TlsConfigurator } from "../../tls/index.ts";
 import { discoverAddresses, type DiscoveryPlatform } from "./discover-addresses.ts";
 
 /**
- * The time limit for one gateway. It is half of the time that callers wait, so that a gateway that
- * drops all packets leaves time for another one.
+ * The time limit for one gateway. It is shorter than the time that callers wait, so that their
+ * error can name the gateways.
  */
 const ATTEMPT_MS = 5000;
-/** The time after a failure during which a gateway is tried only after all others. */
+/** The time after a failure or a silence during which a gateway is tried after all others. */
 const AVOID_MS = 60_000;
 /** The default of `connect envoy`. */
 const GATEWAY_PORT = 8443;
@@ -75,10 +77,14 @@ export class GatewayDialer {
     const dot = member.lastIndexOf(".");
     const [node, datacenter] = [member.slice(0, dot), member.slice(dot + 1)];
     const serverName = serverNameOf(datacenter, config.dnsDomain, node === "*" ? "" : node);
-    const failures: string[] = [];
     const isPrimary = datacenter === config.primaryDatacenter;
-    for (const gateway of await this.#gatewaysTo(isPrimary, signal)) {
-      using deadline = deadlineSignal(clock, ATTEMPT_MS, { signal, timeoutError: ioTimeout });
+    const gateways = await this.#gatewaysTo(isPrimary, signal);
+
+    const attempt = async (gateway: IpAddress, lost: AbortSignal): Promise<Duplex> => {
+      const key = keyOf(isPrimary, gateway);
+      const markFailed = (): void => void this.#failedAt.set(key, clock.now());
+      using deadline = deadlineSignal(clock, ATTEMPT_MS, { signal: lost, timeoutError: ioTimeout });
+      using _silence = clock.after(LONG_STAGGER_MS, markFailed);
       try {
         const stream = await tls.connectThroughGateway(
           gateway,
@@ -86,17 +92,31 @@ export class GatewayDialer {
           protocol,
           deadline.signal,
         );
-        this.#failedAt.delete(keyOf(isPrimary, gateway));
+        this.#failedAt.delete(key);
         return stream;
       } catch (error) {
-        signal.throwIfAborted();
-        this.#failedAt.set(keyOf(isPrimary, gateway), clock.now());
-        failures.push(`mesh gateway ${hostPort(gateway)}: ${messageOf(error)}`);
+        if (!lost.aborted) markFailed();
+        throw new RollcallError(
+          "net/dial",
+          `mesh gateway ${hostPort(gateway)}: ${messageOf(error)}`,
+        );
       }
+    };
+
+    try {
+      return await firstSuccess(gateways, attempt, {
+        clock,
+        signal,
+        staggerMs: () => LONG_STAGGER_MS,
+        discard: (stream) => stream.destroy(),
+      });
+    } catch (error) {
+      signal.throwIfAborted();
+      const reason =
+        (error as AggregateError).errors.map(messageOf).join("; ") ||
+        "no healthy mesh gateway with -expose-servers is registered";
+      throw new RollcallError("net/dial", `cannot reach ${serverName}: ${reason}`);
     }
-    const reason =
-      failures.join("; ") || "no healthy mesh gateway with -expose-servers is registered";
-    throw new RollcallError("net/dial", `cannot reach ${serverName}: ${reason}`);
   }
 
   /** Returns the addresses of the mesh gateways, in the order in which they are tried. */

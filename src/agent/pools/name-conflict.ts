@@ -16,7 +16,7 @@ import {
   type HealthCheck,
   type Node,
 } from "../../model/index.ts";
-import { hostPort, pause, type Clock, type Logger } from "../../platform/index.ts";
+import { firstSuccess, hostPort, pause, type Clock, type Logger } from "../../platform/index.ts";
 import type { NodeInfo } from "../node-info.ts";
 import { serverGossipAddresses } from "./members.ts";
 
@@ -114,11 +114,12 @@ export class NameConflict {
     const lan = this.#lan;
     if (lan === undefined) return true;
     const servers = serverGossipAddresses(lan.members().filter(({ name }) => name !== this.#name));
-    for (const address of servers) {
-      const joinedCount = await lan.join([address], { oldEvents: "ignore" }).catch(() => 0);
-      if (joinedCount > 0) return true;
-    }
-    return servers.length === 0;
+    const pull = (address: string, signal: AbortSignal) =>
+      lan.join([address], { oldEvents: "ignore", signal });
+    return firstSuccess(servers, pull, { clock: this.#clock, signal: lan.stopped }).then(
+      () => true,
+      () => servers.length === 0,
+    );
   }
 
   /** Starts to examine claims, also one that arrived while the pool started. Ends with the pool. */

@@ -4,7 +4,7 @@
  */
 import { messageOf } from "../../errors/index.ts";
 import type { Gossip } from "../index.ts";
-import type { Logger, Random } from "../../platform/index.ts";
+import { firstSuccess, type Clock, type Logger, type Random } from "../../platform/index.ts";
 import type { SerfMember } from "./member.ts";
 import type { SerfMemberTable } from "./member-table.ts";
 import type { Recovered } from "./snapshot.ts";
@@ -23,27 +23,32 @@ interface RejoiningOptions {
  */
 export async function rejoin(
   members: Recovered["members"],
-  options: RejoiningOptions,
+  options: RejoiningOptions & { readonly clock: Clock },
 ): Promise<void> {
   const { self, gossip, random, logger, signal } = options;
   const others = members.filter(({ name }) => name !== self);
-  while (others.length > 0 && !signal.aborted) {
-    const [candidate] = others.splice(Math.floor(random.float() * others.length), 1);
-    if (candidate === undefined) break;
-    logger.info(
-      `serf: Attempting re-join to previously known node: ${candidate.name}: ${candidate.address}`,
-    );
-    try {
-      await gossip.join([`${candidate.name}/${candidate.address}`], { signal });
-      logger.info(
-        `serf: Re-joined to previously known node: ${candidate.name}: ${candidate.address}`,
-      );
-      return;
-    } catch (error) {
-      logger.debug(`serf: Failed to re-join ${candidate.name}: ${messageOf(error)}`);
-    }
+  function* inRandomOrder(): Generator<Recovered["members"][number]> {
+    while (others.length > 0) yield* others.splice(Math.floor(random.float() * others.length), 1);
   }
-  if (!signal.aborted) logger.warn("serf: Failed to re-join any previously known node");
+
+  try {
+    const joined = await firstSuccess(
+      inRandomOrder(),
+      async (member, attempt) => {
+        const { name, address } = member;
+        logger.info(`serf: Attempting re-join to previously known node: ${name}: ${address}`);
+        await gossip.join([`${name}/${address}`], { signal: attempt }).catch((error: unknown) => {
+          logger.debug(`serf: Failed to re-join ${name}: ${messageOf(error)}`);
+          throw error;
+        });
+        return member;
+      },
+      options,
+    );
+    logger.info(`serf: Re-joined to previously known node: ${joined.name}: ${joined.address}`);
+  } catch {
+    if (!signal.aborted) logger.warn("serf: Failed to re-join any previously known node");
+  }
 }
 
 /** The largest number of failed members to which a node tries to reconnect at the same time. */

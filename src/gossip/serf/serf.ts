@@ -352,7 +352,7 @@ export class Serf implements AsyncDisposable {
       if (this.#state === "alive") void reconnect(membership.table, options);
     });
     const knownMembers = this.#snapshot?.recovered.members ?? [];
-    if (knownMembers.length > 0) this.#rejoining = rejoin(knownMembers, options);
+    if (knownMembers.length > 0) this.#rejoining = rejoin(knownMembers, { ...options, clock });
     void nameConflicts.lost.then(() => this[Symbol.asyncDispose]());
   }
 

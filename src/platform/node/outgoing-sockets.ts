@@ -5,6 +5,7 @@
 import type { Socket } from "node:net";
 import { dialError, refusedDatagramError } from "../go-errors.ts";
 import type { ConnectOptions, IpAddress, SocketPath } from "../platform.ts";
+import { firstSuccess } from "../staggered-attempts.ts";
 import { nodeClock } from "./clock.ts";
 
 /**
@@ -17,9 +18,6 @@ export function enableKeepalive(stream: {
 }): void {
   stream.setKeepAlive(true, 15_000, 15_000, 9);
 }
-
-/** The delay before a connection attempt to the next address of a name, as in Go. */
-const NEXT_ADDRESS_AFTER_MS = 300;
 
 /**
  * Opens a connection to an IP address or a Unix socket.
@@ -68,35 +66,15 @@ export async function dialAny(
   remotes: readonly IpAddress[],
   options: Omit<ConnectOptions, "tls">,
 ): Promise<Socket> {
-  const attempts: Promise<Socket>[] = [];
-  const cancelers: AbortController[] = [];
-  const cancelAll = (): void => cancelers.forEach((one) => one.abort(options.signal.reason));
-  let winner: Socket | undefined;
-  let startNext = (): void => {};
-  options.signal.addEventListener("abort", cancelAll);
   try {
-    for (const remote of remotes) {
-      if (winner !== undefined || options.signal.aborted) break;
-      const canceler = new AbortController();
-      cancelers.push(canceler);
-      const attempt = dial(remote, { ...options, signal: canceler.signal }).then((stream) => {
-        winner = stream;
-        cancelAll();
-        return stream;
-      });
-      attempts.push(attempt);
-      using _timer = nodeClock.after(NEXT_ADDRESS_AFTER_MS, () => startNext());
-      await new Promise<void>((resolve) => {
-        startNext = resolve;
-        attempt.then(() => resolve(), resolve);
-      });
-    }
-    return await Promise.any(attempts);
+    return await firstSuccess(remotes, (remote, signal) => dial(remote, { ...options, signal }), {
+      clock: nodeClock,
+      signal: options.signal,
+      discard: (stream) => stream.destroy(),
+    });
   } catch (error) {
     options.signal.throwIfAborted();
     throw (error as AggregateError).errors[0];
-  } finally {
-    options.signal.removeEventListener("abort", cancelAll);
   }
 }
 

@@ -95,7 +95,7 @@ interface ClientConnectionOptions {
   readonly onGoAway: () => void;
   /** Called when the connection can no longer be used. */
   readonly onClosed: () => void;
-  /** Called when the connection fails. */
+  /** Called when the connection fails, falls silent or cannot be opened. */
   readonly onLost: () => void;
   /**
    * Returns the time until the reply to a call with these arguments must begin; undefined for no
@@ -155,7 +155,10 @@ export class ClientConnection implements Disposable {
     this.#idle = new IdleStreams(options.clock);
     this.#opened = this.#open();
     // Callers get the error from `#connected`.
-    this.#opened.catch(() => this[Symbol.dispose]());
+    this.#opened.catch(() => {
+      if (!this.#closing.signal.aborted) options.onLost();
+      this[Symbol.dispose]();
+    });
   }
 
   /** Whether the connection was established. */
@@ -294,6 +297,7 @@ export class ClientConnection implements Disposable {
       throw signal.reason;
     }
     const onSilent = (error: Error): void => {
+      this.#options.onLost();
       for (const stream of this.#withAlternative) stream.fail(error);
     };
     this.#session = new YamuxSession(connection, {

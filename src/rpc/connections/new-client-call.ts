@@ -50,7 +50,7 @@ export async function callAsNewClient<M extends NewClientMethod>(
   } catch (error) {
     signal.throwIfAborted();
     if (!(error instanceof RollcallError)) throw error;
-    throw new RollcallError(error.code, textOf(error), { cause: error });
+    throw new RollcallError(error.code, newClientErrorText(error), { cause: error });
   } finally {
     connection?.destroy();
   }
@@ -77,7 +77,7 @@ function callOn<M extends NewClientMethod>(
  * Returns Consul's text for a failed call. As in Consul, the TLS handshake counts as a part of the
  * call, not of the connection.
  */
-function textOf(error: unknown): string {
+export function newClientErrorText(error: unknown): string {
   const text = messageOf(error).replace(/^rpc error making call: /, "");
   const isUnconnected = /^(?:dial|lookup) /.test(text);
   return `rpcinsecure: error ${isUnconnected ? "establishing connection" : "making call"}: ${text}`;

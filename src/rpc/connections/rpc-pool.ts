@@ -22,8 +22,9 @@ export interface RpcPoolOptions {
   /** Opens a connection to the RPC port of a server. */
   readonly dial: DialServer;
   /**
-   * Called when a connection fails, and when a server asks this client to reconnect: it may be
-   * about to stop.
+   * Called when a connection fails, falls silent or cannot be opened, even if all its callers have
+   * given up by then. Also called when a server asks this client to reconnect: it may be about to
+   * stop.
    */
   readonly onUnavailable?: (server: RemoteServer) => void;
   /**
@@ -87,6 +88,9 @@ const JITTER_FRACTION = 1 / 16;
 const ERROR_DELAY_MS = 2000;
 /** The time within which a call with `isLastResort` connects again after a timeout. */
 const REDIAL_MS = 15_000;
+
+/** The time limit of `requireResponse`. */
+const PING_TIMEOUT_MS = 10_000;
 
 export class RpcPool implements AsyncDisposable {
   readonly #options: RpcPoolOptions;
@@ -298,6 +302,21 @@ export class RpcPool implements AsyncDisposable {
     const { Datacenter } = args as { readonly Datacenter?: string };
     const cutMs = this.#isDistant(Datacenter) ? CUT_GRACE_MS : 0;
     return waitMs * (1 + JITTER_FRACTION) + blocking.rpcHoldTimeoutMs + ERROR_DELAY_MS + cutMs;
+  }
+}
+
+/**
+ * Pings a server before a request that must not be repeated.
+ *
+ * @throws {CallFailure} with the outcome "not sent", if the server does not respond
+ */
+export async function requireResponse(pool: RpcPool, server: RemoteServer): Promise<void> {
+  try {
+    await pool.call(server, "Status.Ping", {}, { timeoutMs: PING_TIMEOUT_MS });
+  } catch (error) {
+    // An error from the server is a response too.
+    const outcome = outcomeOf(error);
+    if (outcome !== undefined) throw outcome === "not sent" ? error : notSent(error);
   }
 }
 

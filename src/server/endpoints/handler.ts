@@ -26,7 +26,7 @@ import type {
   ServerState,
   TxnOp,
 } from "../../model/index.ts";
-import type { Platform } from "../../platform/index.ts";
+import type { OrderedFailover, Platform } from "../../platform/index.ts";
 import type {
   AclRecordQuery,
   Answer,
@@ -275,7 +275,12 @@ export interface Datacenters {
    * @throws {RollcallError} if no server of that datacenter responds, or the error of the one that
    *   does
    */
-  execute(args: PreparedQueryRemoteExecution): Promise<Answer<PreparedQueryResult>>;
+  execute(
+    args: PreparedQueryRemoteExecution,
+    signal: AbortSignal | undefined,
+  ): Promise<Answer<PreparedQueryResult>>;
+  /** Tracks which failover targets of prepared queries are silent. */
+  readonly failover: OrderedFailover;
 }
 
 /**

@@ -16,7 +16,7 @@ import {
   type HealthCheck,
   type PreparedQuery,
 } from "../../model/index.ts";
-import type { Random } from "../../platform/index.ts";
+import { LONG_STAGGER_MS, type Random } from "../../platform/index.ts";
 import {
   missingMeta,
   type Answer,
@@ -45,6 +45,12 @@ import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
 import { longReadsOf } from "./long-reads.ts";
 
 type ServiceQuery = PreparedQuery["Service"];
+
+/**
+ * The time without any response after which a query no longer waits for a datacenter alone. It is
+ * long enough for a large result on a slow link.
+ */
+const FAILOVER_SILENCE_MS = 5000;
 
 /** Replaces tokens in lists for readers without permission to see them. */
 const REDACTED = "<hidden>";
@@ -228,41 +234,57 @@ async function failOver(
   signal: AbortSignal | undefined,
 ): Promise<Answer<PreparedQueryResult>> {
   const { datacenters, memory } = context;
-  let answer = local;
-  let Failovers = 0;
-  for (const { Datacenter, Peer } of failoverTargets(context, query.Service)) {
-    Failovers += 1;
+  const targets = failoverTargets(context, query.Service);
+  if (targets.length === 0) return local;
+
+  // Each call contains the whole query, and can wait for long, so it needs a memory account.
+  // A full pool logs the account's name, so the name has only the start of the secret ID.
+  using account = memory.open("requests", `prepared query ${query.ID.slice(0, 8)}`);
+  if (!account.grow(memoryUpTo(query, Infinity))) throw account.exceeded();
+
+  let lastAnswer = local;
+  const ask = async (target: FailoverTarget, lost: AbortSignal | undefined) => {
+    const { Datacenter, Peer } = target;
     const Query = { ...query, Service: { ...query.Service, Peer } };
-    // Each call contains the whole query, and can wait for long, so it needs a memory account.
-    // A full pool logs the account's name, so the name has only the start of the secret ID.
-    using account = memory.open("requests", `prepared query ${query.ID.slice(0, 8)}`);
-    if (!account.grow(memoryUpTo(query, Infinity))) throw account.exceeded();
     try {
-      answer = await (Peer === ""
-        ? datacenters.execute({ ...args, Datacenter, Query })
-        : execute(context, Query, args, signal));
+      lastAnswer = await (Peer === ""
+        ? datacenters.execute({ ...args, Datacenter, Query }, lost)
+        : execute(context, Query, args, lost ?? signal));
+      return { answer: lastAnswer, Failovers: targets.indexOf(target) + 1 };
     } catch {
-      signal?.throwIfAborted();
       // `execute` has logged the error.
-      continue;
+      return undefined;
     }
-    if (answer.value.Nodes.length > 0) break;
-  }
+  };
+  const found = await datacenters.failover.ask({
+    targets,
+    keyOf: keyOfTarget,
+    ask,
+    isFinal: ({ answer }) => answer.value.Nodes.length > 0,
+    silenceMs: FAILOVER_SILENCE_MS,
+    staggerMs: LONG_STAGGER_MS,
+    signal,
+  });
+
+  const { answer, Failovers } = found ?? { answer: lastAnswer, Failovers: targets.length };
   return { ...answer, value: { ...answer.value, Failovers } };
 }
+
+type FailoverTarget = Readonly<{ Datacenter: string; Peer: string }>;
+
+const keyOfTarget = ({ Datacenter, Peer }: FailoverTarget): string =>
+  Peer ? `peer ${Peer}` : Datacenter;
 
 /** Returns each known datacenter and each peer once, in order. */
 function failoverTargets(
   { datacenters, datacenter }: EndpointContext,
   { Failover: { NearestN, Datacenters, Targets } }: ServiceQuery,
-): Iterable<Readonly<{ Datacenter: string; Peer: string }>> {
+): readonly FailoverTarget[] {
   const others = datacenters.names().filter((name) => name !== datacenter);
   const names = [...others.slice(0, Math.max(0, NearestN)), ...(Datacenters ?? [])];
   const all = [...names.map((Datacenter) => ({ Datacenter, Peer: "" })), ...(Targets ?? [])];
   const known = all.filter(({ Datacenter, Peer }) => Peer !== "" || others.includes(Datacenter));
-  return new Map(
-    known.map((one) => [one.Peer ? `peer ${one.Peer}` : one.Datacenter, one]),
-  ).values();
+  return [...new Map(known.map((one) => [keyOfTarget(one), one])).values()];
 }
 
 /** Runs a query in this datacenter, and sorts by the distance from the node `near`, if any. */

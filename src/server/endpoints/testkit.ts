@@ -22,7 +22,13 @@ import {
   type RegisterRequest,
   type Session,
 } from "../../model/index.ts";
-import { DisposableScope, noLogger, noMeter, pause } from "../../platform/index.ts";
+import {
+  DisposableScope,
+  noLogger,
+  noMeter,
+  OrderedFailover,
+  pause,
+} from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { DEFAULT_QUERY, type Delegate, type QueryOptions } from "../../rpc/index.ts";
 import { History } from "../history/index.ts";
@@ -151,6 +157,7 @@ export function endpointsUnderTest(
     datacenters: {
       names: () => (others.executeInDc2 === undefined ? ["dc1"] : ["dc1", "dc2"]),
       execute: () => others.executeInDc2?.() ?? Promise.reject(new RollcallError("dc/unknown")),
+      failover: new OrderedFailover(platform.clock),
     },
     history,
     replication: { readOnlyPrefixes: [], states: () => [] },

@@ -4,7 +4,7 @@ import { RollcallError } from "../../errors/index.ts";
 import { encode, GrpcChannel, GrpcError } from "../../grpc/index.ts";
 import { LIMITS } from "../../limits/index.ts";
 import type { Peering } from "../../model/index.ts";
-import { deadlineSignal, ioTimeout } from "../../platform/index.ts";
+import { connectInTurn, deadlineSignal, ioTimeout } from "../../platform/index.ts";
 import { STREAM_RESOURCES } from "./peer-stream-proto.ts";
 import type { PeerStream, Transport } from "./peer-stream.ts";
 import { ownRemote, type PeeringServer } from "./peering-server.ts";
@@ -13,11 +13,37 @@ import { parseAddress } from "./peering-token.ts";
 const CONNECT_TIMEOUT_MS = 3000;
 
 /**
+ * Yields a channel to one address of a peer after the other, with that address. The caller must
+ * dispose each channel.
+ *
+ * @throws the signal's reason
+ */
+export function channelsToPeer(
+  server: PeeringServer,
+  peering: Peering,
+  addresses: readonly string[],
+  options: {
+    readonly signal: AbortSignal;
+    readonly onFailure: (address: string, error: unknown) => void;
+  },
+): AsyncIterable<readonly [string, GrpcChannel]> {
+  return connectInTurn(
+    addresses,
+    (address, lost) => connectToPeer(server, peering, address, lost),
+    {
+      ...options,
+      clock: server.platform.clock,
+      discard: (channel) => channel[Symbol.dispose](),
+    },
+  );
+}
+
+/**
  * Accepts only a certificate of the peer's mesh with the identity of its servers.
  *
  * @throws {RollcallError} `net/dial`, or the signal's reason
  */
-export async function connectToPeer(
+async function connectToPeer(
   { platform: { clock, network }, memory }: PeeringServer,
   { Name, PeerServerName: serverName, PeerCAPems }: Peering,
   address: string,

@@ -3,7 +3,7 @@
  * either cluster has ended the peering.
  */
 import { messageOf } from "../../errors/index.ts";
-import { GrpcError } from "../../grpc/index.ts";
+import { GrpcError, type GrpcChannel } from "../../grpc/index.ts";
 import {
   addressesToDial,
   dialsPeer,
@@ -14,7 +14,7 @@ import {
   type Peering,
 } from "../../model/index.ts";
 import { backoffMs, pause, RepeatLimit, runInBatches, type Gauge } from "../../platform/index.ts";
-import { connectToPeer, openStream } from "./dial-peer.ts";
+import { channelsToPeer, openStream } from "./dial-peer.ts";
 import { keepOnly } from "./import-commands.ts";
 import { PeerStream, type StreamStatus, type Transport } from "./peer-stream.ts";
 import { gatewaysToDial, type PeeringServer } from "./peering-server.ts";
@@ -127,16 +127,9 @@ export class PeerLink implements Disposable {
         { length: Math.max(known.length, ROUND_MIN_ATTEMPTS) },
         (_, at) => known[at % known.length] ?? "",
       );
-      const errors: unknown[] = [];
-      for (const address of addresses) {
-        const startedAt = clock.now();
-        const { error, hasConnected } = await this.#attempt(address, StreamSecret, signal);
-        if (signal.aborted) return;
-        errors.push(error);
-        if (!hasConnected) continue;
-        if (clock.now() - startedAt >= STABLE_MS) failureCount = 1;
-        break;
-      }
+      const { errors, connectedMs } = await this.#dialRound(addresses, StreamSecret, signal);
+      if (signal.aborted) return;
+      if (connectedMs >= STABLE_MS) failureCount = 1;
       const isOfFollower = (error: unknown): boolean =>
         error instanceof GrpcError && error.status === "failedPrecondition";
       const cause = errors.findLast((error) => !isOfFollower(error)) ?? errors.at(-1);
@@ -145,13 +138,36 @@ export class PeerLink implements Disposable {
     }
   }
 
-  async #attempt(
-    address: string,
+  /** Tries the addresses until one accepts the stream, and resolves when that stream has ended. */
+  async #dialRound(
+    addresses: readonly string[],
+    StreamSecret: string,
+    signal: AbortSignal,
+  ): Promise<{ readonly errors: readonly unknown[]; readonly connectedMs: number }> {
+    const { clock } = this.#server.platform;
+    const errors: unknown[] = [];
+    const onFailure = (_address: string, error: unknown): void => void errors.push(error);
+    const channels = channelsToPeer(this.#server, this.#peering, addresses, { signal, onFailure });
+    try {
+      for await (const [, channel] of channels) {
+        const startedAt = clock.now();
+        const { error, hasConnected } = await this.#runStream(channel, StreamSecret, signal);
+        errors.push(error);
+        if (hasConnected) return { errors, connectedMs: clock.now() - startedAt };
+      }
+    } catch (error) {
+      errors.push(error);
+    }
+    return { errors, connectedMs: 0 };
+  }
+
+  async #runStream(
+    connected: GrpcChannel,
     StreamSecret: string,
     signal: AbortSignal,
   ): Promise<{ readonly error: unknown; readonly hasConnected: boolean }> {
     try {
-      using channel = await connectToPeer(this.#server, this.#peering, address, signal);
+      using channel = connected;
       signal.throwIfAborted();
       const open = { PeerID: this.#peering.PeerID, StreamSecret };
       const stream = openStream(this.#server, channel, open, (transport) => this.start(transport));

@@ -26,7 +26,7 @@ import {
 import { deadlineSignal, ioTimeout, pause } from "../../platform/index.ts";
 import { PEERING, type Methods } from "../../rpc/index.ts";
 import type { PeeringWrites } from "../endpoints/index.ts";
-import { connectToPeer } from "./dial-peer.ts";
+import { channelsToPeer } from "./dial-peer.ts";
 import {
   gatewaysToDial,
   ownAddresses,
@@ -272,12 +272,17 @@ async function requestSecret(
   const message = request.encode({ PeerID: peering.PeerID, EstablishmentSecret });
   const { signal: never } = new AbortController();
   const errors = new Set<string>();
+  const onFailure = (address: string, error: unknown): void => {
+    const through = `through address ${goQuote(address)}`;
+    errors.add(`failed to exchange peering secret ${through}: ${messageOf(error)}`);
+  };
   for (const addresses of [gateways, addressesToDial(peering)]) {
     const end = clock.now() + EXCHANGE_WITHIN_MS;
     while (addresses.length > 0 && clock.now() < end) {
-      for (const address of addresses) {
+      const channels = channelsToPeer(server, peering, addresses, { signal: never, onFailure });
+      for await (const [address, connected] of channels) {
         try {
-          using channel = await connectToPeer(server, peering, address, never);
+          using channel = connected;
           using deadline = deadlineSignal(clock, EXCHANGE_TIMEOUT_MS, { timeoutError: ioTimeout });
           const reply = await channel.unary({ path }, message, deadline.signal);
           return response.decode(reply.response).StreamSecret;
@@ -286,8 +291,7 @@ async function requestSecret(
             const text = `a new peering token must be generated: ${error.description}`;
             throw new RollcallError("request/forbidden", text);
           }
-          const through = `through address ${goQuote(address)}`;
-          errors.add(`failed to exchange peering secret ${through}: ${messageOf(error)}`);
+          onFailure(address, error);
         }
       }
       await pause(clock, EXCHANGE_RETRY_MS, never);

@@ -2,6 +2,7 @@
 import { requireAccess } from "../../acl/index.ts";
 import {
   negotiateType,
+  requireResponse,
   RpcPool,
   type DialServer,
   type EventFire,
@@ -33,7 +34,32 @@ export function serverDial({ config, tls, gateways }: ServerSetup): DialServer {
   };
 }
 
-export function createRpcPool(setup: ServerSetup, store: Store): RpcPool {
+/** Creates the router that selects the server to call in each other datacenter. */
+export function createDatacenterRouter({
+  platform,
+  config: { datacenter },
+  pool,
+  gateways,
+  scope,
+}: ServerSetup): DatacenterRouter {
+  return scope.use(
+    new DatacenterRouter({
+      own: datacenter,
+      isRoutedByName: gateways !== undefined,
+      ownName: pool.wan.ownName,
+      random: platform.random.fork("datacenters"),
+      members: () => pool.wan.members(),
+      subscribe: (listener) => pool.wan.subscribe(listener),
+      coordinates: () => pool.wan.coordinates(),
+    }),
+  );
+}
+
+export function createRpcPool(
+  setup: ServerSetup,
+  store: Store,
+  datacenters: DatacenterRouter,
+): RpcPool {
   const { platform, logger, config, currentConfig, tls, scope } = setup;
   setup.gateways?.useCatalog(() => {
     const view = store.view();
@@ -52,6 +78,11 @@ export function createRpcPool(setup: ServerSetup, store: Store): RpcPool {
       ownAddress: config.advertiseAddr,
       dial: serverDial(setup),
       onRefused: tls.refused,
+      // Callers with short timeouts give up before their calls fail, and so report no failure.
+      onUnavailable: (server) => {
+        const { datacenter = config.datacenter } = server;
+        if (datacenter !== config.datacenter) datacenters.markFailed(datacenter, server);
+      },
       blocking: config,
       timeoutMs: () => currentConfig().limits.rpcClientTimeoutMs,
     }),
@@ -64,6 +95,11 @@ export interface Wan {
   readonly datacenters: DatacenterRouter;
   /** Calls the servers of a datacenter one after the other, until one receives the request. */
   readonly forward: <R>(name: string, call: (server: RemoteServer) => Promise<R>) => Promise<R>;
+  /**
+   * Like `forward`, for a request that must not be repeated. While there is a choice, a server must
+   * first respond to a ping, so that the request is not lost on a server that has failed.
+   */
+  readonly forwardOnce: Wan["forward"];
   /** Calls a server of another datacenter. */
   readonly call: RpcPool["call"];
   readonly tokenForOtherDatacenter: (token: string) => Promise<string>;
@@ -74,29 +110,23 @@ export interface Wan {
 }
 
 /**
- * Creates the router and the functions with which this server calls other datacenters.
+ * Creates the functions with which this server calls other datacenters.
  *
  * @param tokens undefined if access control is disabled
  */
 export function connectDatacenters(
-  { platform, logger, meter, config: { datacenter }, pool, gateways, scope }: ServerSetup,
+  { logger, meter, config: { datacenter }, pool }: ServerSetup,
   rpc: RpcPool,
+  datacenters: DatacenterRouter,
   tokens: ServerPermissions | undefined,
 ): Wan {
-  const datacenters = scope.use(
-    new DatacenterRouter({
-      own: datacenter,
-      isRoutedByName: gateways !== undefined,
-      ownName: pool.wan.ownName,
-      random: platform.random.fork("datacenters"),
-      members: () => pool.wan.members(),
-      subscribe: (listener) => pool.wan.subscribe(listener),
-      coordinates: () => pool.wan.coordinates(),
-    }),
-  );
-
   const router = { logger, meter, datacenter, datacenters };
   const forward: Wan["forward"] = (name, send) => forwardToDatacenter(router, name, send);
+  const forwardOnce: Wan["forward"] = (name, send) =>
+    forwardToDatacenter(router, name, async (server, isLast) => {
+      if (!isLast) await requireResponse(rpc, server);
+      return send(server);
+    });
   const tokenForOtherDatacenter = (token: string): Promise<string> =>
     tokens?.tokenForOtherDatacenter(token) ?? Promise.resolve(token);
   const call: RpcPool["call"] = async (server, method, args, options) => {
@@ -112,6 +142,7 @@ export function connectDatacenters(
   return {
     datacenters,
     forward,
+    forwardOnce,
     call,
     tokenForOtherDatacenter,
     keyring: async (request) => {
@@ -129,7 +160,7 @@ export function connectDatacenters(
     fireEvent: async (event) => {
       const { Datacenter, Name, Payload, Token } = event;
       if (Datacenter !== "" && Datacenter !== datacenter) {
-        await forward(Datacenter, (server) => call(server, "Internal.EventFire", event));
+        await forwardOnce(Datacenter, (server) => call(server, "Internal.EventFire", event));
         return;
       }
       if (tokens) requireAccess(await tokens.resolve(Token), "event", Name, "write");

@@ -68,7 +68,7 @@ export function createSnapshots(
         ? memorySpool()
         : diskSpool(disk, join(config.dataDir, "raft", "restoring.tmp")),
     leader: raft.remoteLeader,
-    forward: wan.forward,
+    forward: wan.forwardOnce,
     dial: (server) =>
       dialServer(
         { clock, dial: serverDial(setup) },

@@ -1,6 +1,6 @@
 /** Creates what the handlers of RPC methods use. */
 import { NO_BACKUPS, type Verification } from "../../model/index.ts";
-import { onThreads } from "../../platform/index.ts";
+import { onThreads, OrderedFailover } from "../../platform/index.ts";
 import { outcomeOf, type RpcPool } from "../../rpc/index.ts";
 import type { BackupSchedule } from "../backup/index.ts";
 import {
@@ -93,10 +93,11 @@ export function createEndpointContext(
     leadership: createLeadership(setup, options),
     datacenters: {
       names: () => wan.datacenters.names,
-      execute: (args) =>
+      execute: (args, signal) =>
         wan.forward(args.Datacenter, (server) =>
-          wan.call(server, "PreparedQuery.ExecuteRemote", args),
+          wan.call(server, "PreparedQuery.ExecuteRemote", args, signal && { signal }),
         ),
+      failover: new OrderedFailover(platform.clock),
     },
     replication: {
       readOnlyPrefixes: config.replicate.filter(({ writable }) => !writable),

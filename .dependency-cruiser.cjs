@@ -432,7 +432,7 @@ module.exports = {
       comment:
         "The web UI uses only the public HTTP API, and the rules that interpret its responses",
       from: { path: "^ui/src/" },
-      to: { path: "^(src|client/src)/", pathNot: "^src/(status|encoding/syntax)/index\\.ts$" },
+      to: { path: "^(src|client/src)/", pathNot: "^src/(errors|status|encoding/syntax)/index\\.ts$" },
     },
     {
       name: "only-embedding-uses-the-client",

@@ -75,6 +75,7 @@ const TRANSIENT_REASONS: ReadonlySet<ApiError["reason"]> = new Set([
   "server-not-ready",
   "server-unreachable",
   "connection-lost",
+  "token-unresolved",
 ]);
 /** Node's error codes for requests that were not sent. Browsers do not have them. */
 const NOT_SENT_CODES = new Set([

@@ -5,6 +5,7 @@
  * keeps it so. A deleted record has no index: only the history shows that it was created and
  * deleted again, so that is read before each write.
  */
+import { classifyError } from "./classify-error.ts";
 import type { HistoryPage, StateChange } from "./endpoints.ts";
 import { ApiError, UndoError, unlessMissing } from "./errors.ts";
 import type { CallOptions, Options } from "./request.ts";
@@ -395,7 +396,7 @@ async function write(
   const outcome = await runTxn(transport, operations, call);
   if (outcome.kind === "done") return undefined;
   const { OpIndex = 0, What } = outcome.errors[0] ?? {};
-  if (What?.endsWith("index is stale") !== true) throw refusal(What);
+  if (classifyError(What ?? "").reason !== "index-stale") throw refusal(What);
   return steps[OpIndex];
 }
 

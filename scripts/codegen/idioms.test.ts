@@ -3,6 +3,7 @@ import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
+import { ERROR_TEXTS } from "../../src/errors/testkit.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const sources = globSync("{src,client/src,ui/src}/**/*.{ts,tsx}", { cwd: root })
@@ -39,5 +40,67 @@ test.each([
   const found = sources
     .filter(({ path }) => paths.test(path))
     .flatMap(({ path, text }) => (text.match(pattern) ?? []).map((code) => `${path}: ${code}`));
+  expect(found).toEqual([]);
+});
+
+/** The files that turn the error texts of agents into reasons and codes. */
+const CLASSIFIERS = /\/(?:classify-error|call-failure|limit-log)\.ts$|testkit\.ts$/;
+
+/** The files that read errors which no agent has sent, with the origin of these errors. */
+const OTHER_ERRORS: Readonly<Record<string, string>> = {
+  "src/cli/api/api-client.ts": "TLS handshakes",
+  "src/cli/api/connection-advice.ts": "sockets",
+  "src/cli/help/usage-errors.ts": "the flag parser",
+  "src/cli/kv/sync/wait-for-rollouts.ts": "the API client, which puts the status first",
+  "src/cli/migrate/check.ts": "the configuration loader",
+  "src/cli/status-pattern.ts": "JavaScript's RegExp",
+  "src/cli/unmarshal-json.ts": "the JSON parser",
+  "src/config/flags.ts": "the number parser",
+  "src/encoding/hcl/parse-hcl.ts": "the HCL parser",
+  "src/encoding/json/parse.ts": "the JSON parser",
+  "src/encoding/syntax/find-syntax-fault.ts": "the YAML parser",
+  "src/mesh/intentions/validate-permissions.ts": "its own checks",
+  "src/server/consensus/fsm.ts": "the template compiler",
+  "src/server/external/external-node.ts": "sockets",
+  "src/server/snapshot/archive.ts": "zlib",
+  "src/tls/handshake-log.ts": "TLS handshakes",
+  "src/tls/refusal-cause.ts": "TLS handshakes",
+};
+
+const MESSAGE = String.raw`(?:messageOf\([\w.]+\)|String\((?:error|failure)\)|\bmessage|\bWhat|\bLastError|\berror)`;
+const SEARCH = "(?:includes|startsWith|endsWith|match|matchAll|search|indexOf)";
+const MESSAGE_SEARCH = new RegExp(
+  String.raw`${MESSAGE}\??\.${SEARCH}\(|\.(?:test|exec)\((?:[\w.]+\.|\([\w ]+\)\.)?${MESSAGE}\)|(?:messageOf\(\w+\)|\.message) [!=]== (?!""|undefined)`,
+  "g",
+);
+
+test("only the classifiers search the message of an error; other code uses reasonOf", () => {
+  const searching = sources.filter(
+    ({ path, text }) => !CLASSIFIERS.test(path) && text.search(MESSAGE_SEARCH) >= 0,
+  );
+  expect(searching.map(({ path }) => path).sort()).toEqual(Object.keys(OTHER_ERRORS).sort());
+});
+
+/** A string that code searches for or compares with, or a regular expression that it applies. */
+const SEARCHED_LITERAL = new RegExp(
+  String.raw`(?:\.${SEARCH}\(|[!=]== )\s*["${"`"}]([^"${"`"}\n]+)|(?:[=(,!&|]|return)\s*/(?![*/])([^/\n]+)/`,
+  "g",
+);
+
+test("no other code searches any text for a known error, under whatever name", () => {
+  // The prefix of forwarded errors says nothing about the cause, and some code removes it.
+  const known = Object.values(ERROR_TEXTS)
+    .flat()
+    .map((text) => text.replace("rpc error making call: ", ""));
+  const isKnown = (part: string): boolean =>
+    part.length >= 12 && known.some((text) => text.startsWith(part) || text.endsWith(part));
+  const found = sources
+    .filter(({ path }) => !CLASSIFIERS.test(path))
+    .flatMap(({ path, text }) =>
+      [...text.matchAll(SEARCHED_LITERAL)]
+        .flatMap(([, string, pattern = ""]) => string ?? pattern.split(/\?:|[|()^$]/))
+        .filter(isKnown)
+        .map((part) => `${path}: ${part}`),
+    );
   expect(found).toEqual([]);
 });

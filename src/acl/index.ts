@@ -19,7 +19,7 @@ export {
 export { expandToken, templatedPolicyRecord } from "./expand-token.ts";
 export { parsePolicy, requireShortRules } from "./parse-policy.ts";
 export {
-  parseDeniedError,
+  describeDenial,
   parseAccess,
   partlyDeniedError,
   requireAccess,

@@ -2,7 +2,7 @@
  * The token of a request, and the errors for permissions that it lacks, on servers and on client
  * agents.
  */
-import { RollcallError } from "../errors/index.ts";
+import { RollcallError, type MissingPermission } from "../errors/index.ts";
 import { goQuote } from "../encoding/go/index.ts";
 import { ANONYMOUS_ACCESSOR_ID, REDACTED_SECRET } from "../model/index.ts";
 import type { AccessRecorder } from "./access-recorder.ts";
@@ -122,7 +122,7 @@ const quoteStart = (name: string): string =>
 /** Returns the error for a token with `isUnresolved`. */
 export const unresolvedError = (): RollcallError =>
   new RollcallError(
-    "request/forbidden",
+    "token/unresolved",
     "Permission denied: no server could resolve the token, because this agent cannot reach the servers or the primary datacenter: check its log. In the meantime, use this agent's acl.tokens.agent_recovery token",
   );
 
@@ -141,21 +141,13 @@ function lacksPermission(
 const ANONYMOUS_HINT =
   ". The anonymous token is used implicitly when a request does not specify a token.";
 
-const DENIED =
-  /(?:anonymous token|AccessorID '(?<accessor>[^']*)') lacks permission '(?<access>[^']*)'(?: on (?<name>.*))?$/s;
-
-/**
- * Parses the text of an error that `requireAccess` threw: other agents send only the text.
- *
- * @returns undefined for other errors
- */
-export function parseDeniedError(
-  text: string,
-): { readonly accessor: string; readonly permission: string } | undefined {
-  const groups = DENIED.exec(text.replace(ANONYMOUS_HINT, ""))?.groups;
-  if (groups === undefined) return undefined;
-  const { accessor = ANONYMOUS_ACCESSOR_ID, access = "", name } = groups;
-  return { accessor, permission: name === undefined ? access : `${access} on ${name}` };
+/** Returns the fields with which logs name a token and the permission that it lacks. */
+export function describeDenial({
+  accessor = ANONYMOUS_ACCESSOR_ID,
+  access,
+  target,
+}: MissingPermission): { readonly accessor: string; readonly permission: string } {
+  return { accessor, permission: target === undefined ? access : `${access} on ${target}` };
 }
 
 /** Returns the error for an unknown or expired token. */

@@ -85,8 +85,7 @@ export class UserEvents {
       await this.#options.send(event.Name, packed, target);
     } catch (error) {
       const isKept =
-        error instanceof RollcallError &&
-        (error.code === "dc/unknown" || error.code === "request/forbidden");
+        error instanceof RollcallError && (error.code === "dc/unknown" || error.status === 403);
       if (isKept) throw error;
       const fault = messageOf(error);
       throw refused(`1 error occurred:\n\t* error broadcasting event to segment "": ${fault}\n\n`);

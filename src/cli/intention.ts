@@ -4,7 +4,7 @@
  */
 import { sortedEntries } from "../collections/index.ts";
 import { decidingIntention, parseServiceName, toLocalIntention } from "../mesh/intentions/index.ts";
-import { messageOf, refused } from "../errors/index.ts";
+import { reasonOf, refused } from "../errors/index.ts";
 import { formatTime, timeAt } from "../encoding/go/index.ts";
 import {
   bool,
@@ -111,7 +111,7 @@ async function sendFor(
   if (typeof target === "string") return api.send({ method, path: `${PATH}/${target}` });
   const response = await api.send({ method, ...exactAddress(target) });
   // An agent of Consul 1.8 takes `exact` for an ID.
-  if (!response.body.includes("UUID must be 36 characters")) return response;
+  if (response.reason !== "intention-id-required") return response;
   const all = await listIntentions(api);
   const found = all.find((other) => describeServices(other) === describeServices(target));
   if (found !== undefined) return sendFor(api, method, found.ID);
@@ -209,10 +209,7 @@ Usage: rollcall intention create [options] -file FILE...
         const body = `${encodeIntention(intention)}\n`;
         const request = api.fetch("POST", PATH, { body }).catch((error: unknown) => {
           // The sources of a config entry have no IDs, so that only a write by name can add one.
-          if (
-            !flags.bool("replace") ||
-            !messageOf(error).includes("cannot use legacy intention API")
-          ) {
+          if (!flags.bool("replace") || reasonOf(error) !== "intention-name-required") {
             throw error;
           }
           const { path, query } = exactAddress(intention);

@@ -17,7 +17,8 @@ test.each([
   (name: string) => `Permission denied: anonymous token lacks permission 'key:read' on "${name}"`,
   (name: string) => `Unknown service ID '${name}' for check ID '${name}'`,
   (name: string) => `Invalid check "${name}"`,
-  (name: string) => `Service not found: ${name}.`,
+  (name: string) => `Service not found: ${name}`,
+  (name: string) => `unknown service ID: ${name}`,
   (name: string) => `failed to lock key "${name}", lock is already held`,
 ])("a name does not change the meaning of an error (%#)", (errorAbout) => {
   const meaningOf = (name: string) => {

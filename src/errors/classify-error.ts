@@ -21,6 +21,7 @@ export type ErrorReason =
   | "acl-record-missing"
   | "acls-disabled"
   | "acls-bootstrapped"
+  | "reset-index-wrong"
   | "local-tokens-disabled"
   | "invalid-authorization"
   /** A login could not be checked, because the identity provider has failed. Try again later. */
@@ -54,6 +55,8 @@ export type ErrorReason =
   | "peering-disabled"
   | "ca-not-ready"
   | "ca-state-read-only"
+  /** A config entry needs another protocol than the one of its service. */
+  | "protocol-mismatch"
   | "snapshot-not-ready"
   | "query-missing"
   | "query-name-taken"
@@ -70,7 +73,9 @@ export type ErrorReason =
   /** A check of a new session is critical, or the node's own check is not registered yet. */
   | "session-check-failing"
   /** The index of a check-and-set operation in a transaction is not the current one. */
-  | "index-stale";
+  | "index-stale"
+  /** Another condition on a key in a transaction is not met, or the key does not exist. */
+  | "key-condition-failed";
 
 /** A permission that a token lacks. */
 export interface MissingPermission {
@@ -90,6 +95,10 @@ export interface ErrorMeaning {
   readonly mayHaveTakenEffect: boolean;
   /** The permission that a `permission-denied` error names, if it names one. */
   readonly missingPermission: MissingPermission | undefined;
+  /** The index that allows another bootstrap, if the error refuses a bootstrap of the ACLs. */
+  readonly resetIndex: string | undefined;
+  /** The line and the problem, if the error refuses the syntax of a policy's rules. */
+  readonly ruleFault: { readonly line: number; readonly text: string } | undefined;
 }
 
 /** The warning that agents append to the error of a write whose outcome is unknown. */
@@ -100,8 +109,16 @@ export const UNKNOWN_EFFECT =
  * The prefixes of forwarding agents, and those that name a failed step. None contains a name. A
  * step that failed "while committing log" is itself the cause.
  */
-const PREFIXES =
-  /^(?:rpc error making call: |rpc error: code = \w+ desc = |[Ff]ailed (?!to write while)[A-Za-z ]{1,60}: |[A-Za-z ]{1,30} failed: ){0,16}/;
+const PREFIX_PATTERNS = [
+  /rpc(?: |insecure: )error making call: /,
+  /rpc error: code = \w+ desc = /,
+  /[Ff]ailed (?!to write while)[A-Za-z ]{1,60}: /,
+  /[A-Za-z ]{1,30} failed: /,
+  /Raft error when \w+ snapshot: /,
+  /error executing [a-z ]{1,30} blocking query: /,
+  /Error communicating with the ACL Datacenter: /,
+];
+const PREFIXES = new RegExp(`^(?:${PREFIX_PATTERNS.map(({ source }) => source).join("|")}){0,16}`);
 
 /** The first matching row applies. */
 const REASONS: readonly (readonly [start: RegExp, reason: ErrorReason])[] = [
@@ -109,6 +126,7 @@ const REASONS: readonly (readonly [start: RegExp, reason: ErrorReason])[] = [
   // Consul gives this accessor to a token that it could not resolve.
   [/^Permission denied: token with AccessorID 'primary-dc-down'/, "token-unresolved"],
   [/^(?:Permission denied: )*(?:rpc error making call: )*ACL bootstrap no/, "acls-bootstrapped"],
+  [/^Invalid bootstrap reset index/, "reset-index-wrong"],
   [/^(?:Permission denied|(?:Reading|Modifying) keyring denied)/, "permission-denied"],
   [/^ACL not found: auth method /, "acl-record-missing"],
   [/^[A-Za-z ]{1,30} (?:does not exist|(?:has|is) expired): ACL not found/, "acl-record-missing"],
@@ -139,6 +157,7 @@ const REASONS: readonly (readonly [start: RegExp, reason: ErrorReason])[] = [
   [/^peering must be enabled/, "peering-disabled"],
   [/^CA has not finished initializing/, "ca-not-ready"],
   [/^CA Provider State is read-only/, "ca-state-read-only"],
+  [/^service ".*" has protocol "\w*", which is incompatible with L7/s, "protocol-mismatch"],
   [/^cannot take snapshot now/, "snapshot-not-ready"],
 
   [/^Query not found/, "query-missing"],
@@ -153,10 +172,12 @@ const REASONS: readonly (readonly [start: RegExp, reason: ErrorReason])[] = [
   [/^invalid session "/, "session-invalid"],
   [/^(?:Check '.*' is in critical state$|Missing check 'serfHealth' r)/s, "session-check-failing"],
   [/^failed to (?:set|delete) .*, index is stale$/s, "index-stale"],
+  [/^failed (?:to (?:un)?lock key |to check index, |index check for )/, "key-condition-failed"],
+  [/^key ".*" doesn't exist$/s, "key-condition-failed"],
 ];
 
-/** The start of an error about the request. Such an error can contain a name without quotes. */
-const ABOUT_REQUEST = /^(?:[A-Z][a-z]|invalid )/;
+/** The start of an error that refuses a name. Such an error can end with that name, unquoted. */
+const REFUSED_NAME = /^(?:[Ii]nvalid |[Uu]nknown |[A-Za-z ]{1,30} not found: )/;
 
 /**
  * The errors of connections, from Go or from Node. They have no common start, so the pattern
@@ -172,23 +193,35 @@ const IN_LOG =
 const DENIAL =
   /^Permission denied: (?:anonymous token|token with AccessorID '(?<accessor>[^']*)') lacks permission '(?<access>[^']*)'(?: on (?<target>.*?))?(?:\. The anonymous token is used implicitly[a-z ]*\.)?$/s;
 
+const RULE_FAULT = /^[^"']{0,400}?ACL rules: [^"']{0,100}?At (\d+):\d+: (.*)/s;
+
 /** Returns the meaning of an error text from an RPC reply or from the body of an HTTP response. */
 export function classifyError(text: string): ErrorMeaning {
   const whole = text.trim();
   const cause = whole.replace(PREFIXES, "");
   const known = REASONS.find(([start]) => start.test(cause))?.[1];
-  const mayBeLost = whole.startsWith("rpc error making call: ") && !ABOUT_REQUEST.test(cause);
-  const isLost = mayBeLost && CONNECTION_ERROR.test(cause);
+  const refusesName = REFUSED_NAME.test(cause);
+  // The errors of connections do not start with a capitalized word, as those about a request do.
+  const mayBeLost = whole.startsWith("rpc error making call: ") && !/^[A-Z][a-z]/.test(cause);
+  const isLost = mayBeLost && !refusesName && CONNECTION_ERROR.test(cause);
   const reason = known ?? (isLost ? "connection-lost" : undefined);
+  const refusesBootstrap = reason === "acls-bootstrapped" || reason === "reset-index-wrong";
 
   return {
     reason,
-    mayHaveTakenEffect: IN_LOG.test(cause) || whole.endsWith(UNKNOWN_EFFECT),
+    mayHaveTakenEffect: IN_LOG.test(cause) || (whole.endsWith(UNKNOWN_EFFECT) && !refusesName),
     missingPermission: reason === "permission-denied" ? missingPermissionOf(cause) : undefined,
+    resetIndex: refusesBootstrap ? /(\d+)\)$/.exec(cause)?.[1] : undefined,
+    ruleFault: ruleFaultOf(whole),
   };
 }
 
 function missingPermissionOf(denial: string): MissingPermission | undefined {
   const { accessor, access, target } = DENIAL.exec(denial)?.groups ?? {};
   return access === undefined ? undefined : { accessor, access, target };
+}
+
+function ruleFaultOf(error: string): ErrorMeaning["ruleFault"] {
+  const [, line, text = ""] = RULE_FAULT.exec(error) ?? [];
+  return line === undefined ? undefined : { line: Number(line), text };
 }

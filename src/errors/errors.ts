@@ -10,6 +10,8 @@ import { classifyError, type ErrorMeaning, type ErrorReason } from "./classify-e
 export const ERRORS = {
   "request/bad": { status: 400, text: "Bad request" },
   "request/forbidden": { status: 403, text: "Permission denied" },
+  /** No server could look up the token. This is an outage, for which Consul also returns 403. */
+  "token/unresolved": { status: 403, text: "Permission denied" },
   "request/not-found": { status: 404, text: "Not found" },
   "request/too-large": { status: 413, text: "Request body too large" },
   "request/rate-limited": { status: 429, text: "Rate limit reached, try again later" },

@@ -10,4 +10,4 @@ export {
 } from "./errors.ts";
 export type { ErrorCode } from "./errors.ts";
 export { classifyError, UNKNOWN_EFFECT } from "./classify-error.ts";
-export type { ErrorMeaning, ErrorReason } from "./classify-error.ts";
+export type { ErrorMeaning, ErrorReason, MissingPermission } from "./classify-error.ts";

@@ -25,6 +25,7 @@ export const ERROR_TEXTS: Readonly<Record<ErrorReason, readonly string[]>> = {
     "ACL bootstrap no longer allowed (reset index: 7)",
     "Permission denied: rpc error making call: ACL bootstrap no longer allowed (reset index: 7)",
   ],
+  "reset-index-wrong": ["Invalid bootstrap reset index (specified 1, reset index: 7)"],
   "local-tokens-disabled": ["Local tokens are disabled"],
   "invalid-authorization": ['Invalid ACL resource requested: "x"'],
   "login-unavailable": ["The login could not be checked, try again later: no response"],
@@ -57,7 +58,13 @@ export const ERROR_TEXTS: Readonly<Record<ErrorReason, readonly string[]>> = {
   "peering-disabled": ["peering must be enabled to use this endpoint"],
   "ca-not-ready": ["CA has not finished initializing"],
   "ca-state-read-only": ["CA Provider State is read-only"],
-  "snapshot-not-ready": ["cannot take snapshot now, wait until the configuration entry"],
+  "protocol-mismatch": [
+    'service "web" has protocol "tcp", which is incompatible with L7 intentions permissions',
+  ],
+  "snapshot-not-ready": [
+    "cannot take snapshot now",
+    "Raft error when taking snapshot: cannot take snapshot now",
+  ],
   "query-missing": ["Query not found"],
   "query-name-taken": ["name 'shop' aliases an existing query name"],
   "intention-missing": ["Intention not found", "Cannot delete non-existent intention: '1'"],
@@ -76,6 +83,7 @@ export const ERROR_TEXTS: Readonly<Record<ErrorReason, readonly string[]>> = {
     "Missing check 'serfHealth' registration",
   ],
   "index-stale": ['failed to set key "a", index is stale'],
+  "key-condition-failed": ['failed to lock key "a", lock is already held', `key "a" doesn't exist`],
 };
 
 /** All texts that would mislead code that searches an error for them. */

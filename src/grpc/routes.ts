@@ -88,6 +88,7 @@ const CLOSED = new RollcallError("request/aborted");
 const STATUS_OF_CODE: { readonly [Code in ErrorCode]?: Status } = {
   "request/bad": "invalidArgument",
   "request/forbidden": "permissionDenied",
+  "token/unresolved": "permissionDenied",
   "request/too-large": "resourceExhausted",
   "request/rate-limited": "resourceExhausted",
   "request/overloaded": "unavailable",

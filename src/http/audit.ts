@@ -2,8 +2,8 @@
  * Reports writes and denied requests to the audit log. Each route names the objects of its writes,
  * often with a function of this file.
  */
-import { parseDeniedError } from "../acl/index.ts";
-import { messageOf, RollcallError } from "../errors/index.ts";
+import { describeDenial } from "../acl/index.ts";
+import { classifyError, messageOf, RollcallError } from "../errors/index.ts";
 import { parseBool } from "../encoding/go/index.ts";
 import type { AuditedRequest, AuditLog } from "./local-agent.ts";
 import { callerOf } from "./permission.ts";
@@ -26,8 +26,9 @@ export async function withAudit(
 ): Promise<HttpResponse> {
   // Resolve the token before the handler runs, because a logout deletes it.
   const accessor = isWrite ? await accessorOf(request) : undefined;
-  const report = async (status: number, error: string, result?: unknown): Promise<void> => {
-    const isDenied = status === 403 || request.denial !== "" || DENIED_KEYRING.test(error);
+  const report = async (status: number, error: unknown, result?: unknown): Promise<void> => {
+    const { reason, missingPermission } = classifyError(request.denial || messageOf(error));
+    const isDenied = status === 403 || request.denial !== "" || reason === "permission-denied";
     // The web UI reads values with transactions, so an open tab would flood the log.
     if ((!isWrite || request.isVisit) && !isDenied) return;
     const { query, pathParameter } = request;
@@ -41,7 +42,7 @@ export async function withAudit(
       host: request.header("host"),
       status,
       isDenied,
-      missing: parseDeniedError(request.denial || error)?.permission ?? "",
+      missing: missingPermission ? describeDenial(missingPermission).permission : "",
       objects: objects?.filter((object) => !!object) ?? [],
       datacenter: body["Datacenter"] || query.get("dc"),
     });
@@ -51,7 +52,7 @@ export async function withAudit(
     await report(response.status, "", response.body?.value);
     return response;
   } catch (error) {
-    await report(error instanceof RollcallError ? error.status : 500, messageOf(error));
+    await report(error instanceof RollcallError ? error.status : 500, error);
     throw error;
   }
 }
@@ -87,8 +88,6 @@ export const maintenanceVerb = (query: HttpRequest["query"]): string =>
 /**
  * Matches Consul's errors for denied keyring operations, which have the status 500 instead of 403.
  */
-const DENIED_KEYRING = /^(?:Reading|Modifying) keyring denied/;
-
 async function accessorOf(request: HttpRequest): Promise<string> {
   try {
     return (await callerOf(request)).accessor;

@@ -3,9 +3,9 @@
  * endpoints, respond to OPTIONS and wrong methods, check writes against `allow_write_http_from`,
  * run the handler, write and log the response.
  */
-import { parseDeniedError } from "../acl/index.ts";
+import { describeDenial } from "../acl/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
-import { messageOf, RollcallError } from "../errors/index.ts";
+import { classifyError, messageOf, reasonOf, RollcallError } from "../errors/index.ts";
 import {
   formatDuration,
   MILLISECOND,
@@ -325,7 +325,9 @@ export class Dispatcher {
     const omitted = this.#denied.admit(method, path, error);
     if (omitted === undefined) return;
     const shown = withoutSecretIds(logged, error);
-    const fields = { ...logFields(logged), error: shown, ...parseDeniedError(shown), ...omitted };
+    const { missingPermission } = classifyError(shown);
+    const denial = missingPermission && describeDenial(missingPermission);
+    const fields = { ...logFields(logged), error: shown, ...denial, ...omitted };
     this.#logger.error("Request error", fields);
   }
 
@@ -345,15 +347,9 @@ export class Dispatcher {
   #logError(logged: LoggedRequest, error: unknown): void {
     const text = messageOf(error);
     // Like a missing key, this is routine: `rollcall health` tries each service's name as a query.
-    if (
-      text.endsWith("Query not found") &&
-      error instanceof RollcallError &&
-      error.status === 404
-    ) {
-      return;
-    }
+    if (reasonOf(error) === "query-missing") return;
 
-    if (error instanceof RollcallError && error.code === "request/forbidden") {
+    if (error instanceof RollcallError && error.status === 403) {
       this.#logDenied(logged, text);
       return;
     }

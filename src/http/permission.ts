@@ -63,8 +63,8 @@ export function withPermissionChecks(
         try {
           await requirePermission(request, permission);
         } catch (error) {
-          // Without a server, the permissions are unknown, and the stream continues.
-          if (error instanceof RollcallError && error.code === "request/forbidden") sink.close();
+          // Without a server, the stream continues, unless `acl.down_policy` denies the token.
+          if (error instanceof RollcallError && error.status === 403) sink.close();
         }
       };
       const source = stream(sink);

@@ -1,7 +1,7 @@
 /** Reads from the servers, and the response headers that describe their results. */
 import { unresolvedError, type ResolvedToken } from "../acl/index.ts";
 import { MILLISECOND } from "../encoding/go/index.ts";
-import { bool, int, text } from "../model/index.ts";
+import { ANONYMOUS_ACCESSOR_ID, bool, int, text } from "../model/index.ts";
 import {
   METHODS,
   type Answer,
@@ -94,15 +94,17 @@ const NO_HEADERS: readonly string[] = [];
  * Returns the headers of a list that the agent has filtered itself. Requests without a token do not
  * learn that there is more.
  *
- * @throws {RollcallError} `request/forbidden` if entries are missing because no server could
- *   resolve the token
+ * @throws {RollcallError} `token/unresolved` if entries are missing because no server could resolve
+ *   the token. The anonymous token gets the shorter list, as in Consul, because scripts without a
+ *   token poll such lists until an agent has started.
  */
 export function filteredHeaders(
   request: HttpRequest,
   caller: ResolvedToken,
   isPartial: boolean,
 ): readonly string[] {
-  if (isPartial && caller.isUnresolved) throw unresolvedError();
+  const isAnonymous = caller.accessor === ANONYMOUS_ACCESSOR_ID;
+  if (isPartial && caller.isUnresolved && !isAnonymous) throw unresolvedError();
   return isPartial && tokenOf(request) !== "" ? FILTERED_HEADERS : NO_HEADERS;
 }
 

@@ -1,5 +1,6 @@
 /** Client agents resolve tokens with a server, from their cache, and without a server. */
 import { expect, test, vi } from "vitest";
+import { ERROR_TEXTS } from "../errors/testkit.ts";
 import { AccessRecorder, type AclAccess, type ResolvedToken } from "../acl/index.ts";
 import { loadConfig, type AclConfig } from "../config/index.ts";
 import { RollcallError } from "../errors/index.ts";
@@ -12,6 +13,7 @@ import { simPlatform } from "../platform/sim/index.ts";
 import type { Delegate } from "../rpc/index.ts";
 import { ACL_CONFIG, aclUnderTest } from "../server/access/testkit.ts";
 import { AclClient, type AclClientOptions } from "./acl-client.ts";
+import { errorOfText } from "./call-failure.ts";
 
 const TTL_MS = ACL_CONFIG.tokenTtlMs;
 
@@ -25,11 +27,11 @@ async function setUp(config: Partial<AclConfig> = {}) {
   const { ID } = await acl.call("ACL.RoleSet", { Role: role });
   const ACLToken = { ...ZERO_TOKEN, Roles: [{ ID, Name: "" }] };
   const token = await acl.call("ACL.TokenSet", { ACLToken, Create: true });
-  const servers = { isDown: false, callCount: 0 };
+  const servers = { isDown: false, callCount: 0, outage: new RollcallError("raft/no-leader") };
   const delegate: Delegate = {
     async call(method, args, options) {
       servers.callCount += 1;
-      if (servers.isDown) throw new RollcallError("raft/no-leader");
+      if (servers.isDown) throw servers.outage;
       return acl.delegate.call(method, args, options);
     },
   };
@@ -125,6 +127,18 @@ test.each<[AclConfig["downPolicy"], known: boolean, unknown: boolean, anonymous:
     await allows(token.SecretID);
     await clock.settle();
     expect(await allows(token.SecretID)).toBe(known);
+  },
+);
+
+test.each(ERROR_TEXTS["token-unresolved"])(
+  "a token is not unknown if a server replies: %s",
+  async (text) => {
+    const { clock, client, servers, token, allows } = await setUp();
+    await allows(token.SecretID);
+    await clock.run(TTL_MS);
+    [servers.isDown, servers.outage] = [true, errorOfText(text)];
+    expect(await allows(token.SecretID)).toBe(true);
+    expect(await client.resolve("other")).toMatchObject({ isUnresolved: true });
   },
 );
 
@@ -330,7 +344,7 @@ test("without servers, the anonymous token keeps its accessor, unless there is n
   using logError = vi.spyOn(noLogger, "error");
   const respond = fail(new RollcallError("raft/no-leader"));
   const { methods, resolve } = clientOf(respond);
-  expect([await resolve(""), methods.length]).toEqual([ANONYMOUS_ACCESSOR_ID, 1]);
+  expect([await resolve(""), methods.length]).toEqual([`unresolved ${ANONYMOUS_ACCESSOR_ID}`, 1]);
   expect(await clientOf(respond, { hasDownPolicy: false }).resolve("")).toContain(
     "No cluster leader",
   );

@@ -232,7 +232,8 @@ export class AclClient implements PermissionSource {
       cached?.found?.resolved.accessor ?? (id === ANONYMOUS_SECRET ? ANONYMOUS_ACCESSOR_ID : "");
     if (downPolicy === "allow") return { accessor, authorizer: ALLOW_ALL };
     if (id === ANONYMOUS_SECRET && cached === undefined) {
-      return { accessor, authorizer: createAuthorizer([], defaultPolicy) };
+      // The token's own policies are unknown, so a denial must not claim that it lacks them.
+      return { accessor, authorizer: createAuthorizer([], defaultPolicy), isUnresolved: true };
     }
     if (downPolicy === "deny" || cached === undefined) {
       return { accessor, authorizer: DENY_ALL, isUnresolved: true };

@@ -37,7 +37,7 @@ const hasCause = (error: unknown, cause: string): boolean =>
 const CODES: Readonly<Partial<Record<ErrorReason, ErrorCode>>> = {
   "permission-denied": "request/forbidden",
   "token-unknown": "request/forbidden",
-  "token-unresolved": "request/forbidden",
+  "token-unresolved": "token/unresolved",
   "acl-record-missing": "request/forbidden",
   "peering-secret-invalid": "request/forbidden",
   "acls-disabled": "feature/disabled",
@@ -70,6 +70,10 @@ function codeOf(text: string): ErrorCode {
 export function isNoLeader(error: unknown): boolean {
   return error instanceof RollcallError && error.code === "raft/no-leader";
 }
+
+/** Returns the text of a server that explains why it has no leader, without any prefix. */
+export const explanationOfNoLeader = (error: unknown): string | undefined =>
+  isNoLeader(error) ? /No cluster leader: .*/.exec(messageOf(error))?.[0] : undefined;
 
 export function noServers(): RollcallError {
   return refused("No known Consul servers");
@@ -123,6 +127,7 @@ export const tokensNotReplicated = (): RollcallError =>
 
 /** The error of a gRPC call to a server that closes the connection at its first byte. */
 export const NO_GRPC = "The request reached a server that does not support it, such as Consul 1.8";
+export const lacksGrpc = (error: unknown): boolean => messageOf(error) === NO_GRPC;
 
 /** Whether the server does not have the method: it is older, or not a Rollcall server. */
 export function isUnknownMethod(error: unknown): boolean {
@@ -190,6 +195,10 @@ export const isSilence = (error: unknown): boolean =>
 /** Whether a call was not sent because connecting took too long, also through a mesh gateway. */
 export const isDialTimeout = (error: unknown): boolean =>
   outcomeOf(error) === "not sent" && messageOf(error).includes("i/o timeout");
+
+/** Whether a call has failed in a TLS handshake. Such an error quotes no name of the request. */
+export const isTlsFailure = (error: unknown): boolean =>
+  outcomeOf(error) !== undefined && /\b(?:tls|x509): /.test(messageOf(error));
 
 /**
  * Returns the outcome of a call that has failed because of its connection or of an election;

@@ -4,7 +4,7 @@
  */
 import { messageOf, RollcallError } from "../errors/index.ts";
 import { RepeatLimit, type Clock, type Logger, type Random } from "../platform/index.ts";
-import { isOverloaded, noServers, serverFaultOf } from "./call-failure.ts";
+import { explanationOfNoLeader, isOverloaded, noServers, serverFaultOf } from "./call-failure.ts";
 import type { RemoteServer } from "./known-server.ts";
 import { callWithLeaderRetry, type LeaderRetryOptions } from "./leader-retry.ts";
 import { outdatedMetaOf } from "./methods/query.ts";
@@ -49,10 +49,7 @@ export function clientDelegate(options: ClientDelegateOptions): Delegate {
     noLeader: (failure) => {
       if (servers.count === 0) return noServers();
       // A server without a quorum names the missing servers in its error, so keep that text.
-      return new RollcallError(
-        "raft/no-leader",
-        /No cluster leader: .*/.exec(messageOf(failure))?.[0],
-      );
+      return new RollcallError("raft/no-leader", explanationOfNoLeader(failure));
     },
   };
 

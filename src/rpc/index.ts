@@ -59,6 +59,7 @@ export {
   isNoLeader,
   unknownOutcome,
   isOutage,
+  isTlsFailure,
   isUnknownMethod,
   noServers,
   notSent,

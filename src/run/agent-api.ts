@@ -1,5 +1,5 @@
 /** Requests to the local agent, each with a deadline and with errors that say what to do. */
-import { messageOf } from "../errors/index.ts";
+import { classifyError, messageOf } from "../errors/index.ts";
 import { deadlineSignal } from "../platform/index.ts";
 import { RunError, type AgentRequest, type AgentResponse, type RunOptions } from "./run-options.ts";
 
@@ -39,12 +39,13 @@ export class AgentApi {
 
     const { status, body } = response;
     if (status === 200 || status === 404) return response;
-    if (status === 403 && body.includes("ACL not found")) {
+    const { reason } = classifyError(body);
+    if (reason === "token-unknown") {
       throw new RunError("the ACL token does not exist; it may have been deleted");
     }
-    if (status === 403 && body.includes("Permission denied")) throw lacksPermission(needs);
+    if (reason === "permission-denied") throw lacksPermission(needs);
 
-    const isTransient = status >= 500 || status === 429;
+    const isTransient = status >= 500 || status === 429 || reason === "token-unresolved";
     throw new RunError(`the agent responded with ${status}: ${body.trim()}`, { isTransient });
   }
 }

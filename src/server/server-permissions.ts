@@ -54,7 +54,7 @@ export class ServerPermissions implements PermissionSource {
     // it has had the token's real rules before.
     if (consensus.condition.kind === "damaged") throw new RollcallError("raft/no-leader");
     const authorizer = createAuthorizer([], config().acl.defaultPolicy);
-    return { accessor: ANONYMOUS_ACCESSOR_ID, authorizer };
+    return { accessor: ANONYMOUS_ACCESSOR_ID, authorizer, isUnresolved: true };
   }
 
   /**

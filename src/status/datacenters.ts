@@ -1,4 +1,5 @@
 /** The verdicts on other datacenters, on peers, and on the replication between datacenters. */
+import { classifyError } from "../errors/index.ts";
 import type { ACLReplicationStatus, KvReplicationState, Peering } from "@rollcall/client";
 
 /** A verdict on a connection or a replication, with the text that explains it. */
@@ -85,7 +86,7 @@ export function replicationVerdict(
   { Type, Prefix, From, Index, Lag, LastError }: KvReplicationState,
   nowWallMs: number,
 ): LinkVerdict | undefined {
-  if (LastError.includes("Connect must be enabled")) return undefined;
+  if (isMeshDisabledAtSource({ LastError })) return undefined;
   const subject = `${Type === "keys" ? `keys under "${Prefix}"` : Type} from ${From}`;
   const lagMs = durationMsOf(Lag);
   // An election in the source datacenter interrupts a working replication for a few seconds.
@@ -119,3 +120,9 @@ const durationMsOf = (duration: string): number =>
     (sum, [, count, unit = ""]) => sum + Number(count) * (UNIT_MS[unit] ?? 0),
     0,
   );
+
+/** Whether a replication has nothing to copy, because its source datacenter has no service mesh. */
+export const isMeshDisabledAtSource = ({
+  LastError,
+}: Pick<KvReplicationState, "LastError">): boolean =>
+  classifyError(LastError).reason === "mesh-disabled";

@@ -11,11 +11,22 @@ import type {
   ServerReports,
   StorageUsage,
 } from "@rollcall/client";
+import type { ErrorReason } from "../errors/index.ts";
 
 /** A response, or the reason why there is none. `isPartial`: the token may not see all of it. */
 export type Fact<T> =
   | Readonly<{ value: T; isPartial: boolean; error?: undefined }>
-  | Readonly<{ value?: undefined; isPartial?: undefined; error: string; httpStatus?: number }>;
+  | (FactError & Readonly<{ value?: undefined; isPartial?: undefined }>);
+
+/** The reason why a fact could not be read. */
+export interface FactError {
+  /** The text for people. */
+  readonly error: string;
+  readonly httpStatus?: number;
+  readonly reason?: ErrorReason;
+  /** The permission that the token lacks, such as `operator:read`. */
+  readonly missingPermission?: string;
+}
 
 export interface Facts {
   /** The datacenter that the facts describe, if the agent belongs to another datacenter. */
@@ -43,9 +54,6 @@ export interface DatacenterFacts {
 
 /** The error of a fact that was not read, and the doubt about the checks, without a leader. */
 export const NEEDS_LEADER = "Without a leader, the current state is unknown";
-
-/** The error of an agent or a server without ACLs. */
-export const ACLS_DISABLED = "ACL support disabled";
 
 /** Returns a name for the directory that has the data directories of `rollcall demo`. */
 export const demoDirectoryName = (uuid: string): string => `rollcall-demo-${uuid.slice(-12)}`;

@@ -1,4 +1,5 @@
 /** The levels and the problems from which the topics of `rollcall status` are made. */
+import type { FactError } from "./facts.ts";
 
 /**
  * The levels of a topic, worst first. An unknown topic can hide a critical problem, so it counts as
@@ -23,6 +24,8 @@ export interface Problem {
   readonly Runbook: string;
   /** The service that has the problem. It is absent for problems of other things. */
   readonly Service?: string;
+  /** The permissions that the token lacks to judge the topic, such as `operator:read`. */
+  readonly MissingPermissions?: readonly string[];
   /** Replaces `Text` for readers who must not see the output of a check, if `Text` has one. */
   readonly TextWithoutOutput?: string;
   /** True if the only cause is one of several instances that is restarting in a rollout. */
@@ -64,11 +67,17 @@ export const problem = (ID: string, Status: Level, Text: string, Runbook: string
   Runbook,
 });
 
-export const unknown = (id: string, text: string): Problem =>
-  problem(id, "unknown", text, "docs/operate/status.md#a-topic-is-unknown");
+export const unknown = (id: string, text: string, missing: readonly string[] = []): Problem => ({
+  ...problem(id, "unknown", text, "docs/operate/status.md#a-topic-is-unknown"),
+  ...(missing.length > 0 && { MissingPermissions: missing }),
+});
+
+/** Returns the problem of a fact that could not be read. */
+export const unreadFact = (id: string, { error, missingPermission }: FactError): Problem =>
+  unknown(id, error, missingPermission === undefined ? [] : [missingPermission]);
 
 /** Returns the findings of a topic, given in lower case, whose facts could not be read. */
-export const unread = (topic: string, error: string): Findings => ({
+export const unread = (topic: string, fact: FactError): Findings => ({
   Summary: "",
-  Problems: [unknown(`${topic}:unknown`, error)],
+  Problems: [unreadFact(`${topic}:unknown`, fact)],
 });

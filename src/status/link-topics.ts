@@ -9,7 +9,7 @@ import {
   replicationVerdict,
   type LinkVerdict,
 } from "./datacenters.ts";
-import { ACLS_DISABLED, type DatacenterFacts, type Fact, type Facts } from "./facts.ts";
+import type { DatacenterFacts, Fact, FactError, Facts } from "./facts.ts";
 import {
   gone,
   problem,
@@ -17,6 +17,7 @@ import {
   unknown,
   UNKNOWN,
   unread,
+  unreadFact,
   type Findings,
   type Problem,
 } from "./findings.ts";
@@ -31,14 +32,14 @@ const KEYS_RUNBOOK = "docs/kv/replication.md#progress";
  * health of the servers is missing too, the topic `Servers` already reports the cause, and a
  * cluster without other datacenters and peers would only get the same error again.
  */
-const unreadList = (topic: string, { health }: Facts, error: string): Findings => ({
-  ...unread(topic, error),
+const unreadList = (topic: string, { health }: Facts, list: FactError): Findings => ({
+  ...unread(topic, list),
   isOmitted: health.error !== undefined,
 });
 
 /** Whether the agent or the server does not have the endpoint, as is the case with Consul. */
 const isUnsupported = (fact: Fact<unknown>): boolean =>
-  fact.error !== undefined && (fact.httpStatus === 404 || fact.error.includes("rpc: can't find"));
+  fact.error !== undefined && (fact.httpStatus === 404 || fact.reason === "method-unknown");
 
 const toProblems = (id: string, verdict: LinkVerdict | undefined, runbook: string): Problem[] => {
   if (verdict === undefined) return [];
@@ -64,7 +65,7 @@ function counted(all: readonly Problem[], adjective: string): Findings | undefin
 
 export function judgeDatacenters(facts: Facts): Findings | undefined {
   const { datacenters } = facts;
-  if (datacenters.error !== undefined) return unreadList("datacenters", facts, datacenters.error);
+  if (datacenters.error !== undefined) return unreadList("datacenters", facts, datacenters);
   if (datacenters.value.length < 2) return undefined;
   const all = datacenters.value.flatMap(({ name, leader }) =>
     toProblems(
@@ -79,8 +80,8 @@ export function judgeDatacenters(facts: Facts): Findings | undefined {
 export function judgePeers(facts: Facts): Findings | undefined {
   const { peerings } = facts;
   if (peerings.error !== undefined) {
-    const hasNone = isUnsupported(peerings) || peerings.error.includes("peering must be enabled");
-    return hasNone ? undefined : unreadList("peers", facts, peerings.error);
+    const hasNone = isUnsupported(peerings) || peerings.reason === "peering-disabled";
+    return hasNone ? undefined : unreadList("peers", facts, peerings);
   }
   const all = (peerings.value ?? []).flatMap((peering) =>
     toProblems(`peers/${peering.Name}`, peerVerdict(peering), "docs/datacenters/peering.md#states"),
@@ -94,7 +95,7 @@ export function judgePeers(facts: Facts): Findings | undefined {
  */
 export function judgeReplication(facts: Facts): Findings | undefined {
   const { datacenters, health, nowWallMs } = facts;
-  if (datacenters.error !== undefined) return unreadList("replication", facts, datacenters.error);
+  if (datacenters.error !== undefined) return unreadList("replication", facts, datacenters);
 
   // If the only datacenter gives no response, the topic `Servers` already reports the cause.
   const isCauseReported = datacenters.value.length === 1 && health.error !== undefined;
@@ -161,14 +162,14 @@ function verdictsOf({ name, acls, replications }: DatacenterFacts, nowWallMs: nu
 /** Returns a problem for each distinct reason why a datacenter has not reported its replication. */
 function doubtsOf(datacenter: DatacenterFacts): Problem[] {
   const { name, acls, replications } = datacenter;
-  const reasons = new Set<string>();
-  if (acls.error !== undefined && !acls.error.includes(ACLS_DISABLED)) {
-    reasons.add(acls.error);
+  const failures = new Map<string, FactError>();
+  if (acls.error !== undefined && acls.reason !== "acls-disabled") {
+    failures.set(acls.error, acls);
   }
   if (replications.error !== undefined && !reportsOnlyAcls(datacenter)) {
-    reasons.add(replications.error);
+    failures.set(replications.error, replications);
   }
-  return [...reasons].map((reason, at) =>
-    unknown(`replication:unknown/${name}/${at}`, `${name}: ${reason}`),
+  return [...failures.values()].map((fact, at) =>
+    unreadFact(`replication:unknown/${name}/${at}`, { ...fact, error: `${name}: ${fact.error}` }),
   );
 }

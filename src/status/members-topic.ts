@@ -74,7 +74,7 @@ function maintenanceNote({ value }: Facts["catalog"]): string {
 }
 
 export function judgeMembers({ members, catalog }: Facts): Findings {
-  if (members.error !== undefined) return unread("members", members.error);
+  if (members.error !== undefined) return unread("members", members);
   const faults = faultsOf(members);
   const reported = Object.entries(FAULT_RUNBOOKS).flatMap(([kind, runbook]) => {
     const nodes = faults[kind as keyof typeof FAULT_RUNBOOKS];
@@ -95,7 +95,7 @@ export function judgeMembers({ members, catalog }: Facts): Findings {
   return {
     Summary: `${aliveCount} alive, ${failed.length} failed${maintenanceNote(catalog)}`,
     Problems: [
-      ...(members.isPartial ? [unknown("members:hidden", HIDDEN)] : []),
+      ...(members.isPartial ? [unknown("members:hidden", HIDDEN, ["node:read"])] : []),
       ...reported,
       ...(catalog.value === undefined ? [] : judgeEmptyNodes(catalog.value)),
       // Omit failed servers, because the topic about the servers lists them.

@@ -12,13 +12,8 @@ import type {
   ServerReports,
   StorageUsage,
 } from "@rollcall/client";
-import {
-  ACLS_DISABLED,
-  NEEDS_LEADER,
-  type DatacenterFacts,
-  type Fact,
-  type Facts,
-} from "./facts.ts";
+import { classifyError } from "../errors/index.ts";
+import { NEEDS_LEADER, type DatacenterFacts, type Fact, type Facts } from "./facts.ts";
 
 /** A request for the HTTP API, with the method GET. */
 export interface FactRequest {
@@ -277,6 +272,8 @@ async function readDatacenters(
   });
 }
 
+const ACLS_DISABLED = { error: "ACL support disabled", reason: "acls-disabled" } as const;
+
 /** Reads one request after the other, so that each datacenter needs only one connection. */
 async function readDatacenter(
   read: Read,
@@ -290,7 +287,7 @@ async function readDatacenter(
   return {
     name: dc,
     leader: await leader,
-    acls: hasAcls ? await readFromLeader("acl/replication") : { error: ACLS_DISABLED },
+    acls: hasAcls ? await readFromLeader("acl/replication") : ACLS_DISABLED,
     replications: await readFromLeader("operator/replication"),
   };
 }
@@ -337,11 +334,14 @@ function toFact<T>({ status, body, headers }: FactResponse, parse: (body: string
     const isPartial = headers.get("x-consul-results-filtered-by-acls") === "true";
     return { value: parse(body), isPartial };
   }
-  const permission = /lacks permission '(.*?)'/.exec(body)?.[1];
+  const { reason, missingPermission } = classifyError(body);
+  const permission = missingPermission?.access;
   const denial = permission && `The token cannot see this: it needs ${permission}`;
   const text = status === 404 ? "The agent is too old to report this" : body.trim();
   return {
     error: denial ?? (text || `The agent responded with status ${status}`),
     httpStatus: status,
+    ...(reason && { reason }),
+    ...(permission && { missingPermission: permission }),
   };
 }

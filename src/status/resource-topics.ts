@@ -10,7 +10,7 @@ import { backupVerdict, predatesRestore, quotaVerdict, sizeText } from "./storag
 
 export function judgeBackups(facts: Facts): Findings {
   const { backup } = facts;
-  if (backup.error !== undefined) return unread("backups", backup.error);
+  if (backup.error !== undefined) return unread("backups", backup);
   const { Location, Healthy, LastError } = backup.value;
   if (Location === "") {
     if (isTrial(facts)) return { Summary: "Not needed for temporary data", Problems: [] };
@@ -32,7 +32,7 @@ export function judgeBackups(facts: Facts): Findings {
 const REFUSED_SHARE = 0.9;
 
 export function judgeQuota({ storage }: Facts): Findings {
-  if (storage.error !== undefined) return unread("quota", storage.error);
+  if (storage.error !== undefined) return unread("quota", storage);
   if (storage.value.QuotaBytes === 0) return { Summary: "The leader has no quota", Problems: [] };
   const { share, isNearlyFull, text } = quotaVerdict(storage.value);
   const runbook = "docs/runbooks/full-cluster.md";
@@ -55,7 +55,7 @@ function judgeReports(
   facts: Facts,
   judge: (reports: readonly ServerReport[]) => Findings,
 ): Findings {
-  if (facts.reports.error !== undefined) return unread(topic, facts.reports.error);
+  if (facts.reports.error !== undefined) return unread(topic, facts.reports);
   const reports = facts.reports.value.Servers ?? [];
   const errors = new Map(reports.map(({ Name, Error }) => [Name, Error]));
   for (const { Name, Condition } of serversOf(facts)) {

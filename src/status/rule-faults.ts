@@ -2,6 +2,7 @@
  * Finds the parts of a policy's rules that are invalid, have no effect, or are risky. The servers
  * report a line only for syntax errors, and silently ignore words that they don't know.
  */
+import { classifyError } from "../errors/index.ts";
 import { similarNames } from "./similar-names.ts";
 import { parseSettings, type Setting, type Token } from "./rule-settings.ts";
 
@@ -225,6 +226,6 @@ export function findRuleRisks(rules: string): readonly RuleFault[] {
 
 /** Returns the fault for an error text of the servers that has a position. */
 export function faultOfRefusal(message: string): RuleFault | undefined {
-  const [, line, text = ""] = /ACL rules: .*?At (\d+):\d+: (.*)/s.exec(message) ?? [];
-  return line === undefined ? undefined : { line: Number(line), text, isRefused: true };
+  const { ruleFault } = classifyError(message);
+  return ruleFault && { ...ruleFault, isRefused: true };
 }

@@ -5,8 +5,8 @@ import {
   gone,
   problem,
   resolved,
-  unknown,
   UNKNOWN,
+  unreadFact,
   type Findings,
   type Problem,
 } from "./findings.ts";
@@ -151,7 +151,7 @@ function judgeOwnCluster(facts: Facts): Findings {
   const hasNoLeader =
     leader.error === undefined ? leader.value === "" : leader.httpStatus === 500 || areAllDown;
   if (!hasNoLeader) {
-    return { Summary: "", Problems: [unknown("servers:unknown", health.error), ...faults] };
+    return { Summary: "", Problems: [unreadFact("servers:unknown", health), ...faults] };
   }
   const text =
     leader.error === undefined ? "Writes are failing" : "This agent cannot reach any server";

@@ -38,7 +38,7 @@ const overviews = new WeakMap<CatalogSummary, Overview>();
 
 export function judgeServices(facts: Facts, expect: Expectations): Findings {
   const { catalog } = facts;
-  if (catalog.error !== undefined) return unread("services", catalog.error);
+  if (catalog.error !== undefined) return unread("services", catalog);
   const overview = overviews.get(catalog.value) ?? overviewOf(catalog.value);
   overviews.set(catalog.value, overview);
   const healthOf = (name: string) => overview.all.get(name) ?? sidecarHealth(catalog.value, name);
@@ -170,7 +170,9 @@ function doubtsOf({ catalog, leader, members }: Facts): Problem[] {
   const faults = faultsOf(members);
   const unsynced = unsyncedTexts(faults, [...faults.unsynced.keys()]).join(" ");
   return [
-    ...(catalog.isPartial ? [unknown("services:hidden", hidden)] : []),
+    ...(catalog.isPartial
+      ? [unknown("services:hidden", hidden, ["service:read", "node:read"])]
+      : []),
     ...(leader.value ? [] : [unknown("services:no-leader", NEEDS_LEADER)]),
     ...(unsynced
       ? [problem("services:unsynced", "warning", unsynced, FAULT_RUNBOOKS.unsynced)]

@@ -13,7 +13,7 @@ const CRITICAL_LEFT_S = DAY_S;
 
 export function judgeTokens({ reports }: Facts): Findings {
   // The topics `Certificates` and `Disks` already show this error.
-  if (reports.error !== undefined) return { ...unread("tokens", reports.error), isOmitted: true };
+  if (reports.error !== undefined) return { ...unread("tokens", reports), isOmitted: true };
 
   // Each server reports the tokens of the calls that it has received.
   const reported = (reports.value.Servers ?? []).flatMap((report) => report.ExpiringTokens ?? []);

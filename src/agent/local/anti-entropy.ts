@@ -12,7 +12,7 @@
  * While the node belongs to another live agent, each sync fails before its first write
  * (../pools/name-conflict.ts).
  */
-import { messageOf, refused } from "../../errors/index.ts";
+import { messageOf, reasonOf, refused } from "../../errors/index.ts";
 import { sameRecord, type HealthCheck, type NodeService } from "../../model/index.ts";
 import { runInBatches, SerialQueue } from "../../platform/index.ts";
 import { DEFAULT_QUERY, isOutage, type Delegate } from "../../rpc/index.ts";
@@ -505,8 +505,7 @@ export class AntiEntropy implements Disposable {
     let refusal = await register(token);
     // If the check's token was deleted, use the agent's token, which may write the checks of its
     // node.
-    const isTokenGone = isForbidden(refusal) && messageOf(refusal).includes("ACL not found");
-    if (isTokenGone && ServiceID === "") {
+    if (reasonOf(refusal) === "token-unknown" && ServiceID === "") {
       refusal = await register(this.#options.config().tokens.agent);
     }
     this.#report(refusal, "Synced check", "Check registration", { check: id }, token);

@@ -1,5 +1,5 @@
 /** The errors with which servers refuse the write of one record. */
-import { messageOf, RollcallError } from "../../errors/index.ts";
+import { reasonOf, RollcallError } from "../../errors/index.ts";
 import { isOutage } from "../../rpc/index.ts";
 
 /**
@@ -22,11 +22,9 @@ export function setRefusal(refusals: Map<string, unknown>, id: string, refusal: 
   else refusals.set(id, refusal);
 }
 
-/**
- * Whether the catalog does not have the record that a call deregisters. Consul 1.16 writes `ID`.
- */
+/** Whether the catalog does not have the record that a call deregisters. */
 export function isUnknownRecord(refusal: unknown, kind: "service" | "check"): boolean {
-  return !isForbidden(refusal) && new RegExp(`Unknown ${kind} (ID )?'`).test(messageOf(refusal));
+  return reasonOf(refusal) === `${kind}-missing`;
 }
 
 export function isForbidden(refusal: unknown): boolean {

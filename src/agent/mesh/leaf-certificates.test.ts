@@ -1,6 +1,8 @@
 /** @module-tag ci */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { expect, test } from "vitest";
+import { errorOfText } from "../../rpc/call-failure.ts";
+import { unresolvedError } from "../../acl/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { wallMsOf } from "../../encoding/go/index.ts";
 import { yieldToEventLoop } from "../../platform/node/event-loop.ts";
@@ -167,6 +169,14 @@ test("a request without permission to renew fails at once", async () => {
   await expect(agent.get()).rejects.toThrow("Permission denied");
   agent.state.failure = new RollcallError("raft/no-leader");
   await expect(agent.get()).rejects.toThrow("No cluster leader");
+});
+
+test("a valid certificate is kept while no server can resolve its token", async () => {
+  using agent = await agentUnderTest();
+  const { certificate } = await agent.get();
+  agent.state.failure = errorOfText(unresolvedError().message);
+  await agent.clock.run(66 * HOUR_MS);
+  expect((await agent.get()).certificate).toBe(certificate);
 });
 
 test("a request that its client has aborted ends", async () => {

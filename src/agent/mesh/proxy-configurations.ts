@@ -1,5 +1,5 @@
 /** Configures the Envoys of the proxies that are registered with this agent. */
-import type { PermissionSource } from "../../acl/index.ts";
+import { unresolvedError, type PermissionSource } from "../../acl/index.ts";
 import type { ProxySource, ProxySubscriber } from "../../mesh/xds/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import type { NodeService } from "../../model/index.ts";
@@ -125,9 +125,9 @@ export class ProxyConfigurations implements ProxySource, Disposable {
     const { permissions } = this.#options;
     if (permissions === undefined) return undefined;
     try {
-      const { authorizer } = await permissions.resolve(token);
+      const { authorizer, isUnresolved } = await permissions.resolve(token);
       if (authorizer.allows("service", identityOf(service), "write")) return undefined;
-      return ["permissionDenied", "permission denied"];
+      return ["permissionDenied", isUnresolved ? unresolvedError().message : "permission denied"];
     } catch (error) {
       const isUnknown = error instanceof RollcallError && error.code === "request/forbidden";
       if (isUnknown) return ["unauthenticated", `unauthenticated: ${messageOf(error)}`];

@@ -4,7 +4,7 @@
  */
 import { memoryUpTo, type MemoryBudget, type LimitLog } from "../../limits/index.ts";
 import { type CaRoots, type IssuedCertificate } from "../../model/index.ts";
-import { messageOf } from "../../errors/index.ts";
+import { messageOf, reasonOf, type ErrorReason } from "../../errors/index.ts";
 import {
   clientOfToken,
   pause,
@@ -127,14 +127,14 @@ export const rootsSource = ({ roots }: SourceOptions): Source<CaRoots> => ({
 const MISSING_FEATURE_RETRY_MS = 60_000;
 
 /**
- * A required query that servers without its feature refuse with `errorText`. Its result is `empty`
+ * A required query that servers without its feature refuse with `reason`. Its result is `empty`
  * then.
  */
 export const optionalSource = <M extends QueryName>(
   options: SourceOptions,
   method: M,
   args: Methods[M]["args"],
-  errorText: string,
+  reason: ErrorReason,
   empty: ValueOf<M>,
 ): Source<ValueOf<M>> => ({
   follow: (emit, signal) =>
@@ -145,7 +145,7 @@ export const optionalSource = <M extends QueryName>(
         if (meta.Index !== MinQueryIndex) emit(value);
         return meta.Index < MinQueryIndex ? 0 : meta.Index;
       } catch (error) {
-        if (!messageOf(error).includes(errorText)) throw error;
+        if (reasonOf(error) !== reason) throw error;
         emit(empty);
         await pause(options.clock, MISSING_FEATURE_RETRY_MS, signal);
         return 0;
@@ -160,7 +160,7 @@ const MESH = { ...DEFAULT_QUERY, Kind: "mesh", Name: "mesh" };
  * as a missing entry.
  */
 export const meshSource = (options: SourceOptions): Source<ValueOf<"ConfigEntry.Get">> =>
-  optionalSource(options, "ConfigEntry.Get", MESH, "invalid config entry kind", { Entry: null });
+  optionalSource(options, "ConfigEntry.Get", MESH, "config-kind-unknown", { Entry: null });
 
 /**
  * Calls `read` with the last index until `signal` aborts. After errors, it waits; the last value

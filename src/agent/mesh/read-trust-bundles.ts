@@ -86,7 +86,7 @@ export function readClientBundles(
   if (!context.config().peeringEnabled) return NO_BUNDLES;
   const method = "Peering.TrustBundleListByService";
   const query = { ...DEFAULT_QUERY, ...request };
-  const source = optionalSource(context, method, query, "peering must be enabled", { Bundles: [] });
+  const source = optionalSource(context, method, query, "peering-disabled", { Bundles: [] });
   const bundles = read(JSON.stringify([method, request]), source)?.Bundles;
   if (!bundles?.length) return NO_BUNDLES;
   return withCommonRoots(bundles).filter(({ TrustDomain }) => TrustDomain !== trustDomain);

@@ -19,7 +19,7 @@ import {
   type SyncError,
 } from "../../model/index.ts";
 import { everyAligned } from "../../platform/index.ts";
-import { isNoLeader, isOutage, outcomeOf, serverFaultOf } from "../../rpc/index.ts";
+import { isNoLeader, isOutage, isTlsFailure, outcomeOf, serverFaultOf } from "../../rpc/index.ts";
 import { serverOf } from "../../rpc/wire/index.ts";
 import type { Base } from "../start/base.ts";
 import type { Cluster } from "../start/cluster.ts";
@@ -179,5 +179,5 @@ function syncErrorOf({ tls, platform: { clock } }: Base, error: unknown): SyncEr
   if (isNoLeader(error) || (!isOutage(error) && outcomeOf(error) === undefined)) return "no-leader";
   // With TLS 1.3, a server refuses a certificate after the handshake, by closing the connection.
   const isRefused = clock.now() - tls.refusedAtMs < TLS_REFUSAL_MS;
-  return isRefused || /\b(tls|x509): /.test(messageOf(error)) ? "tls-failed" : "no-server";
+  return isRefused || isTlsFailure(error) ? "tls-failed" : "no-server";
 }

@@ -1,5 +1,5 @@
 /** `rollcall acl bootstrap`: creates the first token. */
-import { messageOf } from "../../errors/index.ts";
+import { messageOf, RollcallError } from "../../errors/index.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { Failure, prefixErrors, readNamedFile, type Command } from "../command.ts";
 import { formatFlag, openAclApi, printRecord } from "./record-output.ts";
@@ -40,20 +40,22 @@ Usage: rollcall acl bootstrap [options] [FILE]
     const request =
       secret === undefined ? {} : { body: `${JSON.stringify({ BootstrapSecret })}\n` };
     const creating = api.fetch("PUT", "/v1/acl/bootstrap", request).then(tokenKind.decode);
-    const token = await prefixErrors("Failed ACL bootstrapping", creating).catch(addResetSteps);
+    const token = await prefixErrors(ERROR_PREFIX, creating.catch(addResetSteps));
     printRecord(context, tokenKind, token);
     return 0;
   },
 };
+
+const ERROR_PREFIX = "Failed ACL bootstrapping";
 
 /**
  * Throws the error of a repeated bootstrap again, with the steps for a reset. Its first line stays
  * that of Consul, from which scripts read the index.
  */
 function addResetSteps(error: unknown): never {
-  const [, index] = /reset index: (\d+)/.exec(messageOf(error)) ?? [];
+  const index = error instanceof RollcallError ? error.meaning.resetIndex : undefined;
   if (index === undefined) throw error;
-  throw new Failure(`${messageOf(error)}
+  throw new Failure(`${ERROR_PREFIX}: ${messageOf(error)}
 
 If you have lost all management tokens, allow one more bootstrap:
   1. Find the leader. GET /v1/status/leader returns its address and doesn't require a token.

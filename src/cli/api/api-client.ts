@@ -380,6 +380,10 @@ function withTlsAdvice(message: string, tls: ApiConfig["tls"]): string {
   return message;
 }
 
+/** Whether a request has failed in the TLS handshake with the agent. */
+export const isTlsFailure = (error: RollcallError): boolean =>
+  error.code === "net/dial" && /\b(?:tls|x509): /.test(messageOf(error.cause));
+
 function failed(message: string, cause?: unknown): RollcallError {
   return new RollcallError("net/dial", message, { cause });
 }

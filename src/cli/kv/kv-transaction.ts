@@ -2,6 +2,7 @@
  * Transactions on keys (Consul HTTP API, "Transactions"). Commands also use them for single keys
  * that have no path (`isRedirectedKey`), because the body of a transaction can contain any key.
  */
+import { classifyError } from "../../errors/index.ts";
 import {
   ApiTxnOps,
   isRedirectedKey,
@@ -38,9 +39,11 @@ interface KeyResults {
   readonly failed: readonly number[];
 }
 
-/** Matches the errors of operations whose condition is not met, and of `get` for an unknown key. */
-const CONDITION_FAILED =
-  /^(?:failed to (?:set|delete|lock|unlock) key |failed (?:to check index, |index check for )|key ".*" doesn't exist$)/s;
+/** Whether an operation has failed because its condition is not met, or its key is unknown. */
+function isConditionFailed(error: string): boolean {
+  const { reason } = classifyError(error);
+  return reason === "index-stale" || reason === "key-condition-failed";
+}
 
 /**
  * Runs a transaction that consists of one KV operation.
@@ -83,7 +86,7 @@ export function decodeKeyResults({ status, body }: ApiResponse): KeyResults {
     return { entries: results.flatMap((result) => result.KV ?? []), failed: [] };
   }
   const errors = status === 409 ? (decodeResponse(body).Errors ?? []) : [];
-  const unexpected = errors.find(({ What }) => !CONDITION_FAILED.test(What));
+  const unexpected = errors.find(({ What }) => !isConditionFailed(What));
   if (errors.length > 0 && unexpected === undefined) {
     return { entries: [], failed: errors.map(({ OpIndex }) => OpIndex) };
   }

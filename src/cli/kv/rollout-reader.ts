@@ -73,9 +73,8 @@ export class RolloutReader {
 export const isSettingsPrefix = (prefix: string): boolean =>
   prefix.endsWith("/") && !isRedirectedKey(prefix) && !/\p{C}/u.test(prefix);
 
-const isHidden = ({ status, body, headers }: ApiResponse): boolean =>
-  (status === 403 && body.includes("Permission denied")) ||
-  headers.get("x-consul-results-filtered-by-acls") === "true";
+const isHidden = ({ reason, headers }: ApiResponse): boolean =>
+  reason === "permission-denied" || headers.get("x-consul-results-filtered-by-acls") === "true";
 
 const escapeName = (name: string): string =>
   name.replaceAll(/\W/gu, (character) => `\\x{${character.codePointAt(0)?.toString(16)}}`);

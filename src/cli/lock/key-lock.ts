@@ -3,7 +3,7 @@
  * the key's flags distinguishes locks from other keys (Consul docs: "Application Leader
  * Elections").
  */
-import { messageOf, refused } from "../../errors/index.ts";
+import { refused, RollcallError } from "../../errors/index.ts";
 import type { DirEntry } from "../../model/index.ts";
 import { pause } from "../../platform/index.ts";
 import { deleteKeys, putKey, readKey } from "../kv/kv-api.ts";
@@ -21,7 +21,7 @@ const UNKNOWN_RETRY_MS = 250;
  * @throws all other errors
  */
 function asUnknown(error: unknown): "unknown" {
-  if (messageOf(error).includes("the write may have taken effect")) return "unknown";
+  if (error instanceof RollcallError && error.meaning.mayHaveTakenEffect) return "unknown";
   throw error;
 }
 

@@ -2,7 +2,7 @@
  * Reads the agents of a datacenter and the state of its servers, with requests that Consul 1.8 to
  * 2.1 and Rollcall answer.
  */
-import { refused, RollcallError } from "../../errors/index.ts";
+import { reasonOf, refused, type RollcallError } from "../../errors/index.ts";
 import {
   bool,
   int,
@@ -84,14 +84,13 @@ export async function downloadSnapshot(api: ApiClient): Promise<Uint8Array> {
   try {
     return await api.fetchBytes({ method: "GET", path: "/v1/snapshot" });
   } catch (error) {
-    const text = error instanceof RollcallError ? error.message : "";
-    if (text.includes("cannot take snapshot now")) {
+    if (reasonOf(error) === "snapshot-not-ready") {
       throw new Failure(
         "The set of servers just changed. Do not stop a server now. Rerun this check in a few seconds, or after any write.",
         2,
       );
     }
-    throw text.includes("Permission denied")
+    throw reasonOf(error) === "permission-denied"
       ? missingPermission('acl = "write"', "download a snapshot")
       : error;
   }
@@ -106,9 +105,12 @@ export async function downloadSnapshot(api: ApiClient): Promise<Uint8Array> {
  */
 export async function readCluster(api: ApiClient, aliveNodes: readonly string[]): Promise<Cluster> {
   const readOperator = async (path: string): Promise<string> => {
-    const { status, body } = await api.send({ method: "GET", path: `/v1/operator/${path}` });
+    const { status, body, reason } = await api.send({
+      method: "GET",
+      path: `/v1/operator/${path}`,
+    });
     if (status === 200 || (status === UNHEALTHY && body.startsWith("{"))) return body;
-    throw body.includes("Permission denied")
+    throw reason === "permission-denied"
       ? missingPermission('operator = "read"', "read the servers' state")
       : unexpectedStatus(status, body);
   };

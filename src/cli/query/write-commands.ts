@@ -1,5 +1,5 @@
 /** `rollcall query create`, `update` and `delete`. */
-import { messageOf, RollcallError } from "../../errors/index.ts";
+import { reasonOf, RollcallError } from "../../errors/index.ts";
 import {
   any,
   jsonDecoder,
@@ -46,7 +46,7 @@ Usage: rollcall query create NAME [options]
     using api = await createApiClient(context);
     const body = encodeQuery(query);
     const creation = api.fetch("POST", "/v1/query", { body }).catch((error: unknown) => {
-      if (!messageOf(error).includes("aliases an existing query name")) throw error;
+      if (reasonOf(error) !== "query-name-taken") throw error;
       throw new Failure(
         `The ${Name} query already exists. Change it with "rollcall query update".`,
       );

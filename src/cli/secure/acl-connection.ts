@@ -2,13 +2,14 @@
  * The connection with which the `rollcall secure` commands change tokens. It waits while the
  * cluster starts, and finds its settings in the cluster's directory.
  */
-import { messageOf, RollcallError } from "../../errors/index.ts";
+import { messageOf, reasonOf, RollcallError, type ErrorReason } from "../../errors/index.ts";
 import { jsonDecoder, struct, text, ZERO_POLICY, ZERO_TOKEN } from "../../model/index.ts";
 import { deadlineSignal, pause, type Disk } from "../../platform/index.ts";
 import { policyKind, type Policy } from "../acl/policy-kind.ts";
 import { tokenKind, type Token } from "../acl/token-kind.ts";
 import {
   ApiClient,
+  isTlsFailure,
   unexpectedStatus,
   type ApiRequest,
   type ApiResponse,
@@ -29,7 +30,16 @@ const DEFAULT_TIMEOUT_MS = 120_000;
 const REQUEST_TIMEOUT_MS = 20_000;
 const RETRY_INTERVAL_MS = 1000;
 /** Errors that do not end by themselves. A new cluster answers `ACL not found` for a moment. */
-const LASTING_ERROR = /Permission denied|ACL support disabled|x509: |tls: /;
+const isLasting = (error: RollcallError): boolean =>
+  LASTING_REASONS.has(reasonOf(error)) || isTlsFailure(error);
+const LASTING_REASONS: ReadonlySet<ErrorReason | undefined> = new Set([
+  "permission-denied",
+  "acls-bootstrapped",
+  "acls-disabled",
+]);
+
+const isNotFound = ({ reason }: ApiResponse): boolean =>
+  reason === "token-unknown" || reason === "acl-record-missing";
 
 const QUERY = struct("Query", { Service: struct("ServiceQuery", { Service: text() }) });
 const decodeExplained = jsonDecoder(struct("Explained", { Query: QUERY }), { unknown: "ignore" });
@@ -144,7 +154,7 @@ export class AclConnection implements Disposable {
       } catch (error) {
         if (!(error instanceof RollcallError)) throw error;
         const reason = messageOf(error);
-        if (LASTING_ERROR.test(reason) || platform.clock.now() >= this.#endMs) {
+        if (isLasting(error) || platform.clock.now() >= this.#endMs) {
           throw new Failure(
             `Error ${action}: ${reason}\nThe command needs a cluster with a leader and a token with acl:write. Run it again to resume.`,
           );
@@ -159,8 +169,7 @@ export class AclConnection implements Disposable {
   /** Returns the token with a secret, or undefined if there is none. It needs no permission. */
   async findToken(secret: string): Promise<Token | undefined> {
     const response = await this.#read("/v1/acl/token/self", { token: secret });
-    const isMissing = response.status === 403 && /not found|does not exist/.test(response.body);
-    return isMissing ? undefined : tokenKind.decode(bodyOf(response));
+    return isNotFound(response) ? undefined : tokenKind.decode(bodyOf(response));
   }
 
   /**
@@ -192,8 +201,7 @@ export class AclConnection implements Disposable {
   async findOrCreatePolicy(policy: Partial<Policy> & Pick<Policy, "Name">): Promise<Policy> {
     const found = await this.#read(`${policyKind.path}/name/${policy.Name}`);
     // Consul 1.8 answers for a missing policy as it does for a missing token.
-    const isMissing =
-      found.status === 404 || (found.status === 403 && /not found/.test(found.body));
+    const isMissing = found.status === 404 || isNotFound(found);
     if (!isMissing) return policyKind.decode(bodyOf(found));
     const body = policyKind.encode({ ...ZERO_POLICY, ...policy });
     const created = await this.#send({ method: "PUT", path: policyKind.path, body });

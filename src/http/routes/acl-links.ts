@@ -1,6 +1,6 @@
 /** Finds tokens, and reads the roles and policies that they link to. */
 import { policyIdsOf, type PolicyRecords } from "../../acl/index.ts";
-import { messageOf } from "../../errors/index.ts";
+import { reasonOf } from "../../errors/index.ts";
 import {
   ANONYMOUS_ACCESSOR_ID,
   ANONYMOUS_SECRET,
@@ -39,7 +39,7 @@ export async function findToken(
   };
   const mayAskPrimary = options.Datacenter === "";
   let found = await readFrom(options.Datacenter).catch((error: unknown) => {
-    if (mayAskPrimary && messageOf(error).includes("token does not exist")) return undefined;
+    if (mayAskPrimary && reasonOf(error) === "acl-record-missing") return undefined;
     throw error;
   });
   // A datacenter without token replication has no global tokens, so ask the primary one.

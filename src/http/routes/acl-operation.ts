@@ -1,5 +1,5 @@
 /** The common parts of the ACL endpoints. */
-import { messageOf, RollcallError } from "../../errors/index.ts";
+import { reasonOf, RollcallError } from "../../errors/index.ts";
 import { bool, type Static, type TSchema } from "../../model/index.ts";
 import type { QueryMeta } from "../../rpc/index.ts";
 import {
@@ -69,7 +69,7 @@ export async function respondDeleted(
   try {
     await deletion;
   } catch (error) {
-    if (!messageOf(error).endsWith("does not exist: ACL not found")) throw error;
+    if (reasonOf(error) !== "acl-record-missing") throw error;
     throw new RollcallError("request/not-found", `Cannot find ${noun} to delete`);
   }
   return respond(doneBody(true));

@@ -9,7 +9,7 @@ import {
   templatedPolicyRecord,
   TEMPLATES,
 } from "../../acl/index.ts";
-import { RollcallError } from "../../errors/index.ts";
+import { messageOf, reasonOf, RollcallError } from "../../errors/index.ts";
 import { LimitError, LIMITS } from "../../limits/index.ts";
 import {
   AclAuthorizationRequest,
@@ -59,11 +59,10 @@ async function bootstrap(request: HttpRequest): Promise<HttpResponse> {
     });
     return respond(bootstrappedBody({ ID: token.SecretID, ...token }));
   } catch (error) {
-    if (!(error instanceof RollcallError) || !error.message.includes(NOT_ALLOWED)) throw error;
-    throw new RollcallError("request/forbidden", `Permission denied: ${error.message}`);
+    if (reasonOf(error) !== "acls-bootstrapped") throw error;
+    throw new RollcallError("request/forbidden", `Permission denied: ${messageOf(error)}`);
   }
 }
-const NOT_ALLOWED = "ACL bootstrap no longer allowed";
 
 const replicationBody = jsonBody(AclReplicationStatus);
 
@@ -91,7 +90,6 @@ const REQUESTS_LIMIT = {
   maxBytes: LIMITS.query_size.value / 4,
   tooLarge: () => new LimitError("query_size"),
 };
-const INVALID_REQUEST = /^Invalid (?:ACL resource|access level)/;
 
 async function authorize(request: HttpRequest): Promise<HttpResponse> {
   const Requests = await readRequests(request, REQUESTS_LIMIT);
@@ -103,8 +101,8 @@ async function authorize(request: HttpRequest): Promise<HttpResponse> {
   try {
     return respond(responsesBody(await request.context.delegate.call("ACL.Authorize", args)));
   } catch (error) {
-    if (!(error instanceof RollcallError) || !INVALID_REQUEST.test(error.message)) throw error;
-    throw badRequest(error.message);
+    if (reasonOf(error) !== "invalid-authorization") throw error;
+    throw badRequest(messageOf(error));
   }
 }
 

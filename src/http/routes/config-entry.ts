@@ -1,6 +1,6 @@
 /** `/v1/config` and `/v1/discovery-chain` (Consul HTTP API, "Config", "Discovery Chain"). */
 import { decodeConfigEntry, hasNewestFields } from "../../mesh/config-entries/index.ts";
-import { messageOf, refused, RollcallError } from "../../errors/index.ts";
+import { messageOf, reasonOf, refused, RollcallError } from "../../errors/index.ts";
 import { goQuote, parseUint } from "../../encoding/go/index.ts";
 import { checkJsonValues, LimitError } from "../../limits/index.ts";
 import {
@@ -179,7 +179,7 @@ async function hasChangedOnOldServers(
     return Entry?.Hash === 0n && Entry.ModifyIndex !== ModifyIndex;
   } catch (error) {
     // A token can delete the entries of gateways without the permission to read them.
-    if (messageOf(error).includes("Permission denied")) return false;
+    if (reasonOf(error) === "permission-denied") return false;
     throw error;
   }
 }

@@ -10,7 +10,7 @@ import {
   withoutPrivateKey,
   type CaRoots as Roots,
 } from "../../model/index.ts";
-import { messageOf, refused } from "../../errors/index.ts";
+import { reasonOf, refused } from "../../errors/index.ts";
 import { auditKind } from "../audit.ts";
 import { cacheHeaders } from "../cache-control.ts";
 import {
@@ -71,7 +71,7 @@ async function setConfiguration(request: HttpRequest): Promise<HttpResponse> {
   try {
     await request.context.delegate.call("ConnectCA.ConfigurationSet", args);
   } catch (error) {
-    if (messageOf(error) !== "CA Provider State is read-only") throw error;
+    if (reasonOf(error) !== "ca-state-read-only") throw error;
     throw badRequest(
       "Provider State is read-only. It must be omitted or identical to the current value",
     );

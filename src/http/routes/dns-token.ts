@@ -2,6 +2,7 @@
  * Explains which instances DNS omits because of its token. DNS reads the catalog with
  * `acl.tokens.dns`, whoever asks.
  */
+import { unresolvedError } from "../../acl/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { goQuote } from "../../encoding/go/index.ts";
 import type { CheckServiceNode } from "../../model/index.ts";
@@ -33,7 +34,8 @@ export async function withDnsToken(
     const all = { ...query, Token, Status: "any", Filter: "", MinQueryIndex: 0 } as const;
     const { value } = await context.delegate.call(method, all, { signal });
     const readable = new Set(value.Nodes.map(keyOf));
-    const { authorizer } = await callerOf(request, Token);
+    const { authorizer, isUnresolved } = await callerOf(request, Token);
+    if (isUnresolved) throw unresolvedError();
     reasonOf = (instance) => {
       if (readable.has(keyOf(instance))) return undefined;
       const { Service, Node } = instance;

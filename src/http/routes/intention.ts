@@ -11,7 +11,7 @@ import {
   toLocalIntention,
 } from "../../mesh/intentions/index.ts";
 import { parseSpiffeId, type SpiffeId } from "../../mesh/csr/index.ts";
-import { messageOf, refused, RollcallError } from "../../errors/index.ts";
+import { reasonOf, refused, RollcallError } from "../../errors/index.ts";
 import { goQuote } from "../../encoding/go/index.ts";
 import {
   bool,
@@ -158,7 +158,7 @@ export async function respondWithIntention(
       return respond(intentionBody(found), indexHeaders(meta));
     }
   } catch (error) {
-    if (!messageOf(error).includes("Intention not found")) throw error;
+    if (reasonOf(error) !== "intention-missing") throw error;
   }
   throw new RollcallError("request/not-found", "Intention not found");
 }

@@ -2,7 +2,7 @@
  * Intentions by their names, on servers that know them only by ID: those of Consul 1.8, and older
  * ones of Rollcall.
  */
-import { messageOf, refused } from "../../errors/index.ts";
+import { reasonOf, refused } from "../../errors/index.ts";
 import { foldedNamesOf, unenforceableFieldsOf, type Intention } from "../../model/index.ts";
 import { DEFAULT_QUERY, type QueryOptions } from "../../rpc/index.ts";
 import { tokenOf } from "../query-options.ts";
@@ -12,7 +12,7 @@ import { applyIntention } from "./intention.ts";
 
 /** Whether a server has refused a request by names, because it has no ID. */
 export const isIdRequired = (error: unknown): boolean =>
-  /UUID must be 36 characters|Invalid Intention operation/.test(messageOf(error));
+  reasonOf(error) === "intention-id-required";
 
 export async function findInList(request: HttpRequest, names: Intention, options: QueryOptions) {
   const { value, meta } = await sendRead(request, "Intention.List", { ...options, Filter: "" });
@@ -47,7 +47,8 @@ export async function applyById(
     await write();
   } catch (error) {
     // Another request has just created or deleted the intention, so try once more.
-    if (!/duplicate intention found|non-existent intention/.test(messageOf(error))) throw error;
+    const reason = reasonOf(error);
+    if (reason !== "intention-exists" && reason !== "intention-missing") throw error;
     await write();
   }
 }

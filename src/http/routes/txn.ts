@@ -1,5 +1,5 @@
 /** `/v1/txn` (Consul HTTP API, "Transactions"). */
-import { RollcallError } from "../../errors/index.ts";
+import { classifyError, RollcallError } from "../../errors/index.ts";
 import { goQuote } from "../../encoding/go/index.ts";
 import {
   ApiTxnOps,
@@ -70,7 +70,8 @@ async function write(request: HttpRequest, Ops: readonly TxnOp[]): Promise<HttpR
 }
 
 function noteDenial(request: HttpRequest, { Errors }: TxnResponse): void {
-  request.denial = Errors?.find(({ What }) => What.startsWith("Permission denied"))?.What ?? "";
+  const denied = Errors?.find(({ What }) => classifyError(What).reason === "permission-denied");
+  request.denial = denied?.What ?? "";
 }
 
 const statusOf = ({ Errors }: TxnResponse): number => ((Errors ?? []).length > 0 ? 409 : 200);

@@ -245,7 +245,7 @@ export class SharedWatch {
         failureCount = 0;
       } catch (error) {
         if (signal.aborted) return;
-        const isForbidden = error instanceof RollcallError && error.code === "request/forbidden";
+        const isForbidden = error instanceof RollcallError && error.status === 403;
         const hasLostMemory = this.#account.sizeBytes === 0;
         if (isForbidden || hasLostMemory) {
           this.#disconnectAll();

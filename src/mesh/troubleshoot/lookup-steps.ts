@@ -2,7 +2,7 @@
  * The steps for a source that looks up its destination and connects to it directly. Certificates,
  * intentions and routes play no part in that.
  */
-import { messageOf } from "../../errors/index.ts";
+import { reasonOf } from "../../errors/index.ts";
 import {
   parseQueryName,
   type CheckServiceNode,
@@ -200,7 +200,7 @@ async function runQuery(reads: MeshReads, { name, datacenter }: QueryName) {
     const place = value.Datacenter || `peer ${value.PeerName}`;
     return { ...value, place, isLocal: place === reads.datacenter };
   } catch (error) {
-    if (messageOf(error).endsWith("Query not found")) return undefined;
+    if (reasonOf(error) === "query-missing") return undefined;
     throw error;
   }
 }

@@ -3,7 +3,7 @@
  * have too.
  */
 import type { Authorizer } from "../../acl/index.ts";
-import { messageOf, RollcallError } from "../../errors/index.ts";
+import { messageOf, reasonOf, RollcallError } from "../../errors/index.ts";
 import type { CaRoot, ConfigEntry, DiscoveryTarget } from "../../model/index.ts";
 import type { Delegate, MethodName, Methods, QueryOptions } from "../../rpc/index.ts";
 import { COMMANDS } from "./advised-commands.ts";
@@ -73,8 +73,9 @@ export class MeshReads {
   #explain(error: unknown, datacenter: string): unknown {
     const text = messageOf(error);
     if (error instanceof RollcallError && error.code === "request/forbidden") {
-      const [, permission, name = ""] = /lacks permission '(\S+)'( on "[^"]*")?/.exec(text) ?? [];
-      const needs = permission === undefined ? "more permissions" : `\`${permission}\`${name}`;
+      const { access, target } = error.meaning.missingPermission ?? {};
+      const on = target === undefined ? "" : ` on ${target}`;
+      const needs = access === undefined ? "more permissions" : `\`${access}\`${on}`;
       return new UnreadableError(
         unknown("The token cannot read everything this step needs.", `Use a token with ${needs}.`),
       );
@@ -155,7 +156,8 @@ export class MeshReads {
     try {
       return (await this.call("ConnectCA.Roots", {})).value.Roots?.find(({ Active }) => Active);
     } catch (error) {
-      if (/Connect must be enabled|CA has not finished/.test(messageOf(error))) return undefined;
+      const reason = reasonOf(error);
+      if (reason === "mesh-disabled" || reason === "ca-not-ready") return undefined;
       throw error;
     }
   }

@@ -18,7 +18,7 @@
  */
 import { ALLOW_ALL, type PermissionSource, type ResolvedToken } from "../../acl/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
-import { messageOf, RollcallError } from "../../errors/index.ts";
+import { reasonOf, RollcallError } from "../../errors/index.ts";
 import { memoryUpTo, type MemoryBudget } from "../../limits/index.ts";
 import { oncePer } from "../../model/index.ts";
 import {
@@ -394,7 +394,7 @@ export class AgentCache implements Disposable {
       if (!invalidatesResult(error)) throw error;
       this.#delete(this.#entries.peek(key));
       this.saved?.discard(query);
-      const isUnknownToken = messageOf(error).includes("ACL not found");
+      const isUnknownToken = reasonOf(error) === "token-unknown";
       if (isUnknownToken && !METHODS[method].usesStoredToken) this.#discardToken(args.Token ?? "");
       throw error;
     }

@@ -4,7 +4,7 @@
  * Consul encodes most of these structs as one msgpack raw that contains several values, since the
  * kind of an entry decides about its type.
  */
-import { messageOf, refused } from "../../errors/index.ts";
+import { reasonOf, refused } from "../../errors/index.ts";
 import {
   any,
   bool,
@@ -272,8 +272,8 @@ export const CONFIG_ENTRY = {
       await call("ConfigEntry.Get", get, probe).catch((error: unknown) => {
         // Consul checks the kind before the permission, so a denied read shows that it knows the
         // kind.
-        if (messageOf(error).includes("Permission denied")) return;
-        if (!messageOf(error).includes("invalid config entry kind")) throw error;
+        if (reasonOf(error) === "permission-denied") return;
+        if (reasonOf(error) !== "config-kind-unknown") throw error;
         throw refused(
           "A server runs a version of Consul that does not support all fields in this config entry. Replace the servers first.",
         );

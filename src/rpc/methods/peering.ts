@@ -3,7 +3,7 @@
  * instead. Each row describes its counterpart: clients call it on a Consul server, and
  * `server/grpc/` serves it.
  */
-import { messageOf, refused } from "../../errors/index.ts";
+import { refused } from "../../errors/index.ts";
 import { MILLISECOND, parseDuration } from "../../encoding/go/index.ts";
 import {
   bytes,
@@ -20,7 +20,7 @@ import {
   TrustBundle,
   type MessageType,
 } from "../../model/index.ts";
-import { NO_GRPC } from "../call-failure.ts";
+import { lacksGrpc } from "../call-failure.ts";
 import {
   answer,
   listAnswer,
@@ -133,7 +133,7 @@ function peeringQuery<F extends Fields, Request extends object, Response extends
     ),
     fallback: (call, args, server) =>
       callGrpc(args, server).catch(async (error: unknown) => {
-        if (messageOf(error) !== NO_GRPC) throw error;
+        if (!lacksGrpc(error)) throw error;
         // Consul 1.8 has no peerings, so the result is empty. Another query supplies the metadata
         // and the wait of a blocking query. `PreparedQuery.List` suits that, because it needs no
         // permission.

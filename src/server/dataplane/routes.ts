@@ -2,7 +2,7 @@
  * The methods for dataplanes, with the statuses and texts of Consul's errors (Consul:
  * agent/grpc-external/services).
  */
-import { RollcallError } from "../../errors/index.ts";
+import { reasonOf, RollcallError } from "../../errors/index.ts";
 import {
   encode,
   GrpcError,
@@ -99,10 +99,8 @@ function loginRoutes({ config, delegate, tokens }: DataplaneContext): readonly R
   const requireAcls = (): void => {
     if (tokens === undefined) throw new GrpcError("failedPrecondition", "ACL support disabled");
   };
-  const isNotFound = (error: unknown): error is RollcallError =>
-    error instanceof RollcallError &&
-    error.code === "request/forbidden" &&
-    error.message.includes("ACL not found");
+  const isNotFound = (error: unknown): boolean =>
+    reasonOf(error) === "token-unknown" || reasonOf(error) === "acl-record-missing";
   return [
     unaryRoute(proto.LOGIN, async (request, call, signal) => {
       const { AuthMethod, BearerToken, Meta } = request;
@@ -111,7 +109,8 @@ function loginRoutes({ config, delegate, tokens }: DataplaneContext): readonly R
       const Datacenter = request.Datacenter || config.datacenter;
       const args = { Datacenter, Auth: { AuthMethod, BearerToken, Meta } };
       const Token = await delegate.call("ACL.Login", args, { signal }).catch((error: unknown) => {
-        if (!isNotFound(error)) return rethrowAs({ "request/refused": "unauthenticated" })(error);
+        const status = reasonOf(error) === "login-unavailable" ? "unavailable" : "unauthenticated";
+        if (!isNotFound(error)) return rethrowAs({ "request/refused": status })(error);
         const text = `auth method ${JSON.stringify(AuthMethod)} not found`;
         throw new GrpcError("invalidArgument", text);
       });

@@ -3,7 +3,7 @@
  * the catalog. If several servers monitor the node at the same time, their writes do not conflict:
  * each is a compare-and-set.
  */
-import { messageOf, RollcallError } from "../../errors/index.ts";
+import { classifyError, messageOf, RollcallError } from "../../errors/index.ts";
 import {
   dueForDeregistration,
   startCheck,
@@ -292,7 +292,7 @@ export class ExternalNode implements Disposable {
     const error = await delegate
       .call("Txn.Apply", { Datacenter, Ops, Token: serverToken?.() ?? "" })
       .then(({ Errors }) => Errors?.[0]?.What, messageOf);
-    if (error === undefined || error.endsWith("index is stale")) return;
+    if (error === undefined || classifyError(error).reason === "index-stale") return;
     logger.warn("Cannot update an external node's health", { node: this.#node.Node, error });
   }
 }

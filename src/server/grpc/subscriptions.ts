@@ -72,7 +72,7 @@ export class Subscriptions implements StoreObserver {
     // would still serve them to that token. So only the first query reports the refusal itself.
     const query: typeof read = (index, signal) =>
       read(index, signal).catch((error: unknown) => {
-        throw error instanceof RollcallError && error.code === "request/forbidden" ? RESET : error;
+        throw error instanceof RollcallError && error.status === 403 ? RESET : error;
       });
 
     // Each subscriber is authorized, and counts in the rate limit.

@@ -7,6 +7,7 @@
  * with their hashes; only the records that differ are read and written. So a new leader needs no
  * state of the previous one.
  */
+import { LIMITS } from "../../limits/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { timeAt, wallMsOf } from "../../encoding/go/index.ts";
 import {
@@ -47,8 +48,6 @@ const COMMAND_BYTES_MAX = 256 * 1024;
  * rounds of the loops that replicate those.
  */
 const LINKS_WAIT_MS = 1000;
-/** The errors for a reply above the limits of its sender or its receiver. */
-const TOO_LONG = /limit: reply_size/;
 
 export interface AclReplicatorOptions extends SourceWatch {
   readonly platform: Pick<Platform, "clock" | "random">;
@@ -183,7 +182,8 @@ export class AclReplicator implements Disposable {
     const { listed, index } = await type
       .list(call, { MinQueryIndex: since, MaxQueryTimeMs: waitMs })
       .catch(async (error: unknown) => {
-        if (TOO_LONG.test(messageOf(error))) await this.#updateKnown(type, call, signal);
+        const isTooLong = error instanceof RollcallError && error.code === LIMITS.reply_size.code;
+        if (isTooLong) await this.#updateKnown(type, call, signal);
         throw error;
       });
     const { deleted, changed } = differences(type.known(store.view().acl), listed, since);

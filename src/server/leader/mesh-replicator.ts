@@ -4,7 +4,7 @@
  * agent/consul/config_replication.go, leader_intentions.go).
  */
 import { migratedEntriesOf } from "../../mesh/intentions/index.ts";
-import { messageOf, refused } from "../../errors/index.ts";
+import { messageOf, reasonOf, refused } from "../../errors/index.ts";
 import { MILLISECOND } from "../../encoding/go/index.ts";
 import {
   CONFIG_ENTRIES,
@@ -205,7 +205,7 @@ export class MeshReplicator implements Disposable {
     const onFailure = (failure: unknown): void => {
       const error = messageOf(failure);
       [state.LastError, behindSince] = [error, behindSince ?? clock.now()];
-      if (!this.#options.isMeshEnabled && error.includes("Connect must be enabled")) return;
+      if (!this.#options.isMeshEnabled && reasonOf(failure) === "mesh-disabled") return;
       logger.warn(`failed to replicate ${Type}`, { from: From, error });
     };
 

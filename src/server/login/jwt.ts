@@ -17,6 +17,7 @@ import {
   RemoteKeys,
   RSA_MIN_BITS,
 } from "./key-source.ts";
+import { inContext } from "./provider.ts";
 import {
   decodingFault,
   mappingFault,
@@ -210,11 +211,11 @@ function parse(token: string, prefix: string): Jws {
  * Verifies a signature with remote keys, and puts a prefix before the error if they cannot be
  * loaded.
  *
- * @throws {RollcallError} `request/refused` if the provider does not respond, with the prefix
+ * @throws {ProviderError} if the keys cannot be downloaded, with the prefix
  */
 function prefixed(prefix: string, keys: RemoteKeys, jws: Jws): Promise<boolean> {
   return keys.verifies(jws).catch((error: unknown) => {
-    throw refused(prefix + messageOf(error));
+    throw inContext(prefix, error);
   });
 }
 

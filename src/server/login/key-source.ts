@@ -8,21 +8,24 @@
 import { createPublicKey, X509Certificate, type KeyObject } from "node:crypto";
 import type { JWK } from "jose";
 import { createLocalJWKSet } from "jose/jwks/local";
-import { messageOf, refused } from "../../errors/index.ts";
+import { messageOf } from "../../errors/index.ts";
 import { goQuote } from "../../encoding/go/index.ts";
 import { hasUsableSize } from "../../model/index.ts";
 import type { Clock } from "../../platform/index.ts";
 import type { LoginPlatform } from "./auth-method-type.ts";
 import { isRecord, isSignedBy, type Jws, type KeySet } from "./jws.ts";
-import { CachedDocument, requestProvider, type ProviderRequest } from "./provider.ts";
+import {
+  CachedDocument,
+  ProviderError,
+  requestProvider,
+  type ProviderRequest,
+} from "./provider.ts";
 import { textOf } from "./settings.ts";
 
 /** The length of the longest RSA key that OpenSSL uses. */
 const RSA_MAX_BITS = 16_384;
 /** The length of the shortest RSA key whose signatures jose verifies (RFC 7518 §3.3). */
 export const RSA_MIN_BITS = 2048;
-/** The least time between two loads of the keys. A token with an unknown key causes such a load. */
-const RELOAD_INTERVAL_MS = 10_000;
 
 /**
  * Parses a public key in PEM format. Returns undefined unless the text is a public key or a
@@ -78,26 +81,27 @@ export class RemoteKeys {
   }
 
   /**
-   * Whether one of the keys has signed a token. If none has, the keys are loaded again once.
+   * Whether one of the keys has signed a token. The provider may have just published the token's
+   * key, so the answer is false only after a new download.
    *
-   * @throws {RollcallError} `request/refused` if the provider does not respond
+   * @throws {ProviderError} if the keys cannot be downloaded
    */
   async verifies(jws: Jws): Promise<boolean> {
+    const earlier = this.#keys.latest;
     const keys = await this.#keys.read();
     if (await isSignedBy(this.#clock, keys, jws)) return true;
-    const reloaded = await this.#keys.read(RELOAD_INTERVAL_MS);
-    return reloaded !== keys && isSignedBy(this.#clock, reloaded, jws);
+    return keys === earlier && isSignedBy(this.#clock, await this.#keys.readAnew(), jws);
   }
 }
 
 /**
  * Downloads a JSON Web Key Set.
  *
- * @throws {RollcallError} `request/refused` without the content of the response, which is not for
+ * @throws {ProviderError} without the content of the response, which is not for
  *   the clients of this server
  */
 export async function fetchKeys(platform: LoginPlatform, source: Source): Promise<KeySet> {
-  const failed = (problem: string): Error => refused(`fetching keys oidc: ${problem}`);
+  const failed = (problem: string): Error => new ProviderError(`fetching keys oidc: ${problem}`);
   const response = await requestProvider(platform, source).catch((error: unknown) => {
     throw failed(`get keys failed ${messageOf(error)}`);
   });
@@ -144,7 +148,7 @@ export class Issuer {
   /**
    * Returns the issuer's discovery document, from the cache if it is recent.
    *
-   * @throws {RollcallError} `request/refused` if the provider does not respond
+   * @throws {ProviderError} if the provider does not respond
    */
   metadata(): Promise<IssuerMetadata> {
     return this.#metadata.read();
@@ -154,7 +158,7 @@ export class Issuer {
 /**
  * Downloads the discovery document of an OpenID Connect issuer.
  *
- * @throws {RollcallError} `request/refused` without the content of the response
+ * @throws {ProviderError} without the content of the response
  */
 export async function fetchMetadata(
   platform: LoginPlatform,
@@ -162,12 +166,14 @@ export async function fetchMetadata(
 ): Promise<IssuerMetadata> {
   const address = `${url.replace(/\/$/, "")}/.well-known/openid-configuration`;
   const { status, document } = await requestProvider(platform, { url: address, ca });
-  if (status !== "200 OK") throw refused(status);
-  if (!isRecord(document)) throw refused("oidc: failed to decode provider discovery object");
+  if (status !== "200 OK") throw new ProviderError(status);
+  if (!isRecord(document)) {
+    throw new ProviderError("oidc: failed to decode provider discovery object");
+  }
   const issuer = textOf(document["issuer"]);
   if (issuer !== url) {
     const [expected, found] = [goQuote(url), goQuote(issuer)];
-    throw refused(
+    throw new ProviderError(
       `oidc: issuer did not match the issuer returned by provider, expected ${expected} got ${found}`,
     );
   }
@@ -179,7 +185,7 @@ export async function fetchMetadata(
   for (const endpoint of Object.values(endpoints)) {
     // An issuer with TLS must not send secrets or keys over a connection without.
     if (endpoint !== "" && url.startsWith("https:") && !endpoint.startsWith("https:")) {
-      throw refused(`oidc: the endpoint ${goQuote(endpoint)} does not use TLS`);
+      throw new ProviderError(`oidc: the endpoint ${goQuote(endpoint)} does not use TLS`);
     }
   }
   const methods = document["token_endpoint_auth_methods_supported"];

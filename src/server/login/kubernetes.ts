@@ -7,7 +7,7 @@ import { struct, text } from "../../model/index.ts";
 import type { AuthMethodType, Identity, LoginPlatform } from "./auth-method-type.ts";
 import { isRecord, parseJws } from "./jws.ts";
 import { isCertificate } from "./key-source.ts";
-import { requestProvider } from "./provider.ts";
+import { inContext, ProviderError, requestProvider } from "./provider.ts";
 import { textOf, textsOf, type Settings } from "./settings.ts";
 
 const REQUIRED = ["Host", "CACert", "ServiceAccountJWT"] as const;
@@ -82,10 +82,10 @@ async function reviewToken(
       },
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),
     });
-    if (!status.startsWith("2") || !isRecord(document)) {
-      throw refused(`the Kubernetes API responded to ${path} with ${status}`);
-    }
-    return document;
+    if (status.startsWith("2") && isRecord(document)) return document;
+    // Only a missing service account concerns the login. A 401 or 403 refuses this server's token.
+    const text = `the Kubernetes API responded to ${path} with ${status}`;
+    throw body === undefined && status.startsWith("404") ? refused(text) : new ProviderError(text);
   };
 
   const path = "/apis/authentication.k8s.io/v1/tokenreviews";
@@ -104,7 +104,7 @@ async function reviewToken(
   const { metadata } = await call(
     `/api/v1/namespaces/${inNamespace}/serviceaccounts/${account}`,
   ).catch((error: unknown) => {
-    throw refused(`annotation lookup failed: ${messageOf(error)}`);
+    throw inContext("annotation lookup failed: ", error);
   });
   const annotations = isRecord(metadata) ? metadata["annotations"] : undefined;
   const serviceName = isRecord(annotations) ? textOf(annotations[SERVICE_NAME]) : "";

@@ -4,11 +4,13 @@
  */
 import { createPublicKey, generateKeyPairSync } from "node:crypto";
 import { expect, test } from "vitest";
+import { reasonOf } from "../../errors/index.ts";
 import { AclAuthMethod } from "../../model/index.ts";
 import { zeroValue } from "../../model/schema/zero-value.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { startCpuTimer } from "../../platform/testkit.ts";
 import { Logins } from "./logins.ts";
+import { NodeAuthorizer } from "./node-authorizer.ts";
 import { pemOf, publicJwk, signJwt, startProvider, type JwtOptions } from "./testkit.ts";
 
 const KEY_SET = { JWKSURL: "http://127.0.0.1/jwks" };
@@ -37,17 +39,88 @@ test("concurrent logins share a request for the keys", async () => {
   expect(provider.requests).toEqual(["GET /jwks"]);
 });
 
-test("an unknown key loads the keys again, at most every ten seconds", async () => {
+const ROTATED = { key: "otherRsa", header: { kid: "two" } } as const;
+const WRONG_SIGNATURE = "failed to verify id token signature";
+const UNAVAILABLE = "The login could not be checked, try again later: ";
+
+test("a key that was published just after a download is accepted at once", async () => {
+  const { platform, provider, login } = await loginsUnderTest();
+  await platform.clock.until(login());
+  provider.documents["/jwks"] = { keys: [publicJwk("otherRsa", { kid: "two" })] };
+  expect(await platform.clock.until(login(ROTATED), 1000)).toBe("accepted");
+});
+
+test("after a burst, unknown keys cause one download in ten seconds, and logins wait for it", async () => {
   const { platform, provider, login } = await loginsUnderTest();
   const { clock } = platform;
-  const rotated = { key: "otherRsa", header: { kid: "two" } } as const;
-  await clock.until(login());
+  const startedAt = clock.now();
+  for (let count = 0; count < 11; count += 1) {
+    expect(await clock.until(login(ROTATED))).toContain(WRONG_SIGNATURE);
+  }
+  expect(provider.requests).toHaveLength(11);
+  expect(Math.round((clock.now() - startedAt) / 1000)).toBe(60);
+
   provider.documents["/jwks"] = { keys: [publicJwk("otherRsa", { kid: "two" })] };
-  expect(await clock.until(login(rotated))).toContain("failed to verify id token signature");
-  expect(provider.requests).toHaveLength(1);
-  await clock.run(10_000);
-  expect(await clock.until(login(rotated))).toBe("accepted");
-  expect(provider.requests).toHaveLength(2);
+  const both = Promise.all([login(ROTATED), login(ROTATED)]);
+  expect(await clock.until(both, 10_100)).toEqual(["accepted", "accepted"]);
+  expect(provider.requests).toHaveLength(12);
+});
+
+test("logins that wait for a download leave room for those with a known key", async () => {
+  const { platform, login } = await loginsUnderTest();
+  const { clock } = platform;
+  for (let count = 0; count < 5; count += 1) await clock.until(login(ROTATED));
+  const forged = Promise.all(Array.from({ length: 128 }, () => login(ROTATED)));
+  await clock.run(1000);
+  expect(await clock.until(login(), 100)).toBe("accepted");
+  const refusals = await clock.until(forged);
+  expect(refusals.filter((text) => text.includes(WRONG_SIGNATURE))).toHaveLength(64);
+  expect(refusals.filter((text) => text.includes(UNAVAILABLE))).toHaveLength(64);
+});
+
+test.each([
+  [500, "get keys failed: 500"],
+  [undefined, "context deadline exceeded"],
+  ["<html>", "the response is not a key set"],
+])("an unknown key is not blamed if the key set responds with %s", async (response, cause) => {
+  const { platform, provider, login } = await loginsUnderTest();
+  await platform.clock.until(login());
+  await platform.clock.run(MINUTE_MS);
+  provider.documents["/jwks"] = response;
+  const refusal = await platform.clock.until(login(ROTATED));
+  expect(refusal).toContain(`${UNAVAILABLE}error verifying token: fetching keys oidc: `);
+  expect(refusal).toContain(cause);
+  expect(await platform.clock.until(login())).toBe("accepted");
+});
+
+const REVIEWS = "/apis/authentication.k8s.io/v1/tokenreviews";
+const ACCOUNT = "/api/v1/namespaces/shop/serviceaccounts/web";
+test.each([
+  [REVIEWS, 503, true],
+  [REVIEWS, 401, true],
+  [REVIEWS, undefined, true],
+  [REVIEWS, { status: { authenticated: false } }, false],
+  [ACCOUNT, 429, true],
+  [ACCOUNT, 404, false],
+])(
+  "Kubernetes responds to %s with %j: the provider is at fault: %s",
+  async (path, response, is) => {
+    const { platform, provider, logins } = await loginsUnderTest();
+    const user = { username: "system:serviceaccount:shop:web" };
+    provider.documents[REVIEWS] = { status: { authenticated: true, user } };
+    provider.documents[path] = response;
+    const method = { Type: "kubernetes", Config: { Host: "http://127.0.0.1" } };
+    const refusal = logins.authenticate(method, signJwt({})).then(() => expect.fail(), reasonOf);
+    expect(await platform.clock.until(refusal)).toBe(is ? "login-unavailable" : undefined);
+  },
+);
+
+test("auto_config does not deny a node because the key set is down", async () => {
+  const { platform, provider, logins } = await loginsUnderTest();
+  provider.documents["/jwks"] = 500;
+  const authorizer = new NodeAuthorizer({ jwt: KEY_SET, claimAssertions: [] }, logins);
+  const refusal = authorizer.authorize("n1", signJwt({})).catch(reasonOf);
+  expect(await platform.clock.until(refusal)).toBe("login-unavailable");
 });
 
 test("ignores a key with a long exponent, and uses the others", { tags: "ci" }, async () => {

@@ -21,6 +21,7 @@ import { bindingRuleFault, bindingsOf, type Binding } from "./binding.ts";
 import { jwt } from "./jwt.ts";
 import { kubernetes } from "./kubernetes.ts";
 import { isOfferedAt, oidc } from "./oidc.ts";
+import { ProviderError } from "./provider.ts";
 import { unknownKeysFault, withKnownNames, type Settings } from "./settings.ts";
 
 const TYPES: ReadonlyMap<string, AuthMethodType> = new Map<string, AuthMethodType>([
@@ -133,6 +134,9 @@ export class Logins {
     open.pendingCount += 1;
     try {
       return await run(open.authenticator);
+    } catch (error) {
+      if (!(error instanceof ProviderError)) throw error;
+      throw refused(`The login could not be checked, try again later: ${error.message}`);
     } finally {
       open.pendingCount -= 1;
     }

@@ -3,7 +3,7 @@
  * (`auto_config.authorization`). Besides the signature, assertions about its claims must hold: they
  * are filters, in which `${node}` is the name of the requested node.
  */
-import { RollcallError } from "../../errors/index.ts";
+import { reasonOf, RollcallError } from "../../errors/index.ts";
 import { goQuote } from "../../encoding/go/index.ts";
 import { compileFilter } from "../../model/filter/index.ts";
 import { findSelectorFault, VARIABLE } from "./binding.ts";
@@ -98,6 +98,9 @@ export class NodeAuthorizer {
       .authenticate(this.#method, token)
       .catch((error: unknown) => {
         if (!(error instanceof RollcallError)) throw error;
+        // These errors do not show that the token is wrong.
+        const isOverloaded = error.code === "request/overloaded";
+        if (isOverloaded || reasonOf(error) === "login-unavailable") throw error;
         throw denied(`Failed JWT authorization: ${error.message}`);
       });
     if (!SAFE_NODE_NAME.test(node)) {

@@ -4,6 +4,7 @@
  */
 import type { IncomingHttpHeaders } from "node:http";
 import { expect, test } from "vitest";
+import { reasonOf } from "../../errors/index.ts";
 import { AclAuthMethod, AclBindingRule, AclPolicy } from "../../model/index.ts";
 import { zeroValue } from "../../model/schema/zero-value.ts";
 import { aclUnderTest, type AclUnderTest } from "../access/testkit.ts";
@@ -48,7 +49,7 @@ async function oidcUnderTest(metadata = {}) {
     const rule = { ...zeroValue(AclBindingRule), BindType: "service", BindName: "${value.name}" };
     await acl.call("ACL.BindingRuleSet", { BindingRule: { ...rule, AuthMethod: Name } });
   }
-  return { ...acl, exchanges, codes };
+  return { ...acl, exchanges, codes, provider };
 }
 type OidcUnderTest = Awaited<ReturnType<typeof oidcUnderTest>>;
 
@@ -248,4 +249,16 @@ test("refuses a login whose auth method changes meanwhile", async () => {
   const completed = complete(oidc, await start(oidc)).catch(String);
   await oidc.call("ACL.AuthMethodDelete", { AuthMethodName: "people" });
   expect(await completed).toContain("The auth method changed during login");
+});
+
+test.each([
+  [503, "login-unavailable"],
+  [429, "login-unavailable"],
+  [400, undefined],
+])("the status %i of the token endpoint has the reason %s", async (status, reason) => {
+  const oidc = await oidcUnderTest();
+  const query = await start(oidc);
+  oidc.provider.documents["/token"] = status;
+  const refusal = await complete(oidc, query).then(() => expect.fail(), reasonOf);
+  expect(refusal).toBe(reason);
 });

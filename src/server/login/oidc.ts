@@ -20,7 +20,7 @@ import {
 } from "./jwt.ts";
 import { Issuer } from "./key-source.ts";
 import { openState, sealState, type OidcState } from "./oidc-state.ts";
-import { requestProvider } from "./provider.ts";
+import { ProviderError, requestProvider } from "./provider.ts";
 import { mappingFault, textOf, textsOf, type Settings } from "./settings.ts";
 
 /** The time that a login may take, from the request for the URL until the callback. */
@@ -171,7 +171,9 @@ async function redeemCode(
   const token = isRecord(document) ? document["id_token"] : undefined;
   if (status === "200 OK" && typeof token === "string") return token;
   const reason = isRecord(document) ? textOf(document["error"]).slice(0, REASON_MAX_CHARS) : "";
-  throw refused(`cannot exchange the authorization code: ${status} ${reason}`.trimEnd());
+  const text = `cannot exchange the authorization code: ${status} ${reason}`.trimEnd();
+  const isCodeRefused = /^4(?!08|29)/.test(status);
+  throw isCodeRefused ? refused(text) : new ProviderError(text);
 }
 
 /**

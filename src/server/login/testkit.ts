@@ -50,7 +50,7 @@ function signatureOf(signed: Buffer, alg: string, name: KeyName): Buffer {
 
 /** An identity provider on 127.0.0.1:80 of a simulated network. */
 export interface Provider {
-  /** Responses by path: JSON, or a function that creates it. `undefined`: no response. */
+  /** Responses by path: JSON, a status, or a function for either. `undefined`: no response. */
   readonly documents: Record<string, unknown>;
   /** Method and path, oldest first. */
   readonly requests: string[];
@@ -66,7 +66,8 @@ export async function startProvider({ network }: Pick<Platform, "network">): Pro
       provider.requests.push(`${method} ${url}`);
       const found = provider.documents[url];
       const document: unknown = typeof found === "function" ? found(body, headers) : found;
-      if (document !== undefined) response.end(JSON.stringify(document));
+      if (typeof document === "number") response.writeHead(document).end();
+      else if (document !== undefined) response.end(JSON.stringify(document));
     });
   });
   await network.listen({ host: "127.0.0.1", port: 80 }, (stream) =>

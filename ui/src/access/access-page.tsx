@@ -1,6 +1,7 @@
 /** Access: tabs for tokens, policies, roles and auth methods, and for checking a permission. */
 import { Plus, RefreshCw, ShieldOff } from "lucide-static";
 import { useState } from "preact/hooks";
+import { reasonOf } from "../api/errors.ts";
 import { agentSettings } from "../api/agent-settings.ts";
 import { client } from "../api/connection.ts";
 import { useLoaded } from "../api/live-query.ts";
@@ -72,7 +73,7 @@ async function readLists(): Promise<AccessLists> {
     acl.role.list(),
     acl.authMethod.list().catch((error: Error) => {
       // A secondary datacenter can have auth methods only if it replicates tokens.
-      if (error.message.includes("Local tokens are disabled")) return [];
+      if (reasonOf(error) === "local-tokens-disabled") return [];
       throw error;
     }),
   ]);

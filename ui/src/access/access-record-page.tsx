@@ -1,6 +1,7 @@
 /** The page of a token, policy, role or auth method: its form, and where it is used. */
 import { Copy, Eye, EyeOff } from "lucide-static";
 import { useState } from "preact/hooks";
+import { isAclNotFound } from "../api/errors.ts";
 import { client, writeObstacle } from "../api/connection.ts";
 import { useLoaded } from "../api/live-query.ts";
 import { useAllowed } from "../api/permission.ts";
@@ -57,7 +58,7 @@ export function AccessRecordPage({ page }: { readonly page: RecordPage }) {
   const mayWrite = useAllowed("acl", "", "write");
 
   if (value === undefined && error === undefined) return <Loading title={ACCESS_KINDS[kind]} />;
-  if (error !== undefined && !error.message.includes("ACL not found")) {
+  if (error !== undefined && !isAclNotFound(error)) {
     return <Failure title={`Can't load this ${noun}`} error={error} needs="`acl:read`" />;
   }
   if (value?.record === undefined) {

@@ -4,6 +4,7 @@
  */
 import { ApiError, Client, NoAnswerError, type Consistency } from "@rollcall/client";
 import { batch, computed, signal } from "@preact/signals";
+import { reasonOf } from "./errors.ts";
 import { agentSettings } from "./agent-settings.ts";
 import { isTabActive, pause, wallMs } from "../browser.ts";
 import { page } from "../app/location.ts";
@@ -64,9 +65,8 @@ async function connectionState(): Promise<ConnectionState> {
   } catch (error) {
     if (error instanceof NoAnswerError) return (await agentResponds()) ? "connected" : "no-agent";
     // For example an unknown datacenter. The page shows the error.
-    return /No cluster leader|No known Consul servers/.test((error as Error).message)
-      ? "no-leader"
-      : "connected";
+    const reason = reasonOf(error);
+    return reason === "no-leader" || reason === "no-servers" ? "no-leader" : "connected";
   }
 }
 
@@ -104,11 +104,9 @@ export function isTemporary(error: unknown, usedToken: string): boolean {
     return true;
   }
   if (!(error instanceof ApiError)) return false;
-  if (error.status === 403) {
-    // "token does not exist" is about the requested token, not about that of the request.
-    if (/(?<!does not exist: )ACL not found/.test(error.message)) rejectToken(usedToken);
-    return false;
-  }
-  if (error.status >= 500) checkConnection();
-  return error.status >= 500;
+  if (error.reason === "token-unknown") rejectToken(usedToken);
+
+  const isOutage = error.status >= 500 || error.reason === "token-unresolved";
+  if (isOutage) checkConnection();
+  return isOutage;
 }

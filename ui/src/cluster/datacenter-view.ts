@@ -5,6 +5,7 @@
 import type { DatacenterMap } from "@rollcall/client";
 import {
   datacenterVerdict,
+  isMeshDisabledAtSource,
   judgeCluster,
   serversOf,
   UNREACHABLE_RUNBOOK,
@@ -139,7 +140,7 @@ function replicationText({ acls, replications }: DatacenterFacts): string {
   const copies = [
     ...(acls.value?.Enabled ? [{ kind: "ACLs", From: acls.value.SourceDatacenter }] : []),
     ...(replications.value ?? [])
-      .filter(({ LastError }) => !LastError.includes("Connect must be enabled"))
+      .filter((state) => !isMeshDisabledAtSource(state))
       .map(({ Type, From }) => ({ kind: Type, From })),
   ];
   return [...new Set(copies.map(({ From }) => From))]

@@ -1,4 +1,5 @@
 /** Connects the `FactReader` of `rollcall status` to the browser. */
+import { classifyError } from "../../../src/errors/index.ts";
 import { FactReader, type FactRequest, type FactResponse } from "../../../src/status/index.ts";
 import { agentSettings } from "../api/agent-settings.ts";
 import { after, fetchText, wallMs } from "../browser.ts";
@@ -80,7 +81,7 @@ export function createFactReader({ datacenter, isUrgent, signal }: ReaderOptions
 }
 
 function reuseMsOf({ status, body }: FactResponse): number {
-  if (status === 404 || (status === 403 && body.includes("Permission denied"))) {
+  if (status === 404 || (status === 403 && classifyError(body).reason === "permission-denied")) {
     return REFUSAL_REUSED_MS;
   }
   return body.length / BYTES_PER_MS;

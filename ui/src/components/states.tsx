@@ -3,9 +3,10 @@
  * the next step.
  */
 import { CircleAlert, Lock } from "lucide-static";
-import { ApiError, NoAnswerError } from "@rollcall/client";
+import { NoAnswerError } from "@rollcall/client";
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
+import { isForbidden, reasonOf } from "../api/errors.ts";
 import { after } from "../browser.ts";
 import { checkConnection, connection, datacenter } from "../api/connection.ts";
 import { agentSettings } from "../api/agent-settings.ts";
@@ -64,10 +65,10 @@ export function Failure({ title, error, needs }: FailureProps) {
       </Notice>
     );
   }
-  if (error instanceof ApiError && error.status === 403) {
+  if (isForbidden(error)) {
     return <Denied title={title} needs={needs} />;
   }
-  if (isLate || /No path to datacenter/.test(error.message)) {
+  if (isLate || reasonOf(error) === "datacenter-unknown") {
     return (
       <Notice
         title={`Can't reach the ${datacenter.value} datacenter`}
@@ -191,7 +192,7 @@ export function Empty({
 
 /** Fills a card whose data was denied or failed to load. */
 export function CardFailure({ error, needs }: Omit<FailureProps, "title">) {
-  return error instanceof ApiError && error.status === 403 ? (
+  return isForbidden(error) ? (
     <Empty icon={Lock} title="No access" text={deniedText(needs)}>
       <button type="button" class="small" onClick={() => (isLoginOpen.value = true)}>
         {token.value === "" ? "Log in" : "Use another token"}

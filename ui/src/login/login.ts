@@ -8,8 +8,9 @@
  * could log the user in as somebody else (RFC 6749 §10.12). The servers check that too: they need
  * the client nonce, which no URL contains.
  */
-import { ApiError, type ACLOIDCMethod } from "@rollcall/client";
+import { type ACLOIDCMethod } from "@rollcall/client";
 import { signal } from "@preact/signals";
+import { isAclNotFound, reasonOf } from "../api/errors.ts";
 import { agentSettings } from "../api/agent-settings.ts";
 import { randomSecret, readStorage, writeStorage } from "../browser.ts";
 import { client } from "../api/connection.ts";
@@ -47,8 +48,7 @@ export async function logInWithSecret(secret: string, isKept: boolean): Promise<
   try {
     await client.peek().acl.token.self({ token: secret });
   } catch (error) {
-    const isUnknown = error instanceof ApiError && error.message.includes("ACL not found");
-    throw isUnknown ? new Error("No token matches this secret ID.") : error;
+    throw isAclNotFound(error) ? new Error("No token matches this secret ID.") : error;
   }
   const current = currentCredential();
   switchToken(secret === current.secret ? current : { secret }, isKept);
@@ -118,12 +118,12 @@ export async function completeProviderLogin(): Promise<void> {
   isCompletingLogin.value = false;
 }
 
-function describeFailure({ message }: Error, method: string): string {
+function describeFailure(error: Error, method: string): string {
   // Each agent that forwards the login to the leader puts this prefix before the leader's error.
-  const reason = message.replace(/^(rpc error making call: )+/, "");
-  return reason === "Permission denied"
+  const text = error.message.replace(/^(rpc error making call: )+/, "");
+  return reasonOf(error) === "permission-denied"
     ? `You're authenticated, but you have no permissions here. Ask an administrator to add a binding rule to the ${method} auth method.`
-    : `Login failed: ${reason}`;
+    : `Login failed: ${text}`;
 }
 
 /** Returns the login with this state, and deletes it. A forged state cancels no other login. */
@@ -163,8 +163,8 @@ async function deleteIfIssued({ secret, issued }: Credential): Promise<void> {
     await client.peek().call("POST /v1/acl/logout", { dc: issued.datacenter, token: secret });
     say("The token from your previous login was deleted");
   } catch (error) {
+    if (isAclNotFound(error)) return;
     const { message } = error as Error;
-    if (message.includes("ACL not found")) return;
     say(
       `Token ${issued.accessorId} was removed from this browser, but it stays valid until it expires or an administrator deletes it: ${message}`,
       { isError: true },

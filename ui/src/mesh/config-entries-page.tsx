@@ -1,6 +1,7 @@
 /** The config entries of all kinds. */
-import type { ConfigKind } from "@rollcall/client";
+import { type ConfigKind } from "@rollcall/client";
 import { Plus } from "lucide-static";
+import { reasonOf } from "../api/errors.ts";
 import { agentSettings } from "../api/agent-settings.ts";
 import { columnWidths } from "../components/column-widths.ts";
 import { commandLine } from "../components/command-line.ts";
@@ -27,7 +28,7 @@ async function readKind(kind: ConfigKind, options: ReadOptions) {
     return { ...answer, value: entries.map((entry) => new StoredEntry(kind, entry)) };
   } catch (error) {
     // Servers of older versions of Consul lack some kinds.
-    if (!(error as Error).message.includes("invalid config entry kind")) throw error;
+    if (reasonOf(error) !== "config-kind-unknown") throw error;
     return { value: [], index: "", text: "", isPartial: false };
   }
 }

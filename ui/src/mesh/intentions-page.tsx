@@ -1,6 +1,7 @@
 /** Intentions: may one service connect to another, and the list of the rules that decide it. */
-import type { Intention } from "@rollcall/client";
+import { type Intention } from "@rollcall/client";
 import { useState } from "preact/hooks";
+import { isForbidden } from "../api/errors.ts";
 import { catalog } from "../api/catalog.ts";
 import { columnWidths } from "../components/column-widths.ts";
 import { commandLine } from "../components/command-line.ts";
@@ -47,7 +48,7 @@ async function read(options: ReadOptions, { source, destination }: Connection) {
     .call("GET /v1/connect/intentions/check", { ...withoutIndex(options), ...question })
     .then(({ value }) => value.Allowed)
     .catch((error: { readonly status?: number }) => {
-      if (error.status === 403) return undefined;
+      if (isForbidden(error)) return undefined;
       throw error;
     });
   return { ...list, value: { intentions: list.value ?? [], isAllowed } };

@@ -2,13 +2,14 @@
  * The form for the HTTP permissions of an intention. It keeps the fields that it does not show,
  * such as a required JWT.
  */
-import type {
-  Intention,
-  IntentionHTTPHeaderPermission as Header,
-  IntentionHTTPPermission as Http,
-  IntentionPermission as Permission,
+import {
+  type Intention,
+  type IntentionHTTPHeaderPermission as Header,
+  type IntentionHTTPPermission as Http,
+  type IntentionPermission as Permission,
 } from "@rollcall/client";
 import { useState } from "preact/hooks";
+import { reasonOf } from "../api/errors.ts";
 import { saveIntention } from "./intention-writes.ts";
 import {
   arrow,
@@ -127,8 +128,9 @@ export function PermissionsDialog({ connection, intentions, close }: DialogProps
 }
 
 /** Rewords an error of the servers, which name a permission by its place in the config entry. */
-function errorText({ message }: Error, { destination }: Connection): string {
-  if (/\bprotocol\b/.test(message)) {
+function errorText(error: Error, { destination }: Connection): string {
+  const { message } = error;
+  if (reasonOf(error) === "protocol-mismatch") {
     return `${message}. Set Protocol = "http" in the service-defaults entry for ${destination}.`;
   }
   return message.replace(

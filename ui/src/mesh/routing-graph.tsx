@@ -1,5 +1,10 @@
 /** A service's discovery chain, with the health of each target. */
-import type { CheckServiceNode, CompiledDiscoveryChain, DiscoveryTarget } from "@rollcall/client";
+import {
+  type CheckServiceNode,
+  type CompiledDiscoveryChain,
+  type DiscoveryTarget,
+} from "@rollcall/client";
+import { reasonOf } from "../api/errors.ts";
 import { client } from "../api/connection.ts";
 import { polled, useLive, type ReadOptions } from "../api/live-query.ts";
 import { hrefOf } from "../app/location.ts";
@@ -36,7 +41,7 @@ export function RoutingGraph({ service, dc }: { readonly service: string; readon
   );
   if (value !== undefined) return <Chain {...value} />;
   if (error === undefined) return null;
-  const isDisabled = /Connect must be enabled|no cluster ca/i.test(error.message);
+  const isDisabled = reasonOf(error) === "mesh-disabled";
   return (
     <p class="finding">
       {isDisabled

@@ -1,5 +1,6 @@
 /** A service's downstreams and upstreams, with their health and whether they may connect. */
-import { ApiError, type CheckServiceNode } from "@rollcall/client";
+import { type CheckServiceNode } from "@rollcall/client";
+import { isForbidden, reasonOf } from "../api/errors.ts";
 import { agentSettings } from "../api/agent-settings.ts";
 import { catalog, overview } from "../api/catalog.ts";
 import { client, writeObstacle } from "../api/connection.ts";
@@ -69,7 +70,6 @@ const usePolled = <T,>(
       isPartial: false,
     })),
   );
-const isForbidden = (error: Error): boolean => error instanceof ApiError && error.status === 403;
 
 export function TopologyGraph(subject: Subject) {
   const { service, dc } = subject;
@@ -204,7 +204,7 @@ function emptyText(service: string, kind: string): string {
 
 function metricsFault(error: Error): string {
   if (!isForbidden(error)) return `Can't load rates and errors. ${error.message}`;
-  return error.message.includes("Permission denied")
+  return reasonOf(error) === "permission-denied"
     ? "To see rates and errors, your token needs `node:read` and `service:read` on all names."
     : "To see rates and errors, add the query path to `ui_config.metrics_proxy.path_allowlist`.";
 }

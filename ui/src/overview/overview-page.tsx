@@ -146,21 +146,15 @@ function blindSpots() {
   const blind = status.topics.filter(
     ({ Name, IsUnknown }) => IsUnknown && !status.ignored.includes(Name),
   );
-  const texts = blind.flatMap(({ Problems }) =>
-    Problems.filter(({ Status }) => Status === "unknown").map(({ Text }) => Text),
+  const problems = blind.flatMap(({ Problems }) =>
+    Problems.filter(({ Status }) => Status === "unknown"),
   );
-  const isDenial = (text: string): boolean => text.includes("token cannot see");
-  const needed = new Set(
-    texts
-      .filter(isDenial)
-      .join(" ")
-      .match(/\w+:(read|write)/g),
-  );
+  const needed = new Set(problems.flatMap(({ MissingPermissions = [] }) => MissingPermissions));
   const doubts = [
     ...(needed.size > 0 ? [`To see everything, your token needs ${[...needed].join(", ")}.`] : []),
-    ...new Set(texts.filter((text) => !isDenial(text))),
+    ...new Set(problems.filter((one) => !one.MissingPermissions).map(({ Text }) => Text)),
   ];
-  return { unknown: blind.map(({ Name }) => Name), doubts, isDenied: texts.some(isDenial) };
+  return { unknown: blind.map(({ Name }) => Name), doubts, isDenied: needed.size > 0 };
 }
 
 function useRecoveries(health: Overview) {

@@ -2,9 +2,9 @@
  * Forms for changes that the agent of a node makes: they wait until it has confirmed, or show the
  * command to run there.
  */
-import { ApiError } from "@rollcall/client";
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
+import { isForbidden } from "../api/errors.ts";
 import { endMaintenance, startMaintenance, type AgentTarget } from "./agent-changes.ts";
 import { writeObstacle } from "../api/connection.ts";
 import { isMaintenanceCheck } from "../../../src/status/index.ts";
@@ -73,7 +73,7 @@ export function AgentFailure({
   error,
   command,
 }: Pick<AgentFormProps, "node" | "command"> & { readonly error: Error }) {
-  const isDenied = error instanceof ApiError && error.status === 403;
+  const isDenied = isForbidden(error);
   return (
     <div role="alert">
       <p class="field-error">{error.message.replace(/^(rpc error making call: )+/, "")}.</p>

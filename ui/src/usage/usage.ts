@@ -3,6 +3,7 @@
  * every doubt gives "unknown".
  */
 import { ApiError, type UsageReport, type UsageVerdict } from "@rollcall/client";
+import { reasonOf } from "../api/errors.ts";
 import { parseTimeMs } from "../browser.ts";
 import { duration } from "../components/time.ts";
 
@@ -38,7 +39,7 @@ export const stateOf = ({ Verdict: state }: Verdict) =>
  */
 export function failureReason(error: Error, needs: string): string {
   const status = error instanceof ApiError ? error.status : 0;
-  if (status === 403 && error.message.includes("Permission denied")) {
+  if (reasonOf(error) === "permission-denied") {
     return `Your token needs ${needs}.`;
   }
   if (status === 404) return "This agent doesn't track usage. Upgrade the agent.";

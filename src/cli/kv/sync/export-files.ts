@@ -66,9 +66,9 @@ async function validateToken(api: ApiClient): Promise<string | undefined> {
   const request = { method: "GET", path: "/v1/acl/token/self" } as const;
   const own = await api.send(request);
   // This endpoint finds the anonymous token only by its secret.
-  const { status, body, headers } =
+  const { status, body, reason, headers } =
     own.status === 403 ? await api.send({ ...request, token: "anonymous" }) : own;
-  if (status === 401 && body.includes("ACL support disabled")) return undefined;
+  if (reason === "acls-disabled") return undefined;
   if (status !== 200) throw unexpectedStatus(status, body);
 
   // A second policy or a role could deny keys even to a management token.

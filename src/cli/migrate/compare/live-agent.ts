@@ -1,7 +1,7 @@
 /** The running Consul agent: its settings, its ports, and the limit on requests to it. */
 import { loadConfig, type RuntimeConfig } from "../../../config/index.ts";
 import { PORT_MAX, splitHostPort } from "../../../encoding/go/index.ts";
-import { messageOf, refused } from "../../../errors/index.ts";
+import { classifyError, messageOf, refused } from "../../../errors/index.ts";
 import { bool, int, jsonDecoder, struct, text } from "../../../model/index.ts";
 import { deadlineSignal, pause, type Clock, type IpAddress } from "../../../platform/index.ts";
 import { unexpectedStatus, type ApiClient } from "../../api/api-client.ts";
@@ -93,7 +93,8 @@ function requireAvailable({ status, body }: Answer): void {
   if (status === 429 || status === 503) {
     throw refused(`Consul is overloaded (status ${status}). Try again with a lower -rate`);
   }
-  if (status === 500 && /No cluster leader|No known Consul servers/.test(String(body))) {
+  const reason = status === 500 ? classifyError(String(body)).reason : undefined;
+  if (reason === "no-leader" || reason === "no-servers") {
     throw refused("the agent can't reach a leader. Try again when the cluster is healthy");
   }
 }
@@ -102,13 +103,13 @@ async function readSelf(api: ApiClient, clock: Clock): Promise<Self> {
   const notAnAgent = refused(`${api.origin} is not a Consul agent's HTTP API. Check -http-addr`);
   using deadline = deadlineSignal(clock, FIRST_RESPONSE_MS);
   const { signal } = deadline;
-  const { status, body } = await api
+  const { status, body, reason } = await api
     .send({ method: "GET", path: "/v1/agent/self", signal })
     .catch((error: unknown) => {
       throw signal.aborted ? notAnAgent : error;
     });
 
-  if (status === 403 && body.includes("Permission denied")) {
+  if (reason === "permission-denied") {
     throw missingPermission('agent_prefix "" { policy = "read" }', "read the agent's settings");
   }
   if (status !== 200 && status !== 404) throw unexpectedStatus(status, body);

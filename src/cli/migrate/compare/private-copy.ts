@@ -5,7 +5,7 @@
 import { startAgent } from "../../../agent/index.ts";
 import type { Steps } from "../../../collections/index.ts";
 import { loadConfig, withTokens, type RuntimeConfig } from "../../../config/index.ts";
-import { messageOf, refused } from "../../../errors/index.ts";
+import { messageOf, reasonOf, refused } from "../../../errors/index.ts";
 import { noLogger, type Platform } from "../../../platform/index.ts";
 import { simPlatform } from "../../../platform/sim/index.ts";
 import { decodeArchive } from "../../../server/snapshot/index.ts";
@@ -52,15 +52,14 @@ export async function loadSnapshot(api: ApiClient, config: RuntimeConfig): Promi
     store.restore(content);
     return { store, index: meta.Index };
   } catch (error) {
-    const text = messageOf(error);
-    if (text.includes("cannot take snapshot now")) {
+    if (reasonOf(error) === "snapshot-not-ready") {
       throw refused(
         "the set of servers just changed. Try again after the next write to the cluster",
       );
     }
-    throw text.includes("Permission denied")
+    throw reasonOf(error) === "permission-denied"
       ? missingPermission('acl = "write"', "download a snapshot")
-      : refused(text);
+      : refused(messageOf(error));
   }
 }
 

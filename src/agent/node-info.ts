@@ -49,8 +49,7 @@ export async function readNodeId(disk: Disk, source: NodeIdSource): Promise<stri
   if (ofRaft !== undefined) return ofRaft;
   const path = nodeIdPath(dataDir);
   const id = await readIdFile(disk, dataDir);
-  const hasLog =
-    hasRaft(source) && (await disk.read(join(dataDir, "raft", "wal", "hard-state"))) !== undefined;
+  const hasLog = hasRaft(source) && (await hasLogFiles(disk, dataDir));
   const advice = hasLog
     ? `This server has Raft data: write its ID to the file. "rollcall recover ${dataDir}" lists the IDs of all servers`
     : "Delete the file to generate a new ID";
@@ -107,10 +106,15 @@ async function hasLostRaftData(disk: Disk, source: NodeIdSource): Promise<boolea
   if (!hasRaft(source) || !(await expectedRaftData(disk, dataDir).hasExisted())) return false;
 
   const entries = (await disk.list(join(dataDir, "raft"))) ?? [];
-  const logEntries = (await disk.list(join(dataDir, "raft", "wal"))) ?? [];
-  // A `wal` on its own file system has the directory `lost+found`, even if it has no log.
-  const hasLog = logEntries.some(({ kind }) => kind !== "directory");
+  const hasLog = await hasLogFiles(disk, dataDir);
   return !hasLog && !entries.some(({ name }) => LASTING_RAFT_FILES.has(name));
+}
+
+/** Whether any file of the log exists. A log can still be opened without some of its files. */
+async function hasLogFiles(disk: Disk, dataDir: string): Promise<boolean> {
+  const entries = (await disk.list(join(dataDir, "raft", "wal"))) ?? [];
+  // A `wal` on its own file system has the directory `lost+found`, even if it has no log.
+  return entries.some(({ kind }) => kind !== "directory");
 }
 
 function lostRaftDataError(disk: Disk, dataDir: string): Error {

@@ -21,10 +21,17 @@ export async function readKnownVoters({
   return (stored as { readonly voters: readonly ServerId[] } | undefined)?.voters;
 }
 
+/**
+ * Writes the IDs of the voters, unless the file has them already.
+ *
+ * @param options.isRetry whether the previous write has failed. The file is then written in any
+ *   case, because a write whose directory was not synced is readable, but not durable.
+ */
 export async function saveKnownVoters(
   location: Location,
   voters: readonly ServerId[],
+  { isRetry = false } = {},
 ): Promise<void> {
-  if ((await readKnownVoters(location))?.join() === voters.join()) return;
+  if (!isRetry && (await readKnownVoters(location))?.join() === voters.join()) return;
   await location.disk.replace(`${location.directory}/voters.json`, encodeCheckedJson({ voters }));
 }

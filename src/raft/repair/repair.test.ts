@@ -376,6 +376,25 @@ describe("a server that has lost its log together with its term", () => {
     await expect(cluster.until(server.start())).rejects.toThrow("replace this server");
   });
 
+  test("writes the voters again if only the sync of their directory has failed", async () => {
+    const cluster = new TestCluster("abc", {});
+    const { disk } = (cluster.servers[0] as TestServer).platform;
+    const replace = disk.replace.bind(disk);
+    let writeCount = 0;
+    disk.replace = async (path, bytes) => {
+      await replace(path, bytes);
+      if (!path.endsWith("voters.json")) return;
+      // The file has its new content and name, but a power loss could still undo the rename.
+      if (++writeCount === 1) throw new Error("the sync of the directory has failed");
+    };
+    for (const one of cluster.servers) await cluster.until(one.start());
+
+    await cluster.run(3000);
+    expect(writeCount).toBe(1);
+    await cluster.run(40_000);
+    expect(writeCount).toBe(2);
+  });
+
   test("refuses to start if only its damage mark shows that it has run", async () => {
     const { cluster, f } = await started();
     await cluster.until(f.raft.markDamaged("its state differs"));

@@ -15,7 +15,7 @@ import { messageOf } from "../../errors/index.ts";
 import { RepeatLimit, SerialQueue } from "../../platform/index.ts";
 import type { RaftOptions } from "../api.ts";
 import type { Applier } from "../applier.ts";
-import { votersOf, type Configuration } from "../core/configuration.ts";
+import { votersOf, type Configuration, type ServerId } from "../core/configuration.ts";
 import type { RaftCore } from "../core/core.ts";
 import {
   clearDamageMark,
@@ -57,6 +57,7 @@ export class Repair implements Disposable {
   #savedConfiguration: Configuration | undefined;
   /** When to retry a failed write of `voters.json`; Infinity if no retry is pending. */
   #votersRetryAt = Number.POSITIVE_INFINITY;
+  #hasFailedToSaveVoters = false;
   /** Files that were already set aside at the last daily pass. */
   #oldFiles: readonly string[] = [];
   #timer: Disposable;
@@ -111,7 +112,7 @@ export class Repair implements Disposable {
       this.#votersRetryAt = Number.POSITIVE_INFINITY;
       const voters = votersOf(configuration).map(({ id }) => id);
       this.#writes
-        .run(() => saveKnownVoters(this.#options, voters))
+        .run(() => this.#saveVoters(voters))
         .catch((error: unknown) => {
           // Until the first snapshot, only this file shows that a server without a log has run.
           this.#votersRetryAt = state.now + VOTERS_RETRY_MS;
@@ -131,6 +132,16 @@ export class Repair implements Disposable {
 
   [Symbol.dispose](): void {
     this.#timer[Symbol.dispose]();
+  }
+
+  async #saveVoters(voters: readonly ServerId[]): Promise<void> {
+    try {
+      await saveKnownVoters(this.#options, voters, { isRetry: this.#hasFailedToSaveVoters });
+      this.#hasFailedToSaveVoters = false;
+    } catch (error) {
+      this.#hasFailedToSaveVoters = true;
+      throw error;
+    }
   }
 
   #reviewDamage(reason: string): void {

@@ -418,9 +418,7 @@ function watchUnchecked({
   let countMax = 0;
   const applied = (): boolean => {
     const view = store.view();
-    const unchecked = view
-      .services()
-      .filter(({ Node, Service }) => view.checksOf(Node, Service.ID).length === 0);
+    const unchecked = view.services().filter((instance) => view.checksOf(instance).length === 0);
     countMax = Math.max(countMax, unchecked.length);
     return false;
   };

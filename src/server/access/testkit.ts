@@ -46,6 +46,58 @@ export interface AclUnderTest extends EndpointsUnderTest {
   ): Promise<Methods[M]["reply"]>;
 }
 
+type Parts = Pick<EndpointsUnderTest, "platform" | "store">;
+
+interface AclContextOptions {
+  readonly config?: AclConfig;
+  readonly reset?: AclUnderTest["reset"];
+  readonly pending?: PendingOwners;
+  readonly loginPlatform?: Platform | undefined;
+}
+
+/** Returns the `acl` of an `EndpointContext`, for `endpointsUnderTest`. */
+export function aclContextOf(
+  { platform, store }: Parts,
+  options: AclContextOptions = {},
+): AclContext {
+  const { config = ACL_CONFIG, reset = { index: undefined }, loginPlatform } = options;
+  const { pending = new PendingOwners(store) } = options;
+  const recorder = new AccessRecorder(() => platform.clock.now());
+  return {
+    tokens: new TokenResolver({
+      memory: testMemory(2 ** 28),
+      clock: platform.clock,
+      store,
+      datacenter: "dc1",
+      config,
+      defaultPolicy: () => config.defaultPolicy,
+      recorder,
+    }),
+    pending,
+    filtered: new FilteredValues(testMemory(2 ** 28)),
+    record: (query) =>
+      recordToken(
+        { recorder, nodeName: "n1", servers: () => [], call: () => Promise.reject(new Error()) },
+        query,
+      ),
+    describeResolver: () => ({
+      ResolvedByAgent: "n1",
+      AgentACLDefaultPolicy: config.defaultPolicy,
+      AgentACLDownPolicy: config.downPolicy,
+    }),
+    replicationStatus: () => ZERO_REPLICATION_STATUS,
+    requiresKeyList: config.enableKeyListPolicy,
+    bootstrapReset: {
+      read: () => Promise.resolve(reset.index),
+      remove: () => {
+        reset.index = undefined;
+        return Promise.resolve();
+      },
+    },
+    logins: loadLogins(loginPlatform ?? platform),
+  };
+}
+
 /**
  * @param loginPlatform how logins reach identity providers; by default that of the handlers
  * @param consulServer keeps all gates closed
@@ -59,45 +111,8 @@ export async function aclUnderTest(
   const reset: AclUnderTest["reset"] = { index: undefined };
   const state = new Store();
   const pending = new PendingOwners(state);
-  const contextOf = ({
-    platform,
-    store,
-  }: Pick<EndpointsUnderTest, "platform" | "store">): AclContext => {
-    const recorder = new AccessRecorder(() => platform.clock.now());
-    return {
-      tokens: new TokenResolver({
-        memory: testMemory(2 ** 28),
-        clock: platform.clock,
-        store,
-        datacenter: "dc1",
-        config,
-        defaultPolicy: () => config.defaultPolicy,
-        recorder,
-      }),
-      pending,
-      filtered: new FilteredValues(testMemory(2 ** 28)),
-      record: (query) =>
-        recordToken(
-          { recorder, nodeName: "n1", servers: () => [], call: () => Promise.reject(new Error()) },
-          query,
-        ),
-      describeResolver: () => ({
-        ResolvedByAgent: "n1",
-        AgentACLDefaultPolicy: config.defaultPolicy,
-        AgentACLDownPolicy: config.downPolicy,
-      }),
-      replicationStatus: () => ZERO_REPLICATION_STATUS,
-      requiresKeyList: config.enableKeyListPolicy,
-      bootstrapReset: {
-        read: () => Promise.resolve(reset.index),
-        remove: () => {
-          reset.index = undefined;
-          return Promise.resolve();
-        },
-      },
-      logins: loadLogins(loginPlatform ?? platform),
-    };
-  };
+  const contextOf = (parts: Parts): AclContext =>
+    aclContextOf(parts, { config, reset, pending, loginPlatform });
   // Loading takes real time, and virtual time would pass meanwhile.
   await import("../login/index.ts");
   const endpoints = endpointsUnderTest(1, state, contextOf, caContextOf, autoConfig);

@@ -105,7 +105,7 @@ test("a changed policy applies at once, also while a blocking query waits for th
   const canRead = async () =>
     (await context.tokens.resolve(SecretID)).authorizer.allows("key", "a", "read");
   expect(await canRead()).toBe(true);
-  using _waiting = context.tokens.onRevoked(SecretID, () => {});
+  using _waiting = context.tokens.onChange(SecretID, () => {});
   const seen: boolean[] = [];
   for (const Rules of ["", READ_A, "", READ_A]) {
     await call("ACL.PolicySet", { Policy: { ...Policy, Rules } });
@@ -182,7 +182,7 @@ test("reports the deletion of each watched token once, also after other changes 
   const tokens = [await create(), await create(), await create()];
   const revoked: number[] = [];
   const watches = tokens.map(({ SecretID }, at) =>
-    context.tokens.onRevoked(SecretID, () => revoked.push(at)),
+    context.tokens.onChange(SecretID, () => revoked.push(at)),
   );
   watches[1]?.[Symbol.dispose]();
   await create();
@@ -312,7 +312,7 @@ describe("a secondary datacenter", () => {
       false,
     ]);
 
-    using _watch = tokens.onRevoked("secret", () => expect.fail("the token is not watched"));
+    using _watch = tokens.onChange("secret", () => expect.fail("the token is not watched"));
     apply(aclCommand.deleteTokens(TOKEN.AccessorID));
   });
 
@@ -346,8 +346,8 @@ test("one watch of a token can end without the other", () => {
   const { tokens, apply } = startResolver();
   apply(aclCommand.setToken(TOKEN));
   const revoked: string[] = [];
-  using _staying = tokens.onRevoked("secret", () => revoked.push("staying"));
-  tokens.onRevoked("secret", () => revoked.push("ended"))[Symbol.dispose]();
+  using _staying = tokens.onChange("secret", () => revoked.push("staying"));
+  tokens.onChange("secret", () => revoked.push("ended"))[Symbol.dispose]();
   apply(aclCommand.deleteTokens(TOKEN.AccessorID));
   expect(revoked).toEqual(["staying"]);
 });

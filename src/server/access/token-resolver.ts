@@ -69,6 +69,16 @@ interface KnownToken {
   readonly resolved: ResolvedToken;
   /** When the token expires, in milliseconds since 1970. Infinity if it never does. */
   readonly expiresAtMs: number;
+  /** A text that changes with the token's permissions, but not with those of other tokens. */
+  readonly version: string;
+}
+/**
+ * Gets the error of a token that is no longer valid, or undefined if its permissions have changed.
+ */
+type TokenListener = (reason: RollcallError | undefined) => void;
+interface WatchedToken {
+  readonly listeners: Set<TokenListener>;
+  version: string | undefined;
 }
 interface Authorizers {
   /** The cached authorizers, by the IDs of the policies that they combine. */
@@ -81,8 +91,8 @@ const RULE_BYTES = 64;
 export class TokenResolver implements PermissionSource {
   readonly recorder: AccessRecorder;
   readonly #options: TokenResolverOptions;
-  /** The listeners that are called when a token is no longer valid, by its secret. */
-  readonly #listeners = new Map<string, Set<(reason: RollcallError) => void>>();
+  /** The tokens that have listeners, by their secrets. */
+  readonly #watched = new Map<string, WatchedToken>();
   /** The memory that all cached authorizers may use together. Beyond it, the caches are emptied. */
   readonly #cacheBytes: number;
   #isWatching = false;
@@ -218,10 +228,15 @@ export class TokenResolver implements PermissionSource {
         if (this.#isOfServers(id)) return SERVERS;
         throw this.#notFound();
       }
-      const authorizer = this.#authorizerOf(policiesOfToken(acl, token, this.#options.datacenter));
+      const policies = policiesOfToken(acl, token, this.#options.datacenter);
+      const names = policies.map(({ id, name }) => `${id} ${name}`).toSorted();
+      // A legacy token has its rules in itself, and they can change while no policy does.
+      const key = JSON.stringify(names) + token.Rules;
+      const authorizer = this.#authorizerOf(key, policies);
       known = {
         resolved: { accessor: token.AccessorID, authorizer },
         expiresAtMs: expirationMsOf(token),
+        version: key + policies.map(({ id }) => acl.policy(id)?.ModifyIndex ?? 0).join(),
       };
       bySecret.set(id, known);
     }
@@ -253,22 +268,33 @@ export class TokenResolver implements PermissionSource {
   }
 
   /**
-   * Calls the listener once the token is deleted. The leader deletes a token soon after it expires.
-   * Tokens that only the primary datacenter has are not watched.
+   * Calls the listener when the permissions of the token change, and a last time when the token is
+   * deleted. The leader deletes a token soon after it expires. Tokens that only the primary
+   * datacenter has are not watched.
    */
-  onRevoked(secret: string, listener: (reason: RollcallError) => void): Disposable {
+  onChange(secret: string, listener: TokenListener): Disposable {
     if (!this.hasTokens) return NO_SUBSCRIPTION;
-    const listeners = this.#listeners.get(secret) ?? new Set();
-    this.#listeners.set(secret, listeners.add(listener));
+    const watched = this.#watched.get(secret) ?? {
+      listeners: new Set(),
+      version: this.#versionOf(secret),
+    };
+    watched.listeners.add(listener);
+    this.#watched.set(secret, watched);
     this.#watch();
     return {
       [Symbol.dispose]: () => {
-        listeners.delete(listener);
-        if (listeners.size === 0 && this.#listeners.get(secret) === listeners) {
-          this.#listeners.delete(secret);
+        watched.listeners.delete(listener);
+        if (watched.listeners.size === 0 && this.#watched.get(secret) === watched) {
+          this.#watched.delete(secret);
         }
       },
     };
+  }
+
+  #versionOf(secret: string): string | undefined {
+    // This puts the token into the cache, unless it is there already.
+    this.peek(secret);
+    return this.#resolved().value.bySecret.get(secret || ANONYMOUS_SECRET)?.version;
   }
 
   #resolved(): CachedResult<Resolved> {
@@ -278,14 +304,15 @@ export class TokenResolver implements PermissionSource {
   /**
    * Returns the authorizer that all tokens with these policies share. It is cached until a policy
    * changes.
+   *
+   * @param key identifies the policies
    */
-  #authorizerOf(policies: readonly NamedPolicy[]): Authorizer {
+  #authorizerOf(key: string, policies: readonly NamedPolicy[]): Authorizer {
     const defaultPolicy = this.#options.defaultPolicy();
     const cached = this.#options.store.read<Authorizers>(AUTHORIZERS[defaultPolicy], ({ acl }) => {
       acl.policy("");
       return { byPolicies: new Map(), ruleCount: 0 };
     }).value;
-    const key = JSON.stringify(policies.map(({ id, name }) => `${id} ${name}`).toSorted());
     const known = cached.byPolicies.get(key);
     if (known !== undefined) return known;
     const ruleCount = policies.reduce((sum, { rules }) => sum + rules.rules.length, 0);
@@ -301,26 +328,31 @@ export class TokenResolver implements PermissionSource {
   }
 
   #watch(): void {
-    if (this.#isWatching || this.#listeners.size === 0) return;
+    if (this.#isWatching || this.#watched.size === 0) return;
     this.#isWatching = true;
     this.#resolved().addWaiter({
       wake: () => {
         this.#isWatching = false;
-        this.#notifyRevoked();
+        this.#notifyListeners();
         this.#watch();
       },
     });
   }
 
-  #notifyRevoked(): void {
-    for (const [secret, listeners] of this.#listeners) {
+  #notifyListeners(): void {
+    for (const [secret, watched] of this.#watched) {
+      let reason: RollcallError | undefined;
       try {
         this.#resolveHere(secret);
+        const { version } = watched;
+        watched.version = this.#versionOf(secret);
+        if (watched.version === version) continue;
       } catch (error) {
         if (!(error instanceof RollcallError)) throw error;
-        this.#listeners.delete(secret);
-        for (const listener of listeners) listener(error);
+        this.#watched.delete(secret);
+        reason = error;
       }
+      for (const listener of watched.listeners) listener(reason);
     }
   }
 }

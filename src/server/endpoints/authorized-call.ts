@@ -16,12 +16,15 @@ import {
   type MethodName,
   type Methods,
   type PeerQuery,
+  type QueryOptions,
 } from "../../rpc/index.ts";
+import { waitTimeOf } from "./blocking-query.ts";
 import type { AclContext, EndpointContext } from "./handler.ts";
 
 interface AuthorizedCall<M extends MethodName> {
   readonly acl: AclContext;
   readonly context: AccessContext;
+  readonly server: Pick<EndpointContext, "platform" | "settings" | "store">;
   readonly method: M;
   readonly args: Methods[M]["args"];
   readonly handle: (
@@ -109,6 +112,31 @@ export const accessContextOf = (
   },
 });
 
+/** The reason with which a blocking query is aborted when the permissions of its token change. */
+const NEW_PERMISSIONS = Symbol("new permissions");
+
+/**
+ * Continues a blocking query with the current permissions of its token, for the rest of its time.
+ * Some handlers select the readable records themselves, so with the earlier permissions the query
+ * would miss the changes of records that have become readable.
+ */
+async function resumeWaiting<M extends MethodName>(
+  call: AuthorizedCall<M>,
+  start: { readonly atMs: number; readonly restoreCount: number },
+  signal: AbortSignal | undefined,
+): Promise<Methods[M]["reply"]> {
+  const { platform, settings, store } = call.server;
+  // One policy can affect thousands of queries, so each continues in a job of its own.
+  await platform.scheduler.wait("watch", "new permissions", signal);
+
+  const leftMs =
+    start.atMs + waitTimeOf(settings, call.args as QueryOptions) - platform.clock.now();
+  // A restore can change permissions too, and ends all blocking queries.
+  const isOver = leftMs < 1 || store.restoreCount !== start.restoreCount;
+  const rest = isOver ? { MinQueryIndex: 0 } : { MaxQueryTimeMs: Math.floor(leftMs) };
+  return await callAuthorized({ ...call, args: { ...call.args, ...rest } }, signal);
+}
+
 /**
  * Runs an authorized blocking query, and ends it when its token is revoked. When the query returns,
  * the permissions are checked again. If they have changed, the query is evaluated again, because
@@ -124,16 +152,26 @@ async function waitAuthorized<M extends MethodName>(
   // Combine the signals by hand, because `AbortSignal.any` needs more memory for each of thousands
   // of queries.
   const aborting = new AbortController();
-  using _listener = call.acl.tokens.onRevoked(Token, (reason) => aborting.abort(reason));
+  const listener = call.acl.tokens.onChange(Token, (reason) =>
+    aborting.abort(reason ?? NEW_PERMISSIONS),
+  );
+  const atMs = call.server.platform.clock.now();
+  const { restoreCount } = call.server.store;
   const abort = (): void => aborting.abort(signal?.reason);
   if (signal?.aborted === true) abort();
   signal?.addEventListener("abort", abort);
-  let reply: Methods[M]["reply"];
+  let reply: Methods[M]["reply"] | typeof NEW_PERMISSIONS;
   try {
     reply = await call.handle(call.args, aborting.signal, first);
+  } catch (error) {
+    if (aborting.signal.reason !== NEW_PERMISSIONS) throw error;
+    reply = NEW_PERMISSIONS;
   } finally {
+    listener[Symbol.dispose]();
     signal?.removeEventListener("abort", abort);
   }
+  if (reply === NEW_PERMISSIONS) return await resumeWaiting(call, { atMs, restoreCount }, signal);
+
   const caller = await resolveCaller(call);
   if (caller.authorizer !== first.authorizer) {
     return await callAs(

@@ -316,16 +316,22 @@ const COARSE_GRAIN_MS = 1000;
  */
 const MISSED_RESTORE_WAIT_MS = 1000;
 
+/** Returns the milliseconds for which a query waits, without the jitter. */
+export const waitTimeOf = (
+  { defaultQueryTimeMs, maxQueryTimeMs }: EndpointContext["settings"],
+  { MaxQueryTimeMs }: QueryOptions,
+): number => Math.min(MaxQueryTimeMs || defaultQueryTimeMs, maxQueryTimeMs);
+
 function timeoutOf<T extends object>(
   { settings, platform, missedRestores, leadership }: EndpointContext,
-  { options: { MinQueryIndex, MaxQueryTimeMs }, firstIndex }: BlockingRequest<T>,
+  { options, firstIndex }: BlockingRequest<T>,
 ): { readonly delayMs: number; readonly grainMs: number } {
+  const { MinQueryIndex } = options;
   const hasMissedRestore =
     firstIndex < MinQueryIndex &&
     missedRestores.mayBeDiscarded(MinQueryIndex, leadership.stateAgeMs());
   const maxMs = hasMissedRestore ? MISSED_RESTORE_WAIT_MS : Infinity;
-  const baseMs = MaxQueryTimeMs === 0 ? settings.defaultQueryTimeMs : MaxQueryTimeMs;
-  const boundedMs = Math.min(baseMs, settings.maxQueryTimeMs, maxMs);
+  const boundedMs = Math.min(waitTimeOf(settings, options), maxMs);
 
   const rangeMs = boundedMs * JITTER_FRACTION;
   const grainMs = rangeMs > 2 * COARSE_GRAIN_MS ? COARSE_GRAIN_MS : 1;

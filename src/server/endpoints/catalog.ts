@@ -217,7 +217,7 @@ export const catalogHandlers: Handlers<"Catalog"> = {
         ...instancesQuery("Catalog.ServiceNodes", args, caller, (view) =>
           view.instancesAt(ServiceAddress),
         ),
-        index: (indexes) => indexes.index(indexRow.nodes, indexRow.services),
+        index: withCentralConfigIndex(args, nodeIndex),
       };
     }
     return {
@@ -262,13 +262,15 @@ export const catalogHandlers: Handlers<"Catalog"> = {
         for (const service of found.services) Services[service.ID] = service;
         return { NodeServices: { Node: found.node, Services } };
       },
-      index: (indexes, { NodeServices }) => nodeIndex(indexes, NodeServices !== null),
+      index: (indexes, { NodeServices }) =>
+        NodeServices === null ? MISSING_NODE_INDEX : nodeIndex(indexes),
     };
   }),
   "Catalog.NodeServiceList": catalogQueryHandler((args, caller) => {
     const { Node, Filter } = args;
     const { matches, filterKey } = serviceFilter(Filter, caller);
     const nodes = selectReadableNodes(caller, Node);
+    const indexOfKnown = withCentralConfigIndex(args, nodeIndex);
     return {
       cacheKey: cacheKeyOf(
         "Catalog.NodeServiceList",
@@ -288,8 +290,10 @@ export const catalogHandlers: Handlers<"Catalog"> = {
           NodeServices: { Node: found?.node ?? null, Services: hasList ? found.services : null },
         };
       },
+      // Config entries do not count for a missing node. Otherwise the index could stay the same
+      // when the node is removed.
       index: (indexes, { NodeServices }) =>
-        withCentralConfigIndex(args, () => nodeIndex(indexes, NodeServices.Node !== null))(indexes),
+        NodeServices.Node === null ? MISSING_NODE_INDEX : indexOfKnown(indexes),
     };
   }),
 };
@@ -436,8 +440,8 @@ const serviceFilter = (expression: string, caller: ResolvedToken | undefined) =>
     ({ Service }) => Service,
   );
 
-const nodeIndex = (indexes: IndexView, isKnown: boolean): number =>
-  isKnown ? indexes.index(indexRow.nodes, indexRow.services) : 1;
+const MISSING_NODE_INDEX = 1;
+const nodeIndex = (indexes: IndexView): number => indexes.index(indexRow.nodes, indexRow.services);
 
 /**
  * Refuses a write that would repeat too many bytes in its checks. The state machine copies the name

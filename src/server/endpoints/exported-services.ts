@@ -117,4 +117,9 @@ export function peeringsOf(view: ReadView, service: string, datacenter: string):
 }
 
 export const exportsIndex = (indexes: IndexView): number =>
-  indexes.index(indexRow.configEntries, indexRow.services, indexRow.peerings);
+  indexes.index(
+    indexRow.configEntries,
+    indexRow.services,
+    indexRow.peerings,
+    indexRow.gatewayServices,
+  );

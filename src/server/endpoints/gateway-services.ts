@@ -176,4 +176,4 @@ export const connectInstances = (view: ReadView, service: string): ServiceRecord
 export const gatewayIndex = (indexes: IndexView, ...rows: readonly string[]): number =>
   indexes.index(indexRow.gatewayServices) === 0
     ? 0
-    : indexes.index(indexRow.configEntries, ...rows);
+    : indexes.index(indexRow.gatewayServices, indexRow.configEntries, ...rows);

@@ -21,11 +21,6 @@ export class InstanceJoin {
    */
   #checkCount = 0;
 
-  /**
-   * Creates a join over one view of the state.
-   *
-   * @param view must have recorded the dependencies of the instances; the join records none
-   */
   constructor(view: ReadView) {
     this.#view = view;
   }
@@ -37,18 +32,18 @@ export class InstanceJoin {
   get(record: ServiceRecord): (CheckServiceNode & { Checks: readonly HealthCheck[] }) | undefined {
     const Node = this.#view.nodeOf(record);
     if (Node === undefined) return undefined;
-    const ofNode = this.#checksOfNode(record.Node);
+    const ofNode = this.#checksOfNode(record);
     requireReplyFits((this.#checkCount += ofNode.length));
-    const own = this.#view.checksOf(record.Node, record.Service.ID);
+    const own = this.#view.checksOf(record);
     const Checks = own.length === 0 ? ofNode : [...ofNode, ...own];
     return { Node, Service: record.Service, Checks };
   }
 
-  #checksOfNode(name: string): readonly HealthCheck[] {
-    let checks = this.#checksOfNodes.get(name);
+  #checksOfNode(record: ServiceRecord): readonly HealthCheck[] {
+    let checks = this.#checksOfNodes.get(record.Node);
     if (checks === undefined) {
-      checks = this.#view.checksOf(name, "");
-      this.#checksOfNodes.set(name, checks);
+      checks = this.#view.checksOf(record, "node");
+      this.#checksOfNodes.set(record.Node, checks);
     }
     return checks;
   }

@@ -32,13 +32,14 @@ const COMPILED_MAX_CHARS = 256 * 1024;
 export class FilterCache {
   readonly #compiled = new Map<string, Predicate>();
   #compiledChars = 0;
-  readonly #schema: TSchema;
+  /** The schema of the records, whose fields are the selectors. */
+  readonly schema: TSchema;
   /** Returns the caller, unless it is known that it may read all of these records. */
   readonly readerOf: typeof partialReader;
 
   constructor(schema: TSchema, readerOf = partialReader) {
     this.readerOf = readerOf;
-    this.#schema = schema;
+    this.schema = schema;
   }
   /**
    * Returns the predicate for a filter expression. The predicate does not keep the compiled
@@ -59,7 +60,7 @@ export class FilterCache {
   #compile(key: string, expression: string): Predicate {
     const known = this.#compiled.get(key);
     if (known !== undefined) return known;
-    const compiled = compileFilter(expression, this.#schema);
+    const compiled = compileFilter(expression, this.schema);
     this.#compiledChars += expression.length;
     if (this.#compiled.size >= COMPILED_MAX || this.#compiledChars > COMPILED_MAX_CHARS) {
       this.#compiled.clear();

@@ -83,7 +83,7 @@ export function localDelegate(
           access === undefined
             ? handle(args, options?.signal)
             : callAuthorized(
-                { acl: access.acl, context: access.context, method, args, handle },
+                { acl: access.acl, context: access.context, server: context, method, args, handle },
                 options?.signal,
               );
         return reply instanceof Promise ? reply : Promise.resolve(reply);

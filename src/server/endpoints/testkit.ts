@@ -50,6 +50,7 @@ export interface EndpointsUnderTest {
   readonly store: Store;
   readonly history: History;
   readonly delegate: Delegate;
+  readonly endpointContext: EndpointContext;
   readonly platform: ReturnType<typeof simPlatform>;
   apply(command: Command): ApplyResult;
   readonly gates: EndpointContext["gates"];
@@ -192,11 +193,12 @@ export function endpointsUnderTest(
   };
   const delegate = localDelegate(context);
   const createFeeds = (budget = memory) => new ServiceFeeds(context, budget, () => undefined);
-  return { store, history, delegate, platform, apply, others, gates, createFeeds };
+  const parts = { store, history, platform, others, gates, endpointContext: context };
+  return { ...parts, delegate, apply, createFeeds };
 }
 
 /** Evaluates every query again, even if two queries have the same cache key by mistake. */
-class UncachedStore extends Store {
+export class UncachedStore extends Store {
   override addResult<T extends object>(_: string, value: T, view: ReadView): CachedResult<T> {
     return new CachedResult(value, view.dependencies);
   }

@@ -88,9 +88,10 @@ function importInstances(
     if (isSame && hasCurrentVirtualIp(view, peer, known)) return [];
     const checkIds = new Set(instance.Checks?.map(({ CheckID }) => foldCase(CheckID)));
     // The instance's ID can have belonged to another service, whose checks must be removed.
-    const removed = catalog
-      .checksOf(instance.Node.Node, instance.Service.ID)
-      .filter(({ CheckID }) => !checkIds.has(foldCase(CheckID)));
+    const replaced = catalog.service(instance.Node.Node, instance.Service.ID);
+    const removed = (replaced === undefined ? [] : catalog.checksOf(replaced)).filter(
+      ({ CheckID }) => !checkIds.has(foldCase(CheckID)),
+    );
     return [
       register(peer, instance),
       ...removed.map(({ Node, CheckID }) => deregister(peer, { Node, CheckID })),

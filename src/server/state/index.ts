@@ -53,7 +53,8 @@ export {
   isTemplate,
 } from "./query-template/query-template.ts";
 export { nodeInfo, nodeInfos } from "./catalog/node-info.ts";
-export { IndexView, ReadView } from "./read-view.ts";
+export { IndexView } from "./index-view.ts";
+export { ReadView } from "./read-view.ts";
 export type { CachedResult, ResultWaiter } from "./result-cache.ts";
 export { decodeSnapshot, scanSnapshot } from "./snapshot/snapshot-decode.ts";
 export { encodeSnapshot } from "./snapshot/snapshot-encode.ts";

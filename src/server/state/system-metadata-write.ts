@@ -33,7 +33,7 @@ export function applySystemMetadata(tx: WriteTx, request: SystemMetadataRequest)
   }
   if (op !== "delete") throw refused(`invalid system metadata operation type: ${op}`);
   const removed = tx.remove(tx.tables.systemMetadata, foldCase(Key));
-  if (removed !== undefined) noteChange(tx, Key);
+  if (removed !== undefined) noteChange(tx, Key, { hadEntries: true });
   return null;
 }
 
@@ -41,12 +41,23 @@ export function putSystemMetadata(tx: WriteTx, Key: string, Value: string): void
   if (Key === "") throw refused("missing key on system metadata");
   const table = tx.tables.systemMetadata;
   const CreateIndex = table.get(foldCase(Key))?.CreateIndex ?? tx.index;
+  const hadEntries = table.size > 0;
   tx.put(table, { Key, Value, CreateIndex, ModifyIndex: tx.index });
-  noteChange(tx, Key);
+  noteChange(tx, Key, { hadEntries });
 }
 
-function noteChange(tx: WriteTx, key: string): void {
+function noteChange(
+  tx: WriteTx,
+  key: string,
+  { hadEntries }: { readonly hadEntries: boolean },
+): void {
   tx.bump(indexRow.systemMetadata);
   tx.invalidate(dependency.systemMetadata(foldCase(key)));
-  if (tx.tables.systemMetadata.size <= 1) tx.invalidate(dependency.hasSystemMetadata());
+  const hasEntries = tx.tables.systemMetadata.size > 0;
+  if (hasEntries === hadEntries) return;
+
+  tx.invalidate(dependency.hasSystemMetadata());
+  // Without system metadata, the wildcards of gateways follow the rules of Consul 1.8. So their
+  // services can change now, which must end the blocking queries for them.
+  if (tx.tables.indexes.get(indexRow.gatewayServices)) tx.bump(indexRow.gatewayServices);
 }

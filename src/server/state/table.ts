@@ -24,6 +24,8 @@ interface PropertyCount {
 }
 
 export interface TableSchema<R, I extends string> {
+  readonly name?: string;
+  readonly indexRow?: string | undefined;
   readonly key: (record: R) => string;
   /** The keys of a record in each secondary index: any number of distinct ones. */
   readonly indexes?: Readonly<Record<I, (record: R) => readonly string[]>>;
@@ -44,6 +46,11 @@ interface SecondaryIndex<R, I extends string> {
 }
 
 export class Table<R, I extends string = never> {
+  /**
+   * The dependency of a read of the whole table: its index row, if it has one. `WriteTx`
+   * invalidates it with each change of a record, even if the command does not raise that row.
+   */
+  readonly dependency: string;
   readonly #schema: TableSchema<R, I>;
   readonly #primary: OrderedMap<R>;
   readonly #indexes: readonly SecondaryIndex<R, I>[];
@@ -54,6 +61,7 @@ export class Table<R, I extends string = never> {
   #sizeBytes: number;
 
   constructor(schema: TableSchema<R, I>, copyOf?: Table<R, I>) {
+    this.dependency = schema.indexRow ?? schema.name ?? "";
     this.#schema = schema;
     this.#sizeOf = schema.sizeOf ?? sizeOfRecord;
     this.#sizeBytes = copyOf?.sizeBytes ?? 0;

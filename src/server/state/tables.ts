@@ -37,7 +37,9 @@ export interface ServiceRecord {
   readonly Service: NodeService;
 }
 
-interface TableRow<R, I extends string, X = string | undefined> extends TableSchema<R, I> {
+type IndexRow = string | undefined;
+
+interface TableRow<R, I extends string, X extends IndexRow = IndexRow> extends TableSchema<R, I> {
   /**
    * The row of the index table that a change bumps, by its name in Consul's snapshots; undefined if
    * there is none.
@@ -48,7 +50,7 @@ interface TableRow<R, I extends string, X = string | undefined> extends TableSch
 }
 
 /** A table whose records have a type of their own in snapshots. */
-export interface StoredTable<R, I extends string, X = string | undefined> extends TableRow<
+export interface StoredTable<R, I extends string, X extends IndexRow = IndexRow> extends TableRow<
   R,
   I,
   X
@@ -59,7 +61,7 @@ export interface StoredTable<R, I extends string, X = string | undefined> extend
   readonly codec: codecs.RecordCodec<R>;
 }
 
-const table = <R, X extends string | undefined, I extends string = never>(
+const table = <R, X extends IndexRow, I extends string = never>(
   code: number,
   name: string,
   codec: codecs.RecordCodec<R>,
@@ -367,11 +369,14 @@ export const TABLES = {
 type Rows = typeof TABLES;
 export type TableName = keyof Rows;
 type NameWith<P> = { [N in TableName]: Rows[N] extends P ? N : never }[TableName];
-export type IndexedTableName = NameWith<{ indexRow: string }>;
+type IndexedTableName = NameWith<{ indexRow: string }>;
 export type OpaqueTableName = NameWith<{ indexes?: { secondary: unknown } }>;
 type NamedTables = {
   readonly [N in TableName]: Rows[N] extends TableSchema<infer R, infer I> ? Table<R, I> : never;
 };
+
+/** Returns one of these tables, and adds the dependency on it. */
+export type TableReader<Names extends TableName> = <N extends Names>(name: N) => Tables[N];
 
 export const TABLE_NAMES = Object.keys(TABLES) as TableName[];
 

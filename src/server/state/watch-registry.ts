@@ -2,8 +2,8 @@
  * Tracks which reads depend on which parts of the state. A read records its dependencies. A write
  * invalidates the dependencies that it changed, and the registry calls every watch on them once.
  *
- * Each row of the index table is a dependency, under Consul's name ("nodes", "service.web"). The
- * functions below name smaller parts, such as one key.
+ * Each row of the index table is a dependency, under Consul's name ("nodes", "service.web"). So is
+ * each table (`Table.dependency`). The functions below name smaller parts, such as one key.
  */
 import { lowerBound } from "../../collections/index.ts";
 import { PrefixTree, type PrefixNode } from "./prefix-tree.ts";
@@ -17,7 +17,6 @@ export const dependency = {
   nodeChecks: (node: string): string => `checks of node\0${node}`,
   serviceChecks: (service: string): string => `checks of service\0${service}`,
   checkStatus: (status: string): string => `checks in state\0${status}`,
-  allChecks: (): string => "checks of all",
   key: (key: string): string => `key\0${key}`,
   keyPrefix: (prefix: string): string => `keys under\0${prefix}`,
   session: (id: string): string => `session\0${id}`,
@@ -38,10 +37,18 @@ export const dependency = {
 };
 const KEY_HEAD = dependency.key("");
 const KEY_PREFIX_HEAD = dependency.keyPrefix("");
-const NODE_HEADS = [dependency.node(""), dependency.nodeServices(""), dependency.nodeChecks("")];
+const NODE_PARTS = [
+  { head: dependency.node(""), tables: ["nodes"] },
+  { head: dependency.nodeServices(""), tables: ["nodes", "services"] },
+  { head: dependency.nodeChecks(""), tables: ["checks"] },
+] as const;
 
-/** Returns whether a dependency is one node, its services or its checks. */
-export const isOfNode = (name: string): boolean => NODE_HEADS.some((head) => name.startsWith(head));
+/**
+ * Returns the tables whose changes include those of a dependency on one node, its services or its
+ * checks. Returns undefined for any other dependency.
+ */
+export const tablesOfNodeDependency = (name: string) =>
+  NODE_PARTS.find(({ head }) => name.startsWith(head))?.tables;
 
 const isOfKeys = (name: string): boolean =>
   name.startsWith(KEY_HEAD) || name.startsWith(KEY_PREFIX_HEAD);

@@ -117,11 +117,14 @@ export class WriteTx {
   put<R, I extends string>(table: Table<R, I>, record: R): void {
     const key = table.keyOf(record);
     this.#undo.push({ table, key, previous: table.putAt(key, record), next: record });
+    this.#invalidate(table.dependency);
   }
 
   remove<R, I extends string>(table: Table<R, I>, key: string): R | undefined {
     const previous = table.remove(key);
-    if (previous !== undefined) this.#undo.push({ table, key, previous, next: undefined });
+    if (previous === undefined) return undefined;
+    this.#undo.push({ table, key, previous, next: undefined });
+    this.#invalidate(table.dependency);
     return previous;
   }
 
@@ -151,6 +154,7 @@ export class WriteTx {
     records: readonly R[],
     { isRecursive = false },
   ): void {
+    if (records.length > 0) this.#invalidate(table.dependency);
     for (const previous of records) {
       this.#undo.push({
         table,

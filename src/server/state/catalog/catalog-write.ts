@@ -130,6 +130,7 @@ function* updateNodeSpelling(tx: WriteTx, name: string): Steps {
   for (const check of checks.rows.values(ofNode)) {
     tx.put(checks, { ...check, Node: name });
     invalidateCheck(tx, check);
+    tx.bump(indexRow.checks);
     yield;
   }
 }
@@ -354,7 +355,6 @@ export function* deleteCheck(tx: WriteTx, node: string, id: string): Steps {
 /** Invalidates the reads that return this check. */
 function invalidateCheck(tx: WriteTx, check: HealthCheck): void {
   tx.invalidate(
-    dependency.allChecks(),
     dependency.nodeChecks(foldCase(check.Node)),
     dependency.serviceChecks(foldCase(check.ServiceName)),
     dependency.checkStatus(check.Status),

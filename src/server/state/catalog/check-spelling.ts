@@ -55,10 +55,11 @@ function* recordsBefore<R>(tx: WriteTx, table: object): Steps<ReadonlyMap<string
  * moment.
  */
 export function respellCheckCommands(view: ReadView, node: string, id: string): Command[] {
-  const ServiceID = view.service(node, id)?.Service.ID;
-  if (ServiceID === undefined) return [];
+  const instance = view.service(node, id);
+  if (instance === undefined) return [];
+  const ServiceID = instance.Service.ID;
   return view
-    .checksOf(node, id)
+    .checksOf(instance)
     .filter((check) => check.ServiceID !== "" && check.ServiceID !== ServiceID)
     .map((check) => {
       const Check = { Verb: "cas", Check: { ...check, ServiceID } } as const;

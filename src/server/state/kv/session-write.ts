@@ -50,6 +50,9 @@ function createSession(tx: WriteTx, { Session: session }: SessionRequest): strin
       throw refused(`Check '${id}' is in critical state`);
     }
   }
+  // A leader chooses an unused ID, but the state machine replaces a session that has it.
+  const replaced = tables.sessions.get(foldCase(session.ID));
+  if (replaced !== undefined) tx.invalidate(dependency.nodeSessions(foldCase(replaced.Node)));
   tx.put(tables.sessions, {
     ...session,
     Behavior: behavior,

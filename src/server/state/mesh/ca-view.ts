@@ -4,42 +4,37 @@
  */
 import { CaConfiguration, CaProviderState, CaRoot, type CaRoots } from "../../../model/index.ts";
 import { recordDecoder } from "../record-decoder.ts";
-import { CA_CONFIG_KEY, indexRow, type Tables } from "../tables.ts";
+import { CA_CONFIG_KEY, type TableReader } from "../tables.ts";
 
 const decodeRoot = recordDecoder(CaRoot);
 const decodeConfiguration = recordDecoder(CaConfiguration);
 const decodeProviderState = recordDecoder(CaProviderState);
 
-export class CaView {
-  readonly #tables: Tables;
-  readonly #addDependency: (row: string) => void;
+type CaTableName = "caConfig" | "caProviderStates" | "caRoots";
 
-  constructor(tables: Tables, addDependency: (row: string) => void) {
-    this.#tables = tables;
-    this.#addDependency = addDependency;
+export class CaView {
+  readonly #table: TableReader<CaTableName>;
+
+  constructor(table: TableReader<CaTableName>) {
+    this.#table = table;
   }
 
   /**
    * Returns the configuration of the authority, or undefined until the first leader has created it.
-   * A blocking query does not wake for this read.
    */
   configuration(): CaConfiguration | undefined {
-    const record = this.#tables.caConfig.get(CA_CONFIG_KEY);
+    const record = this.#table("caConfig").get(CA_CONFIG_KEY);
     return record && decodeConfiguration(record);
   }
 
-  /**
-   * Returns the stored states of the CA providers, which contain private keys. The read records no
-   * dependency, so a change wakes no blocking query.
-   */
+  /** Returns the stored states of the CA providers, which contain private keys. */
   providerStates(): readonly CaProviderState[] {
-    return this.#tables.caProviderStates.rows.values().map(decodeProviderState);
+    return this.#table("caProviderStates").rows.values().map(decodeProviderState);
   }
 
   /** Returns all roots, sorted by ID. */
   roots(): readonly CaRoot[] {
-    this.#addDependency(indexRow.caRoots);
-    return this.#tables.caRoots.rows.values().map(decodeRoot);
+    return this.#table("caRoots").rows.values().map(decodeRoot);
   }
 
   /** Returns the roots without the fields that only servers may know, such as private keys. */

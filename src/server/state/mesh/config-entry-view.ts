@@ -18,26 +18,24 @@ import type { Tables } from "../tables.ts";
 const INTENTIONS = "service-intentions";
 
 export class ConfigEntryView {
-  readonly #table: Tables["configEntries"];
+  readonly #table: () => Tables["configEntries"];
   readonly #intentions: IntentionView | undefined;
-  readonly #addDependency: () => void;
 
-  constructor(
-    table: Tables["configEntries"],
-    intentions: IntentionView | undefined,
-    addDependency: () => void,
-  ) {
+  /**
+   * Creates a view of the stored entries, and of those that follow from `intentions`.
+   *
+   * @param table returns the table, and adds the dependency on it
+   */
+  constructor(table: () => Tables["configEntries"], intentions: IntentionView | undefined) {
     this.#table = table;
     this.#intentions = intentions;
-    this.#addDependency = addDependency;
   }
 
   /** The case of the name is ignored. */
   find = <K extends ConfigEntryKind>(kind: K, name: string): ConfigEntryOf<K> | undefined => {
     const table = this.#derivedFrom(kind);
     if (table !== undefined) return derivedEntryOf(table, name) as ConfigEntryOf<K> | undefined;
-    this.#addDependency();
-    const record = this.#table.get(joinKey(kind, foldCase(name)));
+    const record = this.#table().get(joinKey(kind, foldCase(name)));
     return record && (decodeStoredEntry(record) as ConfigEntryOf<K>);
   };
 
@@ -53,8 +51,7 @@ export class ConfigEntryView {
    * read is no error.
    */
   storedCount(kind: ConfigEntryKind): number {
-    this.#addDependency();
-    return this.#table.rows.values(joinKey(kind, "")).length;
+    return this.#table().rows.values(joinKey(kind, "")).length;
   }
 
   /**
@@ -69,7 +66,7 @@ export class ConfigEntryView {
    * `service-intentions` entries that are derived from the table of Consul 1.8.
    */
   withoutDerived(): ConfigEntryView {
-    return new ConfigEntryView(this.#table, undefined, this.#addDependency);
+    return new ConfigEntryView(this.#table, undefined);
   }
 
   /**
@@ -81,7 +78,8 @@ export class ConfigEntryView {
   }
 
   #decodeAll(keyPrefix: string): readonly ConfigEntry[] {
-    this.#addDependency();
-    return this.#table.rows.values(keyPrefix).flatMap((record) => decodeStoredEntry(record) ?? []);
+    return this.#table()
+      .rows.values(keyPrefix)
+      .flatMap((record) => decodeStoredEntry(record) ?? []);
   }
 }

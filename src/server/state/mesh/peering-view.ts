@@ -4,46 +4,41 @@
  */
 import type { Peering, PeeringSecrets, TrustBundle } from "../../../model/index.ts";
 import { foldCase } from "../keys.ts";
-import { indexRow, type Tables } from "../tables.ts";
+import type { TableReader } from "../tables.ts";
+
+type PeeringTableName = "peerings" | "peeringSecrets" | "trustBundles";
 
 export class PeeringView {
-  readonly #tables: Tables;
-  readonly #addDependency: (row: string) => void;
+  readonly #table: TableReader<PeeringTableName>;
 
-  constructor(tables: Tables, addDependency: (row: string) => void) {
-    this.#tables = tables;
-    this.#addDependency = addDependency;
+  constructor(table: TableReader<PeeringTableName>) {
+    this.#table = table;
   }
 
   find(name: string): Peering | undefined {
-    this.#addDependency(indexRow.peerings);
-    return this.#tables.peerings.index("byName").get(foldCase(name));
+    return this.#table("peerings").index("byName").get(foldCase(name));
   }
 
   byId(id: string): Peering | undefined {
-    this.#addDependency(indexRow.peerings);
-    return this.#tables.peerings.get(foldCase(id));
+    return this.#table("peerings").get(foldCase(id));
   }
 
   /** Returns all peerings, sorted by name. */
   all(): readonly Peering[] {
-    this.#addDependency(indexRow.peerings);
-    return this.#tables.peerings.index("byName").values();
+    return this.#table("peerings").index("byName").values();
   }
 
-  /** Returns the secrets of a peering. A blocking query does not wake for this read. */
+  /** Returns the secrets of a peering. */
   secrets(id: string): PeeringSecrets | undefined {
-    return this.#tables.peeringSecrets.get(foldCase(id));
+    return this.#table("peeringSecrets").get(foldCase(id));
   }
 
   trustBundle(name: string): TrustBundle | undefined {
-    this.#addDependency(indexRow.trustBundles);
-    return this.#tables.trustBundles.get(foldCase(name));
+    return this.#table("trustBundles").get(foldCase(name));
   }
 
   /** Returns the trust bundles of all peers, sorted by the name of the peer. */
   trustBundles(): readonly TrustBundle[] {
-    this.#addDependency(indexRow.trustBundles);
-    return this.#tables.trustBundles.rows.values();
+    return this.#table("trustBundles").rows.values();
   }
 }

@@ -63,7 +63,7 @@ const MODULES = {
   ],
   "mesh/proxy-config": ["mesh/discovery-chain", "model", "encoding/go", "errors"],
   "mesh/intentions": ["model", "encoding/go", "model/filter", "errors"],
-  forward: BASE,
+  forward: ["model", "encoding/go", ...BASE],
   "mesh/proxy": ["forward", "mesh/csr", "tls", "model", "encoding/go", ...BASE],
   "mesh/troubleshoot": [
     "mesh/api-gateway",
@@ -300,6 +300,7 @@ const MODULES = {
   cli: [
     "demo",
     "run",
+    "forward",
     "grpc",
     "limits",
     "encoding/syntax",

@@ -67,6 +67,7 @@ const FLAGS: Readonly<Record<string, string>> = {
   event: `${client} name node service tag`,
   exec: `${client} ${server} node prefix service shell tag verbose wait wait-repl`,
   "force-leave": `${client} prune wan partition`,
+  forward: `${client} ${server} log-level metrics-addr state-dir`,
   health: `${client} ${server} format watch`,
   history: `${client} ${server} author diff format kind limit request service since until`,
   "history purge": `${client} datacenter yes`,

@@ -236,6 +236,10 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     synopsis: "Forces a failed member into the left state",
     load: async () => (await import("./force-leave.ts")).forceLeave,
   },
+  forward: {
+    synopsis: "Opens a local port that reaches a service's healthy instances",
+    load: async () => (await import("./forward/forward.ts")).forward,
+  },
   health: {
     synopsis: "Shows the health of services and their instances",
     load: async () => (await import("./health/health.ts")).health,

@@ -1,2 +1,15 @@
 /** Forwards the connections of a local port to the instances of a service. */
-export { Balancer, type Target } from "./balancer.ts";
+export { ConnectionSlots } from "./connection-slots.ts";
+export type { SendGet } from "./instance-reader.ts";
+export type { Instance } from "./instance.ts";
+export { openLocalPorts, type LocalPorts } from "./local-ports.ts";
+export { relay } from "./relay.ts";
+export type { StateFile } from "./saved-instances.ts";
+export { TrafficTable, type Traffic } from "./traffic.ts";
+export {
+  parseAddress,
+  parseUpstream,
+  UPSTREAM_CONNECT_TIMEOUT_MS,
+  type UpstreamSettings,
+} from "./upstream-settings.ts";
+export { Upstream } from "./upstream.ts";

@@ -96,3 +96,4 @@ export {
   interceptPush,
   protectSession,
 } from "./node/internals.ts";
+export { confirmEnd, resetConnection } from "./node/connection-reset.ts";

@@ -89,6 +89,8 @@ export type Receive = (bytes: Uint8Array, from: IpAddress) => void;
  */
 export interface StreamListener extends AsyncDisposable {
   readonly address: IpAddress | SocketPath;
+  /** Frees the address, and leaves the accepted streams open until the listener is disposed. */
+  stopAccepting(): void;
 }
 /**
  * Receives an accepted connection. `peer` is never an IPv4-mapped IPv6 address; on a socket path it
@@ -118,8 +120,9 @@ export interface ExchangeOptions {
 }
 
 /**
- * The network of the machine: UDP, TCP, Unix sockets and TLS. Streams are never half open: they end
- * when the peer ends its side. An "error" event without a listener is ignored.
+ * The network of the machine: UDP, TCP, Unix sockets and TLS. A stream ends when the peer ends its
+ * side, unless it has no TLS and its owner sets `allowHalfOpen`. An "error" event without a
+ * listener is ignored.
  */
 export interface Network {
   /**

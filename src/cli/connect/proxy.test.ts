@@ -195,6 +195,19 @@ test.each([
   for (const proxy of [db, web]) expect(await proxy.stop()).toBe(0);
 });
 
+test("explains that a healthy service without a sidecar does not count", async () => {
+  await using agent = await startTestAgent("");
+  const { platform } = agent;
+  await register(agent, { Name: "plain", Port: 5001 });
+  const web = startProxy(platform, "-service=web", "-upstream=plain:9192");
+  await web.waitFor("ready to serve");
+  expect(await ask(platform, 9192)).toBe("");
+  expect(web.output.stdout).toMatch(
+    /has a sidecar.*only those.*"rollcall forward": upstream=plain/,
+  );
+  expect(await web.stop()).toBe(0);
+});
+
 test("follows the weights of the instances", async () => {
   await using agent = await startTestAgent("");
   const { platform } = agent;

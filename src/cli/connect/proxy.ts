@@ -1,31 +1,18 @@
 /** `rollcall connect proxy`: runs the built-in proxy of the service mesh. */
-import { createServer } from "node:http";
 import { watchChanges } from "../../agent/watches/index.ts";
 import {
   decodeRegistration,
   DEFAULT_TIMEOUTS,
   runProxy,
   settingsOf,
-  TrafficTable,
-  type Address,
   type AgentApi,
   type GetRequest,
   type ProxySettings,
-  type UpstreamSettings,
 } from "../../mesh/proxy/index.ts";
 import { messageOf } from "../../errors/index.ts";
-import { goQuote, splitHostPort } from "../../encoding/go/index.ts";
-import { foldCase, jsonDecoder, map, parseQueryName, struct, text } from "../../model/index.ts";
-import {
-  hostPort,
-  lineLogger,
-  parseLogLevel,
-  pause,
-  processText,
-  PROMETHEUS_TYPE,
-  type Logger,
-  type Platform,
-} from "../../platform/index.ts";
+import { parseAddress, parseUpstream, TrafficTable } from "../../forward/index.ts";
+import { foldCase, jsonDecoder, map, struct, text } from "../../model/index.ts";
+import { hostPort, pause, type Logger, type Platform } from "../../platform/index.ts";
 import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import {
@@ -36,6 +23,8 @@ import {
   type CommandContext,
 } from "../command.ts";
 import { flag } from "../flags.ts";
+import { createLogger, logLevelFlag } from "../forward/proxy-logger.ts";
+import { metricsFlag, serveMetrics } from "../forward/serve-metrics.ts";
 import { readProxySelection } from "./proxy-selection.ts";
 
 /**
@@ -76,12 +65,8 @@ Usage: rollcall connect proxy [options]
       "Address to listen on for inbound connections. Requires -service and -service-addr.",
     ),
     flag("bool", "log-json", "Write each log line as a JSON object."),
-    flag("text", "log-level", "Log level: trace, debug, info, warn or error. Default: info."),
-    flag(
-      "text",
-      "metrics-addr",
-      "Address for a Prometheus /metrics endpoint with connection and byte counts.",
-    ),
+    logLevelFlag,
+    metricsFlag,
     flag(
       "text",
       "proxy-id",
@@ -113,7 +98,7 @@ Usage: rollcall connect proxy [options]
     if (context.args.length > 0) throw new Failure("Should have no non-flag arguments.");
     using interrupted = abortOnSignal(context);
     const { signal } = interrupted;
-    const logger = createLogger(context);
+    const logger = createLogger(context, { name: "proxy", isJson: flags.bool("log-json") });
     using client = await createApiClient(context);
     const api = agentApi(client, platform, logger);
     stdout("==> Consul Connect proxy starting...\n");
@@ -128,7 +113,7 @@ Usage: rollcall connect proxy [options]
     }
     stdout("\n==> Log data will now stream in as it occurs:\n\n");
     const traffic = new TrafficTable();
-    await using _exporter = await serveMetrics(platform, flags.text("metrics-addr"), traffic);
+    await using _exporter = await serveMetrics(context, traffic);
     await using _registration = configuration.needsRegistration
       ? await register(client, platform, configuration.first, flags.text("register-id"), logger)
       : undefined;
@@ -142,23 +127,6 @@ Usage: rollcall connect proxy [options]
     return 0;
   },
 };
-
-function createLogger({ platform, flags, stdout }: CommandContext): Logger {
-  const name = flags.text("log-level") || "info";
-  const level = parseLogLevel(name);
-  if (level === undefined) {
-    throw new Failure(
-      `Invalid log level: ${name}. Valid log levels are: [TRACE DEBUG INFO WARN ERR ERROR]`,
-    );
-  }
-  return lineLogger({
-    clock: platform.clock,
-    level,
-    json: flags.bool("log-json"),
-    write: (line) => stdout(`${line}\n`),
-    zoneOffsetMinutes: (wallMs) => platform.host.zoneOffsetMinutes(wallMs),
-  }).named("proxy");
-}
 
 function agentApi(client: ApiClient, { clock }: Platform, logger: Logger): AgentApi {
   return {
@@ -178,6 +146,7 @@ function agentApi(client: ApiClient, { clock }: Platform, logger: Logger): Agent
         if (!signal.aborted) throw error;
       }
     },
+    send: (path, query, signal) => client.send({ method: "GET", path, query, signal }),
     get: ({ path, query = [] }, signal) => client.fetch("GET", path, { query, signal }),
     post: (path, body, signal) => client.fetch("POST", path, { body, signal }),
   };
@@ -308,40 +277,6 @@ function settingsFromFlags({ flags }: CommandContext): ProxySettings {
   };
 }
 
-/**
- * Parses the value of the flag `-upstream`, which has a name and an address.
- *
- * @throws {Error}
- */
-function parseUpstream(given: string): UpstreamSettings {
-  const [, name = "", address = ""] = /^([^:]+):(.+)$/.exec(given) ?? [];
-  if (name === "") throw new Error(`invalid upstream ${goQuote(given)}: expected name:port`);
-
-  const query = parseQueryName(name.replace(/\.query$/, ".query.consul"));
-  return {
-    kind: query === undefined ? "service" : "prepared-query",
-    name: query?.name ?? name.replace(/\.service$/, ""),
-    datacenter: query?.datacenter ?? "",
-    listen: parseAddress(address.includes(":") ? address : `:${address}`, "127.0.0.1"),
-    connectTimeoutMs: DEFAULT_TIMEOUTS.upstreamConnectMs,
-  };
-}
-
-/**
- * Parses `host:port` from a flag.
- *
- * @throws {Error}
- */
-function parseAddress(given: string, defaultHost: string): Address {
-  const parsed = splitHostPort(given);
-  if (typeof parsed === "string") throw new Error(parsed);
-  const port = Number(parsed.port);
-  if (!/^\d{1,5}$/.test(parsed.port) || port < 1 || port > 65_535) {
-    throw new Error(`address ${given}: invalid port`);
-  }
-  return { host: parsed.host || defaultHost, port };
-}
-
 /** Registers the proxy with the agent until disposal. */
 async function register(
   client: ApiClient,
@@ -406,54 +341,4 @@ async function register(
       });
     },
   };
-}
-
-/** Names, types and meanings of the metrics. */
-const METRICS = [
-  ["connections_total", "counter", "Accepted connections.", "connectionCount"],
-  ["connections", "gauge", "Open connections.", "openCount"],
-  ["denied_total", "counter", "Connections that no intention allows.", "deniedCount"],
-  [
-    "received_bytes_total",
-    "counter",
-    "Bytes received from the listener's clients.",
-    "receivedBytes",
-  ],
-  ["sent_bytes_total", "counter", "Bytes sent to the listener's clients.", "sentBytes"],
-] as const;
-
-/**
- * Returns the metrics in the text format of Prometheus. The public listener has no label
- * `upstream`.
- */
-function trafficText(traffic: TrafficTable): string {
-  return METRICS.map(([metric, type, help, field]) => {
-    const name = `rollcall_proxy_${metric}`;
-    const lines = [...traffic.entries()].map(([upstream, counts]) => {
-      const labels = upstream === "" ? "" : `{upstream=${JSON.stringify(upstream)}}`;
-      return `${name}${labels} ${counts[field]}\n`;
-    });
-    return `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${lines.join("")}`;
-  }).join("");
-}
-
-/**
- * Serves the proxy's traffic metrics at an address.
- *
- * @param address "" serves nothing
- */
-async function serveMetrics(
-  { network, host }: Platform,
-  address: string,
-  traffic: TrafficTable,
-): Promise<AsyncDisposable | undefined> {
-  if (address === "") return undefined;
-  const server = createServer((request, response) => {
-    const isFound = request.method === "GET" && request.url === "/metrics";
-    response.writeHead(isFound ? 200 : 404, { "content-type": PROMETHEUS_TYPE });
-    response.end(isFound ? trafficText(traffic) + processText(host) : "");
-  });
-  return network.listen(parseAddress(address, "127.0.0.1"), (stream) =>
-    server.emit("connection", stream),
-  );
 }

@@ -21,7 +21,7 @@ const TASKS: readonly Task[] = [
   },
   {
     title: "Register and discover services",
-    names: ["run", "services", "health", "catalog", "query", "maint", "watch"],
+    names: ["run", "forward", "services", "health", "catalog", "query", "maint", "watch"],
     example: "services register -name=web -port=8080",
   },
   {

@@ -1,4 +1,5 @@
 /** Requests of the proxy to its agent. `src/cli/connect/` implements them with the HTTP API. */
+import type { SendGet } from "../../forward/index.ts";
 
 /** Path and query of a GET request. */
 export interface GetRequest {
@@ -9,6 +10,8 @@ export interface GetRequest {
 }
 
 export interface AgentApi {
+  /** Sends a GET request to the agent and returns the response, whatever its status. */
+  readonly send: SendGet;
   /**
    * Yields the body of the response, then each changed one. Retries after failures. Ends when
    * `signal` aborts.

@@ -4,6 +4,7 @@
  */
 import type { Duplex } from "node:stream";
 import { messageOf } from "../../errors/index.ts";
+import { relay, type Traffic } from "../../forward/index.ts";
 import { BUDGET_SHARE, LimitLog, MemoryBudget } from "../../limits/index.ts";
 import {
   deadlineSignal,
@@ -18,9 +19,7 @@ import {
 import { startHandshake, type Handshake } from "../../tls/index.ts";
 import type { Authorizer } from "./authorizer.ts";
 import type { Identity } from "./identity.ts";
-import { relay } from "./relay.ts";
 import type { InboundSettings } from "./settings.ts";
-import type { Traffic } from "./traffic.ts";
 
 export interface InboundOptions {
   readonly platform: Platform;

@@ -5,8 +5,5 @@ export {
   decodeRegistration,
   DEFAULT_TIMEOUTS,
   settingsOf,
-  type Address,
   type ProxySettings,
-  type UpstreamSettings,
 } from "./settings.ts";
-export { TrafficTable } from "./traffic.ts";

@@ -7,14 +7,26 @@
  * Listeners follow the settings: those that stay the same keep their connections.
  */
 import { messageOf } from "../../errors/index.ts";
-import { hostPort, type Logger, type Platform } from "../../platform/index.ts";
+import {
+  ConnectionSlots,
+  Upstream,
+  type Instance,
+  type TrafficTable,
+  type UpstreamSettings,
+} from "../../forward/index.ts";
+import {
+  hostPort,
+  type IpAddress,
+  type Logger,
+  type Platform,
+  type TlsOptions,
+} from "../../platform/index.ts";
+import { spiffeUri } from "../csr/index.ts";
 import type { AgentApi } from "./agent-api.ts";
 import { Authorizer } from "./authorizer.ts";
 import { followIdentity, type Identity } from "./identity.ts";
 import { listenInbound } from "./inbound.ts";
-import type { Address, ProxySettings } from "./settings.ts";
-import type { TrafficTable } from "./traffic.ts";
-import { listenUpstream } from "./upstream.ts";
+import type { ProxySettings } from "./settings.ts";
 
 export interface ProxyOptions {
   readonly platform: Platform;
@@ -56,7 +68,7 @@ export async function runProxy(options: ProxyOptions, signal: AbortSignal): Prom
 /** A listener that the settings require. */
 interface WantedListener {
   readonly name: string;
-  readonly address: Address;
+  readonly address: IpAddress;
   readonly open: () => Promise<AsyncDisposable>;
 }
 
@@ -64,11 +76,13 @@ class Listeners implements AsyncDisposable {
   readonly #options: ProxyOptions;
   /** The open listeners, by their settings as JSON. */
   readonly #running = new Map<string, AsyncDisposable>();
+  readonly #slots: ConnectionSlots;
   #authorizer: Authorizer | undefined;
   #identity: Identity | undefined;
 
   constructor(options: ProxyOptions) {
     this.#options = options;
+    this.#slots = new ConnectionSlots(options.platform, options.logger);
   }
 
   /** Starts the proxy. Resolves when the certificate of the service is known. */
@@ -107,7 +121,7 @@ class Listeners implements AsyncDisposable {
       wanted.set(JSON.stringify(settings), {
         name: settings.name,
         address: settings.listen,
-        open: () => listenUpstream({ ...shared, settings, traffic: traffic.of(settings.name) }),
+        open: () => this.#listenUpstream(settings),
       });
     }
     for (const [key, listener] of this.#running) {
@@ -132,6 +146,30 @@ class Listeners implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#authorizer?.[Symbol.dispose]();
     for (const listener of this.#running.values()) await listener[Symbol.asyncDispose]();
+  }
+
+  async #listenUpstream(settings: UpstreamSettings): Promise<Upstream> {
+    const { platform, logger, traffic, api } = this.#options;
+    const upstream = await Upstream.listen({
+      platform,
+      logger,
+      settings,
+      traffic: traffic.of(settings.name),
+      slots: this.#slots,
+      get: api.send,
+      meshTls: (instance) => this.#tlsFor(instance),
+    });
+    upstream.start();
+    return upstream;
+  }
+
+  #tlsFor({ service, datacenter }: Instance): TlsOptions {
+    const { tls, trustDomain } = this.#requireIdentity();
+    return {
+      context: tls,
+      uri: spiffeUri({ kind: "service", trustDomain, datacenter, service }),
+      serverName: `${service}.default.${datacenter}.internal.${trustDomain}`,
+    };
   }
 
   #requireIdentity(): Identity {

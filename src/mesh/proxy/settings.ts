@@ -2,6 +2,7 @@
  * The settings of a proxy, which its registration with the agent contains (Consul docs: "Built-In
  * Proxy Options").
  */
+import { UPSTREAM_CONNECT_TIMEOUT_MS, type UpstreamSettings } from "../../forward/index.ts";
 import {
   ConnectProxyConfig,
   int,
@@ -11,6 +12,7 @@ import {
   unsupportedFieldOf,
   type Static,
 } from "../../model/index.ts";
+import type { IpAddress } from "../../platform/index.ts";
 
 export interface ProxySettings {
   /** Name of the service that the proxy represents. */
@@ -23,30 +25,17 @@ export interface ProxySettings {
   readonly upstreams: readonly UpstreamSettings[];
 }
 
-export interface Address {
-  readonly host: string;
-  readonly port: number;
-}
 export interface InboundSettings {
-  readonly listen: Address;
+  readonly listen: IpAddress;
   /** The address of the service behind the proxy. */
-  readonly local: Address;
+  readonly local: IpAddress;
   readonly connectTimeoutMs: number;
   readonly handshakeTimeoutMs: number;
-}
-export interface UpstreamSettings {
-  readonly kind: "service" | "prepared-query";
-  readonly name: string;
-  /** The datacenter of the upstream, or "" for the datacenter of the agent. */
-  readonly datacenter: string;
-  readonly listen: Address;
-  readonly connectTimeoutMs: number;
 }
 
 export const DEFAULT_TIMEOUTS = {
   localConnectMs: 1000,
   handshakeMs: 10_000,
-  upstreamConnectMs: 10_000,
 } as const;
 
 const Registration = struct("AgentService", {
@@ -98,10 +87,11 @@ export function settingsOf({ Kind, Port, Proxy }: Registration): ProxySettings {
     upstreams: (Proxy.Upstreams ?? []).map((upstream) => ({
       kind: upstream.DestinationType === "prepared_query" ? "prepared-query" : "service",
       name: upstream.DestinationName,
+      tag: "",
       datacenter: upstream.Datacenter,
       listen: { host: upstream.LocalBindAddress || "127.0.0.1", port: upstream.LocalBindPort },
       connectTimeoutMs:
-        numberOf(upstream.Config?.["connect_timeout_ms"]) ?? DEFAULT_TIMEOUTS.upstreamConnectMs,
+        numberOf(upstream.Config?.["connect_timeout_ms"]) ?? UPSTREAM_CONNECT_TIMEOUT_MS,
     })),
   };
 }

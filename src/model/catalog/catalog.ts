@@ -651,7 +651,7 @@ const CHECKS_OF_NODES: ReadonlySet<string> = new Set(
 export const isCheckOfNode = (checkId: string): boolean => CHECKS_OF_NODES.has(foldCase(checkId));
 
 /** Whether a check enables the maintenance mode of a node or a service. */
-export const isMaintenance = ({ CheckID }: HealthCheck): boolean =>
+export const isMaintenance = ({ CheckID }: Pick<HealthCheck, "CheckID">): boolean =>
   CheckID === NODE_MAINTENANCE || CheckID.startsWith(SERVICE_MAINTENANCE_PREFIX);
 /** Whether a check reports that its node has failed in the gossip pool. */
 export const isNodeFailure = ({ CheckID, Status }: HealthCheck): boolean =>

@@ -112,6 +112,17 @@ function closingStreams(network: () => Network): void {
       expect(far.writableEnded).toBe(true);
     });
 
+    test("a stream with allowHalfOpen can answer after its peer has ended", async () => {
+      await using scope = new DisposableScope();
+      const { near, far } = await pair(scope, network(), LOOPBACK);
+      far.allowHalfOpen = true;
+      near.end();
+      await new Promise((resolve) => far.resume().on("end", resolve));
+      await new Promise((resolve) => far.write("late ", resolve));
+      far.end("answer");
+      expect(await text(near)).toBe("late answer");
+    });
+
     test("when one side is destroyed, the other one closes", async () => {
       await using scope = new DisposableScope();
       const { near, far } = await pair(scope, network(), LOOPBACK);

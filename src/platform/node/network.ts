@@ -234,10 +234,12 @@ async function listen(local: IpAddress | SocketPath, accept: Accept): Promise<St
   server.removeAllListeners("error");
   // After binding, errors are about single connections that could not be accepted.
   server.on("error", ignore);
+  const close = once(() => new Promise<void>((resolve) => server.close(() => resolve())));
   return {
     address: boundAddress(server, local),
+    stopAccepting: () => void close(),
     [Symbol.asyncDispose]: once(() => {
-      const closed = new Promise<void>((resolve) => server.close(() => resolve()));
+      const closed = close();
       for (const stream of streams) stream.destroy();
       return closed;
     }),

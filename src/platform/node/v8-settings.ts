@@ -72,6 +72,19 @@ const WRAPPER_FLAGS = [
 ];
 
 /**
+ * A small heap and early collections of dead buffers for a process that forwards connections. With
+ * V8's defaults, its private memory grows to over 150 MB under load. With these, it stays at about
+ * 40 MB. Maglev stays on, because each connection would need half as much CPU time again without
+ * it.
+ */
+const FORWARDER_FLAGS = [
+  "--scavenger-max-new-space-capacity-mb=2",
+  "--optimize-for-size",
+  "--no-turbofan",
+  FREE_COMPILER_JOBS_FLAG,
+];
+
+/**
  * Early collections for `migrate compare`, which holds a server's data beside a running Consul, and
  * mostly waits for its rate limit. With 100,000 keys, its peak memory is about 180 MB.
  */
@@ -135,6 +148,7 @@ function heapFlagsOf(state: HeapState): readonly string[] {
  */
 export function tuneV8(args: readonly string[], readQuota: () => number = readCpuQuota): void {
   const [command = ""] = args;
+  if (command === "forward" && HAS_FLAGS_OF_NODE_24) return setFlags(FORWARDER_FLAGS);
   if (command === "run" && HAS_FLAGS_OF_NODE_24) return setFlags(WRAPPER_FLAGS);
   if (command === "migrate" && args[1] === "compare" && HAS_FLAGS_OF_NODE_24) {
     return setFlags(COMPARISON_FLAGS);

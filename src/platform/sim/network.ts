@@ -279,10 +279,16 @@ class Listener {
   }
 
   listener(address: IpAddress | SocketPath, release: () => void): StreamListener {
+    let isAccepting = true;
+    const stopAccepting = (): void => {
+      if (isAccepting) release();
+      isAccepting = false;
+    };
     return {
       address,
+      stopAccepting,
       [Symbol.asyncDispose]: async () => {
-        release();
+        stopAccepting();
         const closed = [...this.#streams].map((stream) => {
           return new Promise((resolve) => stream.destroy().once("close", resolve));
         });

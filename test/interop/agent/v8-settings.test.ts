@@ -65,6 +65,11 @@ test("rollcall run keeps its heap small from the start", async () => {
   expect(await listFlags(Infinity, "run")).toMatchObject({ "--optimize-for-size": 0 });
 });
 
+test("a process that forwards connections collects dead buffers early", async () => {
+  const flags = { "--scavenger-max-new-space-capacity-mb": 0 };
+  expect(await listFlags(Infinity, "forward", "db:1")).toMatchObject(flags);
+});
+
 test("a development agent and a short command change no flag", async () => {
   expect(await listFlags(Infinity, "agent", "-dev")).toEqual({});
   expect(await listFlags(0.1, "kv", "get")).toEqual({});

@@ -26,6 +26,7 @@ const pages = [
 const PROGRAMS_OF: Readonly<Record<string, readonly string[]>> = {
   "examples/README.md": ["haproxy", "prometheus"],
   "docs/services/deploy.md": ["python3"],
+  "docs/services/local-ports.md": ["python3"],
   "docs/services/nginx.md": ["nginx", "consul-template", "python3"],
   "docs/services/canary.md": ["python3"],
   "docs/mesh/envoy.md": ["envoy"],

@@ -1,6 +1,6 @@
 import { Duplex } from "node:stream";
 import { expect, test } from "vitest";
-import { simPlatform } from "../../platform/sim/index.ts";
+import { simPlatform } from "../platform/sim/index.ts";
 import { relay } from "./relay.ts";
 import { TrafficTable } from "./traffic.ts";
 

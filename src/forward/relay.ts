@@ -1,6 +1,6 @@
 /** Copies bytes between two streams in both directions. */
 import type { Duplex } from "node:stream";
-import type { Clock } from "../../platform/index.ts";
+import { confirmEnd, resetConnection, type Clock } from "../platform/index.ts";
 import type { Traffic } from "./traffic.ts";
 
 /** The maximum number of bytes in a TLS record (RFC 8446 §5.1). */
@@ -10,7 +10,7 @@ const BUFFERED_BYTES_MAX = 256 * 1024;
 
 /**
  * Resolves when both streams are closed, and never rejects. When one ends, the other one receives
- * what is left, and ends too. Takes ownership of both.
+ * what is left, and ends too. When one fails, the other one is reset. Takes ownership of both.
  */
 export async function relay(
   client: Duplex,
@@ -34,7 +34,7 @@ function copy(from: Duplex, to: Duplex, clock: Clock, count: (byteCount: number)
   const uncork = (): void => to.uncork();
   const abort = (): void => {
     uncork();
-    to.destroy();
+    resetConnection(to);
   };
   from.on("data", (bytes: Uint8Array) => {
     count(bytes.byteLength);
@@ -47,13 +47,28 @@ function copy(from: Duplex, to: Duplex, clock: Clock, count: (byteCount: number)
     if (!to.write(bytes) && to.writableLength >= BUFFERED_BYTES_MAX) from.pause();
   });
   to.on("drain", () => from.resume());
-  from.on("end", () => to.end());
-  from.on("error", abort);
-  from.on("close", () => {
-    // If `from` has ended normally, `to` must still send its buffered bytes. So only a close
-    // without an "end" aborts the relay.
-    if (!from.readableEnded) abort();
-  });
+
+  let hasEnded = false;
+  const end = (): void =>
+    confirmEnd(from, () => {
+      hasEnded = true;
+      to.end();
+    });
+  const close = (): void => {
+    if (!hasEnded) return abort();
+    // After a normal end, `to` must still send its buffered bytes. What it receives has no reader
+    // anymore, so it must not stay paused, and its peer must learn of a failure.
+    to.resume();
+    if (from.errored === null) return;
+    if (to.writableFinished) to.destroy();
+    else to.on("finish", () => to.destroy());
+  };
+  // A caller can end or close its connection while the other one is being opened.
+  if (from.readableEnded) end();
+  else from.on("end", end);
+  if (from.closed) close();
+  else from.on("close", close);
+  from.on("error", () => {});
 }
 
 function closed(stream: Duplex): Promise<void> {

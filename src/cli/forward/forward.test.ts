@@ -1,0 +1,383 @@
+/**
+ * `rollcall forward` beside a complete agent, in virtual time.
+ *
+ * @module-tag ci
+ */
+import { describe, expect, test } from "vitest";
+import { startTestAgent, writeFile } from "../../agent/testkit.ts";
+import { simPlatform } from "../../platform/sim/index.ts";
+import { runScripted } from "../testkit.ts";
+import { ask, askMany, askOn, connect, LOCAL_PORT, startApp, startForward } from "./testkit.ts";
+
+const ACLS =
+  'acl { enabled = true default_policy = "deny" tokens { initial_management = "root" agent = "root" } }';
+const READS = 'service "db" { policy = "read" } node_prefix "" { policy = "read" }';
+const HOSTS = { a: "10.0.2.1", b: "10.0.2.2" } as const;
+type Name = keyof typeof HOSTS;
+
+/** Starts an agent, and the apps `a` and `b`, which the test registers on nodes of their own. */
+async function setUp(hcl = "") {
+  const agent = await startTestAgent(hcl);
+  const { platform } = agent;
+  const { clock } = platform;
+  await clock.run(1000);
+  const apps = {
+    a: await startApp(platform, "a", HOSTS.a, 80),
+    b: await startApp(platform, "b", HOSTS.b, 80),
+  };
+
+  /** Sends a request, and leaves time for its effect. */
+  const send = async (method: string, path: string, json?: object): Promise<string> => {
+    const request = { method, path: `/v1/${path}?token=root`, body: JSON.stringify(json) ?? "" };
+    const { status, body } = await clock.until(agent.send(request));
+    expect(status, body).toBe(200);
+    await clock.run(2500);
+    return body;
+  };
+  const register = (name: Name, service: object = {}, ...checks: readonly object[]) =>
+    send("PUT", "catalog/register", {
+      Node: name,
+      Address: HOSTS[name],
+      Service: { ID: "db", Service: "db", Port: 80, ...service },
+      Checks: checks.map((check) => ({ Name: "check", ...check })),
+    });
+  const createToken = async (Name: string, Rules: string) => {
+    const policy = JSON.parse(await send("PUT", "acl/policy", { Name, Rules })) as { ID: string };
+    const body = await send("PUT", "acl/token", { Policies: [{ Name }] });
+    return { ...(JSON.parse(body) as { AccessorID: string; SecretID: string }), policy: policy.ID };
+  };
+  const stop = () => clock.until(Promise.resolve(agent[Symbol.asyncDispose]()));
+  return { platform, clock, apps, send, register, createToken, stop, [Symbol.asyncDispose]: stop };
+}
+
+const own = (Status: string, fields: object = {}) => ({
+  CheckID: "own",
+  ServiceID: "db",
+  Status,
+  Output: "output",
+  ...fields,
+});
+const AGENT_FAILED = { CheckID: "serfHealth", Status: "critical" };
+const AGENT_ALIVE = { CheckID: "serfHealth", Status: "passing" };
+
+test("forwards to the passing instances, and keeps a connection whose instance has left", async () => {
+  await using world = await setUp();
+  const { platform, register } = world;
+  await register("a");
+  await register("b", {}, own("warning"));
+  await using forward = await startForward(platform, "db:9191", "-metrics-addr=:9102");
+  expect(forward.output.stdout).toBe("Forwarding 127.0.0.1:9191 to db (1 healthy instance)\n");
+  expect(await askMany(platform)).toEqual(["a"]);
+  const open = await connect(platform);
+  await askOn(platform, open);
+
+  await register("b", {}, own("passing"));
+  await world.send("PUT", "catalog/deregister", { Node: "a" });
+  expect([await askMany(platform), await askOn(platform, open)]).toEqual([["b"], "a"]);
+
+  const metrics = await connect(platform, 9102);
+  metrics.write("GET /metrics HTTP/1.1\r\nhost: x\r\n\r\n");
+  await world.clock.run(10);
+  expect(String(metrics.read())).toContain('rollcall_proxy_connections_total{upstream="db"} 41\n');
+  open.destroy();
+});
+
+test("follows a tag from one instance to another", async () => {
+  await using world = await setUp();
+  const { platform, register } = world;
+  await register("a", { Tags: ["Primary"] });
+  await register("b");
+  await using _forward = await startForward(platform, "primary.db.service:9191");
+  expect(await askMany(platform)).toEqual(["a"]);
+  await register("a");
+  expect(await askMany(platform)).toEqual(["closed"]);
+  await register("b", { Tags: ["primary"] });
+  expect(await askMany(platform)).toEqual(["b"]);
+});
+
+test("passes a response that follows the end of the request", async () => {
+  await using world = await setUp();
+  const { platform, clock } = world;
+  await platform.network.listen({ host: HOSTS.a, port: 81 }, (stream) => {
+    stream.allowHalfOpen = true;
+    stream.resume().on("end", () => clock.after(1000, () => stream.end("late")));
+  });
+  await world.register("a", { Port: 81 });
+  await using _forward = await startForward(platform, "db:9191");
+  const stream = await connect(platform);
+  stream.end();
+  await clock.run(2000);
+  expect(String(stream.read())).toBe("late");
+});
+
+describe.each(["primary.db.service", "main.query"])("while %s has no passing instance", (name) => {
+  const Tags = ["primary"];
+  type World = Awaited<ReturnType<typeof setUp>>;
+  const fail = (world: World, ...checks: readonly object[]) =>
+    world.register("a", { Tags }, AGENT_FAILED, ...checks);
+  const remove = (world: World, fields: object = {}) =>
+    world.send("PUT", "catalog/deregister", { Node: "a", ...fields });
+
+  test.each<[string, string, (world: World) => Promise<unknown>]>([
+    ["its agent has failed", "a", (world) => fail(world)],
+    ["its agent has left", "a", (world) => remove(world)],
+    ["its probe has not run", "a", (w) => fail(w, own("critical", { Type: "tcp", Output: "" }))],
+    ["its probe has failed", "closed", (world) => fail(world, own("critical", { Type: "tcp" }))],
+    [
+      "its TTL check has failed",
+      "closed",
+      (w) => fail(w, own("critical", { Type: "ttl", Output: "" })),
+    ],
+    ["it was deregistered", "closed", (world) => remove(world, { ServiceID: "db" })],
+    ["it has lost its tag", "closed", (world) => world.register("a", {}, AGENT_FAILED)],
+    [
+      "it has moved",
+      "closed",
+      (world) => world.register("a", { Tags, Address: HOSTS.b }, AGENT_FAILED),
+    ],
+    [
+      "its node is in maintenance",
+      "closed",
+      (world) => fail(world, { CheckID: "_node_maintenance", Status: "critical" }),
+    ],
+    [
+      "its agent left ten minutes ago",
+      "closed",
+      (world) => remove(world).then(() => world.clock.run(640_000)),
+    ],
+    [
+      "its check had failed before its agent left",
+      "closed",
+      (world) => fail(world, own("critical")).then(() => remove(world)),
+    ],
+    [
+      "another instance has passed since",
+      "closed",
+      async (world) => {
+        await fail(world);
+        await world.register("b", { Tags }, AGENT_ALIVE);
+        await world.register("b", { Tags }, own("critical"));
+      },
+    ],
+  ])("and %s, the answer is %s", async (_, answer, change) => {
+    await using world = await setUp();
+    await world.send("POST", "query", { Name: "main", Service: { Service: "db", Tags } });
+    await world.register("a", { Tags }, AGENT_ALIVE, own("passing"));
+    // This instance never passes, so it is never tried.
+    await world.register("b", { Tags }, AGENT_FAILED);
+    await using _forward = await startForward(world.platform, `${name}:9191`);
+    expect(await ask(world.platform)).toBe("a");
+
+    await change(world);
+    expect(await askMany(world.platform)).toEqual([answer]);
+  });
+});
+
+test("stops using an external node that was deregistered", async () => {
+  await using world = await setUp();
+  await world.register("a");
+  await using _forward = await startForward(world.platform, "db:9191");
+  await world.send("PUT", "catalog/deregister", { Node: "a" });
+  expect(await ask(world.platform)).toBe("closed");
+});
+
+test("closes connections at once without a healthy instance, and logs each change once", async () => {
+  await using world = await setUp();
+  const { platform, clock, register } = world;
+  await register("a", {}, own("critical"));
+  await using forward = await startForward(platform, "db:9191");
+  const beganMs = clock.now();
+  expect(await askMany(platform)).toEqual(["closed"]);
+  expect(clock.now() - beganMs).toBeLessThan(10);
+  await clock.run(120_000);
+  expect(forward.output.stdout.trim().split("\n")).toEqual([
+    expect.stringContaining("No instance is healthy; closing new connections: upstream=db"),
+    "Forwarding 127.0.0.1:9191 to db (no healthy instances)",
+  ]);
+
+  await register("a", {}, own("passing"));
+  await register("a", {}, own("critical"));
+  expect([forward.count("to healthy instances"), forward.count("No instance is")]).toEqual([1, 2]);
+});
+
+test.each([
+  ["an unknown service", "other", READS],
+  ["an unknown query", "other.query", READS],
+  ["a hidden service", "db", 'node_prefix "" { policy = "read" }'],
+])("starts for %s, and warns with both causes", async (_, name, rules) => {
+  await using world = await setUp(ACLS);
+  await world.register("a");
+  const { SecretID } = await world.createToken("caller", rules);
+  await using forward = await startForward(world.platform, `${name}:9191`, `-token=${SecretID}`);
+  expect(forward.count("either the name is unknown, or the ACL token cannot see it")).toBe(1);
+  expect(await ask(world.platform)).toBe("closed");
+});
+
+test("keeps the last list without the agent, and still passes over failed instances", async () => {
+  await using world = await setUp();
+  const { platform, clock } = world;
+  await world.register("a");
+  await world.register("b");
+  await using forward = await startForward(platform, "db:9191");
+  await world.stop();
+  await clock.run(30_000);
+  expect(await askMany(platform)).toEqual(["a", "b"]);
+  expect(forward.count("Cannot read the instances from the agent; keeping the last list")).toBe(1);
+
+  {
+    using _silence = platform.network.silence(HOSTS.a);
+    const beganMs = clock.now();
+    expect(await askMany(platform)).toEqual(["b"]);
+    expect(Math.round(clock.now() - beganMs)).toBe(300);
+  }
+  await world.apps.b[Symbol.asyncDispose]();
+  expect(await askMany(platform)).toEqual(["a"]);
+  await world.apps.a[Symbol.asyncDispose]();
+  expect([await askMany(platform), forward.count("to any instance")]).toEqual([["closed"], 2]);
+});
+
+describe("a start without the agent", () => {
+  async function setUpSavedList() {
+    const world = await setUp();
+    await world.register("a");
+    await using _first = await startForward(world.platform, "db:9191");
+    return world;
+  }
+
+  test.each(["refuses", "never answers"])("uses the saved list if the agent %s", async (fault) => {
+    await using world = await setUpSavedList();
+    const { platform } = world;
+    await world.stop();
+    const address = { host: "127.0.0.1", port: 8500 };
+    if (fault === "never answers") await platform.network.listen(address, () => {});
+    await using forward = await startForward(platform, "db:9191");
+    expect([await ask(platform), forward.count("(1 saved instance)")]).toEqual(["a", 1]);
+  });
+
+  test("is the only one that uses the saved list", async () => {
+    await using world = await setUpSavedList();
+    await world.send("PUT", "catalog/deregister", { Node: "a" });
+    await using forward = await startForward(world.platform, "db:9191");
+    expect([await ask(world.platform), forward.count("saved")]).toEqual(["closed", 0]);
+  });
+
+  test("does not use the list of another agent, or a damaged file", async () => {
+    await using world = await setUpSavedList();
+    const { platform } = world;
+    await world.stop();
+    await using other = await startForward(platform, "db:9192", "-http-addr=127.0.0.2:8500");
+    const [file] = (await platform.disk.list("/state/upstreams")) ?? [];
+    await writeFile(platform, `/state/upstreams/${file?.name}`, "[{");
+    await using damaged = await startForward(platform, "db:9191");
+    expect([other, damaged].map(({ count }) => count("(waiting for the agent)"))).toEqual([1, 1]);
+  });
+
+  test("and without a list fails connections after ten seconds, and keeps trying", async () => {
+    const platform = simPlatform({ seed: "alone" });
+    const { clock } = platform;
+    await startApp(platform, "a", "127.0.0.1", 80);
+    await using _forward = await startForward(platform, "db:9191");
+    const beganMs = clock.now();
+    expect([await ask(platform), Math.round(clock.now() - beganMs)]).toEqual(["closed", 10_000]);
+
+    const waiting = await connect(platform);
+    await using _agent = await startTestAgent('service { name = "db" port = 80 }', { platform });
+    await clock.run(6000);
+    expect(await askOn(platform, waiting)).toBe("a");
+    waiting.destroy();
+  });
+});
+
+test("warns once if the state directory is not writable", async () => {
+  await using world = await setUp();
+  await writeFile(world.platform, "/etc/file", "");
+  await world.register("a");
+  await using forward = await startForward(world.platform, "db:9191", "-state-dir=/etc/file");
+  await world.register("b");
+  expect([await askMany(world.platform), forward.count("Cannot save")]).toEqual([["a", "b"], 1]);
+});
+
+describe.each(["db", "main.query"])("the token for %s", (name) => {
+  async function setUpToken() {
+    const world = await setUp(ACLS);
+    await world.send("POST", "query", { Name: "main", Service: { Service: "db" } });
+    await world.register("a");
+    const token = await world.createToken("caller", READS);
+    await writeFile(world.platform, "/etc/token", token.SecretID);
+    return { ...world, token };
+  }
+
+  test.each(["token", "policy"])("keeps the last list if the %s is deleted", async (kind) => {
+    await using world = await setUpToken();
+    const { platform, token } = world;
+    await using forward = await startForward(platform, `${name}:9191`, "-token-file=/etc/token");
+    await world.send("DELETE", `acl/${kind}/${kind === "token" ? token.AccessorID : token.policy}`);
+    await world.register("b");
+    await world.clock.run(40_000);
+    expect(await askMany(platform)).toEqual(["a"]);
+    expect(forward.count("was deleted or lacks permissions; keeping the last list")).toBe(1);
+  });
+
+  test("is replaced when its file changes", async () => {
+    await using world = await setUpToken();
+    const { platform, token } = world;
+    await using forward = await startForward(platform, `${name}:9191`, "-token-file=/etc/token");
+    await writeFile(platform, "/etc/token", (await world.createToken("next", READS)).SecretID);
+    await world.send("DELETE", `acl/token/${token.AccessorID}`);
+    await world.register("b");
+    expect([await askMany(platform), forward.count("WARN")]).toEqual([["a", "b"], 0]);
+  });
+});
+
+test("exits with 1 if a port is taken, and leaves no other port open", async () => {
+  await using world = await setUp();
+  const { platform } = world;
+  await startApp(platform, "other", "127.0.0.1", 9192);
+  const { exitCode, output } = await startForward(platform, "db:9191", "db:9192");
+  expect({ code: await exitCode, ...output }).toEqual({
+    code: 1,
+    stdout: "",
+    stderr: "Error opening a local port: listen tcp 127.0.0.1:9192: bind: address already in use\n",
+  });
+  await expect(connect(platform)).rejects.toThrow("connection refused");
+});
+
+test("skips an instance at the listener's own address", async () => {
+  await using world = await setUp();
+  await world.register("a", { Address: "127.0.0.1", Port: LOCAL_PORT });
+  await using forward = await startForward(world.platform, "db:9191");
+  expect(await ask(world.platform)).toBe("closed");
+  await world.register("b");
+  expect([await askMany(world.platform), forward.count("Skipping")]).toEqual([["b"], 1]);
+});
+
+test.each([
+  { closesAfterMs: 4000, exitsAfterMs: 4000 },
+  { closesAfterMs: 60_000, exitsAfterMs: 10_000 },
+])("exits $exitsAfterMs ms after SIGTERM if a connection lasts $closesAfterMs ms", async (row) => {
+  await using world = await setUp();
+  const { platform, clock } = world;
+  await world.register("a");
+  const forward = await startForward(platform, "db:9191");
+  const open = await connect(platform);
+  await askOn(platform, open);
+
+  const beganMs = clock.now();
+  forward.terminate();
+  using _closing = clock.after(row.closesAfterMs, () => open.destroy());
+  await clock.run(3000);
+  await expect(connect(platform)).rejects.toThrow("connection refused");
+  expect(await askOn(platform, open)).toBe("a");
+  expect(await clock.until(forward.exitCode)).toBe(0);
+  expect(Math.round(clock.now() - beganMs)).toBe(row.exitsAfterMs);
+  expect(await askOn(platform, open)).toBe("closed");
+});
+
+test.each([
+  [[], "Error: pass a service and a local port, as in: rollcall forward orders:9191"],
+  [["db"], 'Error: invalid upstream "db": expected name:port'],
+  [["db:1", "-metrics-addr=:0"], "Error serving metrics: address :0: invalid port"],
+])("rejects the arguments %j", async (args, text) => {
+  const { exitCode, stderr } = await runScripted({ args: ["forward", ...args] });
+  expect({ exitCode, stderr }).toEqual({ exitCode: 1, stderr: `${text}\n` });
+});

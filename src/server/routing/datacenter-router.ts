@@ -312,6 +312,7 @@ interface KeyringForwardingOptions extends ForwardingContext {
   readonly callRemote: (
     server: RemoteServer,
     request: KeyringRequest,
+    isLast: boolean,
   ) => Promise<readonly KeyringResponse[]>;
 }
 
@@ -331,8 +332,8 @@ export async function forwardKeyringRequest(
   const remote = others.map(async (Datacenter): Promise<readonly KeyringResponse[]> => {
     const forwarded = { ...request, Datacenter, Forwarded: true };
     try {
-      return await forwardToDatacenter(forwarding, Datacenter, (server) =>
-        callRemote(server, forwarded),
+      return await forwardToDatacenter(forwarding, Datacenter, (server, isLast) =>
+        callRemote(server, forwarded, isLast),
       );
     } catch (error) {
       return [{ ...NO_KEYS, Datacenter, Error: messageOf(error) }];

@@ -152,7 +152,10 @@ export function connectDatacenters(
         {
           ...router,
           callLocal: (own) => pool.keyring(own),
-          callRemote: (server, args) => call(server, "Internal.KeyringOperation", args),
+          callRemote: async (server, args, isLast) => {
+            if (!isLast) await requireResponse(rpc, server);
+            return call(server, "Internal.KeyringOperation", args);
+          },
         },
         request,
       );

@@ -42,9 +42,9 @@ async function startClient(network: FaultyNetwork, prepare?: (client: Node) => P
 }
 
 /** Starts a server, and three in `dc2`, of which the one in use then gets the fault. */
-async function startDatacenters(network: FaultyNetwork): Promise<Node> {
-  await startServers(network, "10.0.2.", 'datacenter = "dc2"');
-  const server = await network.start(SERVER, "", ...ALONE, `-retry-join-wan=${REMOTE}`);
+async function startDatacenters(network: FaultyNetwork, hcl = ""): Promise<Node> {
+  await startServers(network, "10.0.2.", `datacenter = "dc2" ${hcl}`);
+  const server = await network.start(SERVER, hcl, ...ALONE, `-retry-join-wan=${REMOTE}`);
   await network.clock.run(20_000);
   await network.send(server, "GET", "/v1/catalog/nodes?dc=dc2");
   network.breakCurrentServer(SERVER, "10.0.2.");
@@ -177,6 +177,11 @@ const BETWEEN_AGENTS: Readonly<Record<string, Scenario>> = {
   "Another datacenter: an event": async (network) => {
     const server = await startDatacenters(network);
     return timeTwice(network, () => network.send(server, "PUT", "/v1/event/fire/deploy?dc=dc2"));
+  },
+  "Another datacenter: a keyring operation": async (network) => {
+    const key = Buffer.alloc(16, 1).toString("base64");
+    const server = await startDatacenters(network, `encrypt = "${key}"`);
+    return timeTwice(network, () => network.send(server, "GET", "/v1/operator/keyring"));
   },
   "Another datacenter: a snapshot": async (network) => {
     const server = await startDatacenters(network);

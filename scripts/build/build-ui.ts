@@ -61,7 +61,13 @@ async function bundle(entry: string) {
     // Relative to the <base> element, because the agent's `ui_content_path` is not known here.
     base: "./",
     configFile: false,
-    resolve: { alias: { "@rollcall/client": join(root, "../client/src/index.ts") } },
+    resolve: {
+      alias: {
+        "@rollcall/client": join(root, "../client/src/index.ts"),
+        // The client has a copy of this file, and the web UI needs only one of the two.
+        "./classify-error.ts": join(root, "../src/errors/classify-error.ts"),
+      },
+    },
     plugins: [{ name: "omit-app-features", transform: omitAppFeatures }],
     logLevel: "warn",
     build: {
@@ -71,7 +77,9 @@ async function bundle(entry: string) {
       // The first page imports a few rules through their index, and must not load the others.
       rolldownOptions: {
         input: join(root, entry),
-        treeshake: { moduleSideEffects: (id) => (id.includes("/src/status/") ? false : undefined) },
+        treeshake: {
+          moduleSideEffects: (id) => (/\/src\/(?:errors|status)\//.test(id) ? false : undefined),
+        },
         // One chunk compresses much better than the two dozen that other pages would share.
         output: { codeSplitting: { groups: [{ name: "first-page", tags: ["$initial"] }] } },
       },

@@ -5,25 +5,17 @@
 import { writeFileSync, writeSync } from "node:fs";
 import { getAsset, isSea } from "node:sea";
 import { fileURLToPath } from "node:url";
-import { runCli, type Child, type ChildEnd, type ChildRequest, type CliHost } from "./cli/index.ts";
+import { runCli, type CliHost } from "./cli/index.ts";
 import {
   adaptHeapToBudget,
   exitIfDiskHangs,
   exitProcess,
-  killTree,
   nodePlatform,
   notifySystemd,
-  originalEnv,
-  signalGroup,
-  spawnPiped,
+  startChild,
   startThreadPool,
-  startWatchdog,
   tuneV8,
-  waitForGroup,
 } from "./platform/node/index.ts";
-
-/** Maximum size of unread input of a child process. Further input is dropped. */
-const INPUT_MAX_BYTES = 1024 * 1024;
 
 /**
  * Signals without an effect on a Go program. Without a listener, SIGUSR1 starts Node's debugger,
@@ -155,64 +147,6 @@ async function readBundled(name: string): Promise<Uint8Array> {
   if (isSea()) return new Uint8Array(getAsset(name));
   const { readFile } = process.getBuiltinModule("node:fs/promises");
   return readFile(new URL(name, import.meta.url));
-}
-
-async function startChild(request: ChildRequest): Promise<Child> {
-  const { env, stdin, isSupervised } = request;
-  const watchdog =
-    isSupervised === true && process.platform !== "win32" ? startWatchdog() : undefined;
-  // A process group of its own would separate the program from the terminal that it reads.
-  const hasGroup =
-    watchdog !== undefined &&
-    !(stdin === "inherit" && process.getBuiltinModule("node:tty").isatty(0));
-  const { child, input } = await spawnPiped(request, {
-    detached: hasGroup,
-    env: { ...originalEnv(), ...env, ...watchdog?.env },
-    input: stdin === "inherit" ? "inherit" : stdin === "none" ? "ignore" : "pipe",
-    output: "inherit",
-  }).catch((error: unknown) => {
-    watchdog?.release();
-    throw error;
-  });
-
-  const { pid = 0 } = child;
-  watchdog?.watch(hasGroup ? -pid : pid);
-  // Ctrl-Z would suspend only this process, and not the group.
-  if (hasGroup && process.listenerCount("SIGTSTP") === 0) process.on("SIGTSTP", () => {});
-
-  let isTerminating = false;
-  const exited = new Promise<ChildEnd>((resolve) =>
-    child.once("exit", (code, reported) => {
-      // Windows has no signals: a process that `killTree` has ended exits with 1.
-      const signal = isTerminating && process.platform === "win32" ? "SIGTERM" : reported;
-      resolve(signal === null ? { kind: "exit", code: code ?? -1 } : { kind: "signal", signal });
-    }),
-  );
-  const ended = exited.then(async (end) => {
-    if (hasGroup && isTerminating) await waitForGroup(pid);
-    watchdog?.release();
-    return end;
-  });
-  if (stdin instanceof Uint8Array) input?.end(stdin);
-
-  return {
-    pid,
-    kill: (signal, target = "group") => {
-      isTerminating ||= signal === "SIGTERM";
-      if (hasGroup && target === "group") signalGroup(pid, signal);
-      else if (process.platform === "win32") killTree(child);
-      else child.kill(signal);
-    },
-    ended,
-    write: (text) => {
-      if (input?.writable === true && input.writableLength < INPUT_MAX_BYTES) input.write(text);
-    },
-    endInput: () => void input?.end(),
-    unref: () => {
-      input?.destroy();
-      child.unref();
-    },
-  };
 }
 
 /**

@@ -5502,6 +5502,10 @@ export interface ServerReport {
   readonly LostServices: readonly LostService[] | null;
   /** Expired or soon-to-expire tokens that were used on this server in the past hour. */
   readonly ExpiringTokens: readonly ExpiringToken[] | null;
+  /** Up to 20 `.run/` folders that still have keys from `rollcall run` 2.0. A name is empty if your token can't read the folder. With a million keys, a new folder can take 17 minutes to appear. */
+  readonly LeftoverFolders: readonly string[] | null;
+  /** Whether `LeftoverFolders` is unknown, because the server is still searching its keys or has no usable data. */
+  readonly IsScanningKeys: boolean;
   /** The notification receivers configured on the server. */
   readonly Receivers: readonly ReceiverState[] | null;
   /** Whether this server is responsible for sending notifications. */
@@ -6051,7 +6055,7 @@ export interface ServiceState {
   readonly ExternalSources?: readonly string[] | null;
   /** The number of instances with a critical check, including node and sidecar proxy checks. */
   readonly Critical?: number;
-  /** The number of instances whose worst check status is warning. */
+  /** The number of instances whose worst check status is warning, or whose app is healthy between repeated crashes. */
   readonly Warning?: number;
   /** How many of the critical and warning instances fail only because of a node check. */
   readonly ByNode?: number;
@@ -6061,8 +6065,10 @@ export interface ServiceState {
   readonly Passing?: number;
   /** The number of instances with no service or node checks. */
   readonly Unchecked?: number;
-  /** Why a settings rollout is rejected or stuck, from the `run-problem` metadata of an instance whose wrapper and agent are running. */
+  /** Why a settings rollout has failed, is rejected or is blocked, from the `run-problem` metadata of an instance whose wrapper and agent are running. */
   readonly RolloutProblem?: string;
+  /** How an app that keeps crashing under `rollcall run` last ended, from an instance's `run-crashes` metadata. It is also set while the app is healthy between crashes. */
+  readonly Crashes?: string;
 }
 
 export interface ServiceSummary {

@@ -39,8 +39,8 @@ export type LiveConfigOptions = CallOptions &
     readonly parsers?: Readonly<Record<string, (text: string) => unknown>>;
   };
 
-/** `rollcall run` keeps the state of its rollouts in this folder, beside the settings. */
-const ROLLOUT_FOLDER = /(^|\/)\.run\//;
+/** The key that `rollcall kv sync -retry` writes beside the settings. */
+const RETRY_KEY = /(^|\/)\.retry$/;
 
 /**
  * The keys below a prefix as a validated object that follows their changes, from
@@ -77,13 +77,11 @@ export class LiveConfig<T> implements AsyncDisposable {
       onFailure: options.onFailure ?? warn,
       open: (own) =>
         watch(transport, "GET /v1/kv/:key", { ...request, ...own }, (value, isPartial) => ({
-          entries: entriesOf(value).filter(
-            ({ Key }) => !ROLLOUT_FOLDER.test(Key.slice(folder.length)),
-          ),
+          entries: entriesOf(value).filter(({ Key }) => !RETRY_KEY.test(Key.slice(folder.length))),
           isPartial,
         })),
       onState: async ({ entries, isPartial }) => {
-        // The watch also reports the writes of a rollout, which change no setting.
+        // The watch also reports a write of the retry key, which changes no setting.
         const state = JSON.stringify([
           isPartial,
           entries.map((one) => [one.Key, one.ModifyIndex, one.text()]),

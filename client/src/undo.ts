@@ -94,11 +94,6 @@ const CHANGED = "was changed later";
 const KINDS: readonly string[] = ["key", "config-entry", "intention", "acl"];
 /** They share their index with an unrelated request. */
 const EVENTS = new Set(["leader", "snapshot"]);
-/**
- * The state of `rollcall run`, which servers of version 1.3 record. A restored turn would block or
- * reject a later rollout.
- */
-const ROLLOUT_KEY = /\/\.run\/[^/]+\/(?:turn|good)$/;
 const TXN_OPS_MAX = 128;
 /** The default of `txn_max_req_len`. */
 const TXN_MAX_BYTES = 512 * 1024;
@@ -198,9 +193,7 @@ async function readRequest(
   for await (const page of history.pages({ ...options, ...ALL_ROWS, request: index })) {
     pages.push(page);
   }
-  const rows = pages
-    .flatMap((page) => page.Changes ?? [])
-    .filter((row) => !EVENTS.has(row.Kind) && !(row.Kind === "key" && ROLLOUT_KEY.test(row.Name)));
+  const rows = pages.flatMap((page) => page.Changes ?? []).filter((row) => !EVENTS.has(row.Kind));
   const kinds = rows.length === 0 ? KINDS : rows.map(({ Kind }) => Kind);
   for (const page of pages) {
     const gap = describeGap(page, kinds, { from: index, to: index });

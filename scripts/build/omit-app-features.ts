@@ -8,6 +8,11 @@ const FILES = /\/(grpc-resolver|live-config|lock|registration|resolver?|service-
 const API =
   /(?<!(Promise|agent|catalog)\s*)\.(election|liveConfig|lock|register(GrpcResolver)?|resolver?|serviceFetch)\(|LockLostError/;
 
+/** Replaces the client's transports for Node, which nothing can select in a browser. */
+const WITHOUT_NODE_FETCH = ["readTlsEnvironment", "isTrue", "createTlsFetch", "createSocketFetch"]
+  .map((name) => `export function ${name}() {}`)
+  .join("\n");
+
 /**
  * Returns stubs for an omitted module, and undefined for any other.
  *
@@ -16,6 +21,8 @@ const API =
  */
 export function omitAppFeatures(code: string, path: string): string | undefined {
   if (!/\.tsx?$/.test(path) || /\/client\/src\/(client|index)\.ts$/.test(path)) return undefined;
+
+  if (path.endsWith("/client/src/node-fetch.ts")) return WITHOUT_NODE_FETCH;
 
   const isClient = path.includes("/client/src/");
   if (isClient && FILES.test(path)) {

@@ -160,6 +160,10 @@ const [[, SHARED_FLAGS] = ["", []], ...COMMAND_FLAGS] = read("docs/reference/com
 
 /** @param words the arguments of `rollcall` */
 function isCommandLine(words: string): boolean {
+  // `lock` can start another command of Rollcall.
+  const [, outer, inner] = /^(lock .*?) rollcall (.*)$/.exec(words) ?? [];
+  if (outer && inner) return isCommandLine(outer) && isCommandLine(inner);
+
   const [name, flags = []] =
     COMMAND_FLAGS.findLast(([one]) => `${words} `.startsWith(`${one} `)) ?? [];
   if (name === undefined) return COMMAND_FLAGS.some(([one]) => one.startsWith(`${words} `));

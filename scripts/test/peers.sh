@@ -278,6 +278,52 @@ WRAPPER
 }
 provide patroni get_patroni
 
+get_postgres() {
+  # The server of the Patroni download. PostgreSQL refuses to run as root, so it sees another user.
+  [ -x "$cache/bin/patroni" ] || get_patroni
+  cat >"$home/root/postgres" <<'WRAPPER'
+#!/bin/sh
+files=$(cd "$(dirname "$0")/../patroni/usr" && pwd)
+export LD_LIBRARY_PATH="$(echo "$files"/lib/*-linux-*)"
+exec unshare --map-user=65534 "$files/lib/postgresql/15/bin/$(basename "$0")" "$@"
+WRAPPER
+  chmod +x "$home/root/postgres"
+  for program in initdb pg_isready postgres; do save postgres $program; done
+}
+provide postgres get_postgres
+
+get_redis() {
+  # Includes the libraries that minimal systems lack. One file has both the server and a tool that checks its files.
+  unpack bookworm redis-tools libatomic1 libjemalloc2 liblzf1 libssl3 libsystemd0
+  rm -rf "$cache/redis"
+  mkdir -p "$cache/redis"
+  cp -a "$home"/root/usr/lib/*-linux-*/lib*.so* "$home/root/usr/bin/redis-cli" "$cache/redis/"
+  cp "$home/root/usr/bin/redis-check-rdb" "$cache/redis/redis-server"
+  cat >"$home/root/redis" <<'WRAPPER'
+#!/bin/sh
+files=$(dirname "$0")/../redis
+exec env LD_LIBRARY_PATH="$files" "$files/$(basename "$0")" "$@"
+WRAPPER
+  chmod +x "$home/root/redis"
+  for program in redis-cli redis-server; do save redis $program; done
+}
+provide redis-server get_redis
+
+# get_from_pypi PROGRAM PACKAGE...: a Python module that runs as a program.
+get_from_pypi() {
+  rm -rf "${cache:?}/$1"
+  pip install --quiet --only-binary :all: --target "$cache/$1" "${@:2}" >&2
+  cat >"$home/root/$1" <<'WRAPPER'
+#!/bin/sh
+name=$(basename "$0")
+PYTHONPATH="$(cd "$(dirname "$0")/.." && pwd)/$name" exec python3 -m "$name" "$@"
+WRAPPER
+  chmod +x "$home/root/$1"
+  save "$1"
+}
+provide gunicorn get_from_pypi gunicorn gunicorn==23.0.0
+provide celery get_from_pypi celery 'celery[redis]==5.4.0'
+
 # get_tree NAME SUITE PACKAGE...: saves the files of packages as a directory, which a `Box` of test/interop/platforms/ adds to its /usr.
 get_tree() {
   local name=$1 top

@@ -212,19 +212,3 @@ test("finds the same rule as a search of all rules", { tags: "ci" }, () => {
     { numRuns: 1000 },
   );
 });
-
-test.each(['key "a/b/db/password"', 'key_prefix "a/b/db/"', 'key_prefix "a/b/d"'])(
-  "denying %s also denies the copies that rollouts keep",
-  (subject) => {
-    const policies = ['key_prefix "" { policy = "write" }', `${subject} { policy = "deny" }`];
-    const copies = ["a/.run/web/good", "a/b/.run/web/good", "a/c/.run/web/good"];
-    const readable = (...more: string[]) =>
-      copies.filter((key) => authorizerOf([...policies, ...more]).allows("key", key, "read"));
-
-    expect(readable()).toEqual(["a/c/.run/web/good"]);
-    expect(authorizerOf(policies).readableKeysUnder("a/b/.run/")).toEqual([]);
-    expect(readable('key_prefix "a/b/.run/" { policy = "read" }')).toEqual(copies.slice(1));
-    expect(readable('key "a/b/.run/web/good" { policy = "write" }')).toEqual(copies.slice(1));
-    expect(readable('key_prefix "a/c/.run/api/" { policy = "deny" }')).toEqual(readable());
-  },
-);

@@ -146,28 +146,7 @@ function tablesOf(policies: readonly NamedPolicy[]): Tables {
     }
   }
   addDerivedIntentions(tables);
-  denyRolloutCopies(tables.key);
   return tables;
-}
-
-/** Bounds the rules that one deny rule adds. No settings prefix is nested this deeply. */
-const FOLDER_DEPTH_MAX = 32;
-
-/**
- * Extends each deny rule to the `.run/` folders above its key, where `rollcall run` keeps a copy of
- * the value. An explicit rule for such a folder, or for a key in it, still decides.
- */
-function denyRolloutCopies(keys: RuleTable): void {
-  const denials = [...keys.exact, ...keys.prefix].filter(([, { rank }]) => rank === RANKS.deny);
-  for (const [name, source] of denials) {
-    if (name.includes("/.run/")) continue;
-
-    let folder = "";
-    for (const part of name.split("/", FOLDER_DEPTH_MAX + 1).slice(0, -1)) {
-      folder += `${part}/`;
-      if (!keys.prefix.has(`${folder}.run/`)) keys.add("prefix", `${folder}.run/`, source);
-    }
-  }
 }
 
 /**

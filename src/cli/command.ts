@@ -5,7 +5,15 @@
  */
 import type { CommandFlag, CommandFlags } from "./flags.ts";
 import { messageOf, RollcallError } from "../errors/index.ts";
-import type { Clock, CommandLine, Disk, Platform } from "../platform/index.ts";
+import type {
+  Child,
+  ChildEnd,
+  ChildRequest,
+  Clock,
+  Disk,
+  Platform,
+  SignalName,
+} from "../platform/index.ts";
 
 /** The process that runs the command line. */
 export interface CliHost {
@@ -85,41 +93,7 @@ interface UndoPlan extends Record<"warnings" | "skipped", readonly string[]> {
 }
 export type OutputName = "stdout" | "stderr";
 export type TerminalSize = Readonly<{ columns: number; rows: number }>;
-export type SignalName = "SIGINT" | "SIGTERM" | "SIGHUP" | "SIGQUIT" | "SIGUSR1" | "SIGUSR2";
-
-/** A program that a command runs. It inherits stdout and stderr. */
-export interface ChildRequest extends CommandLine {
-  /** The variables that the child gets in addition to the environment of this process. */
-  readonly env: Readonly<Record<string, string>>;
-  /**
-   * The child's standard input. "inherit" is the standard input of this process; with "open", the
-   * child reads what is passed to `Child.write`.
-   */
-  readonly stdin: Uint8Array | "inherit" | "none" | "open";
-  /**
-   * The program ends with this process, even after SIGKILL. `kill` also reaches the processes that
-   * the program has started, and after SIGTERM `ended` waits for them.
-   */
-  readonly isSupervised?: boolean;
-}
-export interface Child {
-  readonly pid: number;
-  /**
-   * Sends a signal to the child, unless it has exited. For a supervised child, the default target
-   * is its whole process group, which can outlive it.
-   */
-  kill(signal: SignalName | "SIGKILL", target?: "group" | "process"): void;
-  /** Resolves when the child has ended. It never rejects. */
-  readonly ended: Promise<ChildEnd>;
-  /** Writes to an "open" standard input. Text is dropped if the child reads too slowly. */
-  write(text: string): void;
-  endInput(): void;
-  /** Lets this process exit before the child. */
-  unref(): void;
-}
-export type ChildEnd =
-  | Readonly<{ kind: "exit"; code: number }>
-  | Readonly<{ kind: "signal"; signal: string }>;
+export type { Child, ChildEnd, ChildRequest, SignalName };
 
 export interface CommandContext extends CliHost {
   readonly flags: CommandFlags;

@@ -1,5 +1,5 @@
 /** The failures that the demo can cause and repair. Each step reports only what it has observed. */
-import { rolloutKeysOf, rolloutOf } from "../status/index.ts";
+import { revisionOf, rolloutOf } from "../status/index.ts";
 import { SERVERS, type DemoCluster, type NodeName } from "./demo-cluster.ts";
 import { waitUntil, type DemoContext } from "./demo-context.ts";
 import { CURRENCY, DISCOUNT_KEY, keyOf, type Order } from "./shop-services.ts";
@@ -173,8 +173,8 @@ function rejectedRollout(parts: Parts): Incident {
   const { kv, health } = parts.cluster.connect("client-1");
   const [key, { prefix }, service] = [keyOf(CURRENCY), CURRENCY, "checkout"];
   const readRollout = async () => {
-    const keys = rolloutKeysOf({ prefix, service }, await kv.list(prefix));
-    return { ...rolloutOf(prefix, await health.service(service), keys), turn: keys.turn };
+    const revision = revisionOf([{ prefix, entries: await kv.list(prefix) }]);
+    return rolloutOf([prefix], await health.service(service), revision);
   };
   /** The currency that was meant, from the typo until its fix. */
   let intended: string | undefined;
@@ -188,17 +188,13 @@ function rejectedRollout(parts: Parts): Incident {
       yield `Setting ${key} to ${typo} instead of ${intended}`;
       await kv.put(key, typo);
 
-      const { Instance, Reason } = await waitUntil(parts, "an instance rejects it", async () => {
-        const { state, turn } = await readRollout();
-        return state === "rejected" && turn;
-      });
-      yield `${Instance} tried it and rolled back: ${Reason}.`;
-
-      const { total } = await waitForOrder(
-        parts,
-        `uses ${Instance}`,
-        ({ checkout }) => checkout === Instance,
+      const { id, failure } = await waitUntil(parts, "its trial fails", async () =>
+        (await readRollout()).instances.find((instance) => instance.failure !== ""),
       );
+      // The reason ends with the app's own message, and the whole of it would not fit on a line.
+      yield `${id} tried it and rolled back: ${failure.split(": ").at(-1)}.`;
+
+      const { total } = await waitForOrder(parts, `uses ${id}`, ({ checkout }) => checkout === id);
       yield `The rollout has stopped, and a teapot still costs ${total}.`;
     },
   };

@@ -16,7 +16,7 @@ import type { Settings } from "../status/index.ts";
 import { LOOPBACK, type DemoContext } from "./demo-context.ts";
 import type { ShopSetting } from "./shop-services.ts";
 
-const TIMINGS = { drainMs: 300, settleMs: 2000, timeoutMs: 15_000 };
+const TIMINGS = { drainMs: 300, settleMs: 2000, timeoutMs: 15_000, stopTimeoutMs: 5000 };
 
 interface WrappedAppOptions {
   readonly id: string;
@@ -46,11 +46,13 @@ export class WrappedApp implements App, AsyncDisposable {
     this.#running = this.#run();
   }
 
-  /** Closes or reopens the port. The app doesn't exit, because its wrapper would deregister it. */
+  /** Closes or reopens the port. The app keeps running, so the demo needs no supervisor. */
   setCrashed(isCrashed: boolean): Promise<void> {
     this.#isCrashed = isCrashed;
     return this.#updateListener();
   }
+
+  whyIgnored(): undefined {}
 
   /** Accepts everything, because like a real app, this one finds a bad value only as it starts. */
   validate(): undefined {}
@@ -59,7 +61,8 @@ export class WrappedApp implements App, AsyncDisposable {
     const { name, pattern, rule } = this.#options.setting;
     const value = new TextDecoder().decode(values.get(name)).trim();
     if (!pattern.test(value)) {
-      return { ended: Promise.resolve({ code: 1, text: `${name} must be ${rule}` }), stop() {} };
+      const end = { code: 1, text: `exited with status 1: ${name} must be ${rule}` };
+      return { ended: Promise.resolve(end), stop() {}, kill() {} };
     }
 
     this.#value = value;
@@ -70,10 +73,10 @@ export class WrappedApp implements App, AsyncDisposable {
       async (): Promise<AppEnd> => {
         this.#value = undefined;
         await this.#updateListener();
-        return { code: 0, text: "The app has stopped" };
+        return { code: 0, text: "exited with status 0" };
       },
     );
-    return { ended, stop };
+    return { ended, stop, kill: stop };
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -97,9 +100,11 @@ export class WrappedApp implements App, AsyncDisposable {
       platform,
       signal,
       app: this,
-      service: { ID: id, Name: service, Address: LOOPBACK, Port: port, Tags: [], Weights: null },
-      check: { host: LOOPBACK, port, url: undefined },
-      prefix: setting.prefix,
+      service: { ID: id, Name: service, Address: LOOPBACK, Port: port },
+      probe: { path: undefined },
+      localHost: LOOPBACK,
+      prefixes: [setting.prefix],
+      stateDirectory: undefined,
       send: (request) => this.#send(request),
       readToken: async () => token,
       log: (line) => {

@@ -85,8 +85,8 @@ export {
   unknownFieldsOf,
   withUnknownFieldsOf,
 } from "./schema/unknown-fields.ts";
+export { isProcessCheck } from "./reports/run-reports.ts";
 export * from "./reports/top.ts";
 export * from "./reports/usage-report.ts";
 export * from "./reports/verification.ts";
 export { legacyProviderIdOf, providerIdOf } from "./mesh/ca-provider-id.ts";
-export { isRolloutKey } from "./rollouts.ts";

@@ -1,3 +1,4 @@
+export type { Child, ChildEnd, ChildRequest, SignalName } from "./child.ts";
 export type * from "./platform.ts";
 export {
   Metrics,
@@ -53,6 +54,7 @@ export {
   makeParentDirectory,
   nullDevice,
   shellCommand,
+  systemShellCommand,
   temporaryPath,
   temporaryScript,
   withJoinedOutput,

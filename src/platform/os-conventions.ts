@@ -21,6 +21,12 @@ export function shellCommand(host: System, line: string): CommandLine {
   return { argv: [shell, "/C", `"${line}"`], isVerbatim: true };
 }
 
+/** Returns `shellCommand` for the system's shell. That of a service's user is often `nologin`. */
+export function systemShellCommand(host: System, line: string): CommandLine {
+  const env = (name: string) => (name === "SHELL" ? undefined : host.env(name));
+  return shellCommand({ os: host.os, env }, line);
+}
+
 /** Sends a command's stderr to its stdout, which keeps their order. Has no effect on Windows. */
 export function withJoinedOutput(host: System, command: CommandLine): CommandLine {
   if (host.os === "windows") return command;

@@ -3,20 +3,17 @@ import { classifyError, messageOf } from "../errors/index.ts";
 import { deadlineSignal } from "../platform/index.ts";
 import { RunError, type AgentRequest, type AgentResponse, type RunOptions } from "./run-options.ts";
 
-/** Longer than the 7 s for which an agent holds a request while the cluster has no leader. */
-export const REQUEST_TIMEOUT_MS = 15_000;
-
 interface Call extends Omit<AgentRequest, "token" | "signal"> {
   /** The permission that an error names if the agent denies the request. */
   readonly needs: string;
   readonly token?: string;
-  readonly timeoutMs?: number;
-  readonly signal?: AbortSignal | undefined;
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal;
 }
 
 export class AgentApi {
-  /** The token with which the instance was last registered. */
-  token = "";
+  /** The token that has last worked for the instance's registration, if any has. */
+  token: string | undefined;
   readonly #options: RunOptions;
 
   constructor(options: RunOptions) {
@@ -28,24 +25,34 @@ export class AgentApi {
    *
    * @throws {RunError} for any other status, or if there is no response in time
    */
-  async call({ needs, timeoutMs = REQUEST_TIMEOUT_MS, ...call }: Call): Promise<AgentResponse> {
-    const { platform, send } = this.#options;
+  async call({ needs, timeoutMs, ...call }: Call): Promise<AgentResponse> {
+    const { platform, send, readToken } = this.#options;
+    const token = call.token ?? this.token ?? (await readToken());
     using deadline = deadlineSignal(platform.clock, timeoutMs, { signal: call.signal });
     const { signal } = deadline;
-    const response = await send({ token: this.token, ...call, signal }).catch((error: unknown) => {
-      const cause = signal.aborted ? "the request timed out" : messageOf(error);
-      throw new RunError(`cannot reach the agent: ${cause}`, { isTransient: true });
+    const response = await send({ ...call, token, signal }).catch((error: unknown) => {
+      const text = signal.aborted
+        ? "the agent did not respond in time; it may be waiting for the servers"
+        : `cannot reach the agent: ${messageOf(error)}`;
+      throw new RunError(text, { isTransient: true });
     });
 
     const { status, body } = response;
     if (status === 200 || status === 404) return response;
-    const { reason } = classifyError(body);
-    if (reason === "token-unknown") {
-      throw new RunError("the ACL token does not exist; it may have been deleted");
-    }
-    if (reason === "permission-denied") throw lacksPermission(needs);
 
-    const isTransient = status >= 500 || status === 429 || reason === "token-unresolved";
+    const { reason } = classifyError(body);
+    if (reason === "permission-denied") throw lacksPermission(needs);
+    if (reason === "token-unknown") {
+      // In a rotation, the token file soon has a new one.
+      const text = "the ACL token does not exist; it may have been deleted";
+      throw new RunError(text, { isTransient: true });
+    }
+    if (reason === "token-unresolved") {
+      const text = "the agent can't reach the servers, which must confirm the ACL token";
+      throw new RunError(text, { isTransient: true });
+    }
+
+    const isTransient = status >= 500 || status === 429;
     throw new RunError(`the agent responded with ${status}: ${body.trim()}`, { isTransient });
   }
 }

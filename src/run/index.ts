@@ -4,5 +4,7 @@ export {
   type App,
   type AppEnd,
   type AppProcess,
+  type RunOptions,
+  type ServiceDefinition,
 } from "./run-options.ts";
 export { runService } from "./run-service.ts";

@@ -1,188 +1,294 @@
 /**
- * The local side of an instance: starts, drains and restarts its app, and keeps the registration's
- * status equal to the app's. No method waits for the agent, so each takes a bounded time.
- *
- * Methods that wait throw the signal's reason once the wrapper is stopping.
+ * The local side of an instance: starts, drains and stops its app, and derives the process check
+ * from it. The agent runs the probes, so the instance's health outlives the wrapper's token.
  */
-import { hostPort, pause } from "../platform/index.ts";
-import { RESTART_OUTPUT, type Settings } from "../status/index.ts";
-import { probe, ProbedApp } from "./probed-app.ts";
-import { TTL_MS, type Registration } from "./registration.ts";
-import { RunError, type AppEnd, type RunOptions } from "./run-options.ts";
+import { messageOf } from "../errors/index.ts";
+import { waitAtMost } from "../platform/index.ts";
+import {
+  classifyProcessOutput,
+  formatPrefixes,
+  PLANNED_OUTPUTS,
+  RUN_META,
+  type Settings,
+} from "../status/index.ts";
+import type { AgentApi } from "./agent-api.ts";
+import { AppRun, PASSING, type Verdict } from "./app-run.ts";
+import { describeCrashes, isCrashLoop, recentCrashes, type Crash } from "./crashes.ts";
+import { probeIdsOf, type Meta } from "./definition.ts";
+import { explainAddress, requireFreePort } from "./ports.ts";
+import { Registration, type Wanted } from "./registration.ts";
+import type { AppStatus } from "./rollout/messages.ts";
+import { RELAPSE_MS } from "./rollout/rules.ts";
+import type { AppEnd, AppProcess, RunOptions } from "./run-options.ts";
+import type { StateFile } from "./state-file.ts";
 
-const POLL_MS = 100;
 /** How long the killed children of the previous app may still hold its port. */
 const PORT_RELEASE_MS = 2000;
+/** The exit codes by which shells and runtimes report SIGKILL and SIGTERM. */
+const [KILLED, TERMINATED] = [137, 143];
+const NO_SETTINGS_OUTPUT = "The app can't start, because it has no settings yet";
+const FOREGROUND_ADVICE =
+  "A service must keep running in the foreground. If the app moves to the background, turn that off";
 
-const isPortTaken = async ({ platform, check, signal }: RunOptions): Promise<boolean> =>
-  (await probe(platform, { ...check, url: undefined }, signal)) === undefined;
+const ignore = (): void => {};
 
-/** @throws {RunError} if something listens on the app's port, because the check would test that */
-export async function requireFreePort(options: RunOptions, waitMs = 0): Promise<void> {
-  const { platform, check, signal } = options;
-  const endAt = platform.clock.now() + waitMs;
-  while (await isPortTaken(options)) {
-    if (platform.clock.now() >= endAt) {
-      throw new RunError(
-        `another process is listening on ${hostPort(check)}. Stop it, or choose another port`,
-      );
-    }
-    await pause(platform.clock, POLL_MS, signal);
-  }
+interface Listener {
+  /** Called when the app's status may have changed. */
+  onChange(): void;
+  /** Called if the agent still had the instance from an earlier wrapper. */
+  onLeftBehind(): void;
 }
 
-/** Treats an app that cannot start, such as with too large an environment, as a failed trial. */
-export function reasonOf(error: unknown): string {
-  if (error instanceof RunError) return error.message;
-  throw error;
-}
-
-export class Instance {
-  readonly #registration: Registration;
+export class Instance implements Disposable {
   readonly #options: RunOptions;
-  readonly #onExit: () => void;
-  #app: ProbedApp | undefined;
+  readonly #file: StateFile;
+  readonly #listener: Listener;
+  readonly #registration: Registration;
+  readonly #hasProbes: boolean;
+  readonly #createdAt: number;
+  /** The crashes that led up to this wrapper's start. */
+  readonly #crashes: readonly Crash[];
+  /** The report of the last crash, until the app is healthy again. */
+  #crashReport: string | undefined;
+  #run: AppRun | undefined;
+  #launching: Promise<void> | undefined;
   /** Why the instance stays out of discovery although its app may be healthy. */
   #withdrawal: string | undefined;
-  #isInTrial = false;
+  #isDeregistered = false;
+  #meta: Meta;
+  /** Why callers can't reach an app that has never passed; "" while that is being tested. */
+  #addressProblem: string | undefined;
+  #loggedHealth: Verdict["health"] = "unknown";
 
-  /** @param onExit called when the app has exited outside a trial */
-  constructor(registration: Registration, options: RunOptions, onExit: () => void) {
-    this.#registration = registration;
+  constructor(api: AgentApi, file: StateFile, options: RunOptions, listener: Listener) {
+    const { platform, prefixes } = options;
     this.#options = options;
-    this.#onExit = onExit;
-  }
+    this.#file = file;
+    this.#listener = listener;
+    this.#hasProbes = probeIdsOf(options).length > 0;
+    this.#createdAt = platform.clock.now();
+    this.#crashes = recentCrashes(file.state.crashes, platform.clock.wallMs());
+    this.#crashReport = describeCrashes(this.#crashes);
+    this.#meta = { [RUN_META.prefixes]: formatPrefixes(prefixes) || undefined };
 
-  get isHealthy(): boolean {
-    return this.#app !== undefined && this.#app.failure === undefined;
-  }
-
-  get isSettled(): boolean {
-    return this.#app?.isSettled ?? false;
-  }
-
-  /**
-   * Starts the app with the first settings that work. If none do, the cause may be elsewhere, such
-   * as a database that is down. The app then keeps running as critical, unless it has exited.
-   *
-   * @param preferred the candidate to keep running in that case
-   * @returns the settings that the app runs
-   */
-  start(candidates: readonly Settings[], preferred: Settings): Promise<Settings> {
-    const { log } = this.#options;
-    return this.runTrial(async () => {
-      const survivors: Settings[] = [];
-      for (const settings of candidates) {
-        const isLast = settings === candidates.at(-1);
-        const failure = isLast
-          ? await this.restart(settings, "healthy")
-          : await this.restart(settings, "settled").catch(reasonOf);
-        if (failure === undefined) return settings;
-
-        const hasExited = this.#app === undefined || this.#app.end !== undefined;
-        if (!hasExited) survivors.push(settings);
-        if (candidates.length > 1) log(`Warning: settings ${settings.version} failed: ${failure}`);
-        else if (!hasExited) log(`Warning: the app is ${failure}`);
-      }
-
-      const kept = survivors.includes(preferred) ? preferred : survivors[0];
-      if (kept !== undefined && kept !== candidates.at(-1)) await this.restart(kept, "healthy");
-      return kept ?? preferred;
+    this.#registration = new Registration(api, options, {
+      wanted: () => this.#wanted(),
+      onProbes: (verdict) => this.#onProbes(verdict),
+      onLeftBehind: (output) => {
+        if (classifyProcessOutput(output) === "crashed") this.#crashReport ??= output;
+        listener.onLeftBehind();
+      },
     });
   }
 
-  /** Runs `work`, during which an exit of the app does not end the wrapper. */
-  async runTrial<T>(work: () => Promise<T>): Promise<T> {
-    this.#isInTrial = true;
+  /** The name of the agent's node; "" until the agent has had the instance. */
+  get node(): string {
+    return this.#registration.node;
+  }
+
+  get status(): AppStatus {
+    return (this.#launching === undefined && this.#run?.status) || { state: "absent" };
+  }
+
+  /** Sets these values in the instance's metadata. */
+  publish(meta: Meta): void {
+    if (Object.entries(meta).every(([name, value]) => this.#meta[name] === value)) return;
+    this.#meta = { ...this.#meta, ...meta };
+    this.#registration.wake();
+  }
+
+  /**
+   * Drains and stops the app if it runs, and starts it with these settings. An app that can't be
+   * started counts as one that has ended.
+   *
+   * @param saving resolves when the state file says what is about to happen
+   */
+  launch(settings: Settings, saving?: Promise<void>): void {
+    this.#launching = this.#replaceApp(settings, saving).then(() => {
+      this.#launching = undefined;
+      this.#onChange();
+    });
+  }
+
+  /**
+   * Takes the instance out of discovery, drains it and stops the app.
+   *
+   * @param isOnTrial whether the instance must stay registered unless its app is still healthy. A
+   *   supervisor that stops a dying instance would otherwise erase the evidence against the
+   *   settings
+   * @returns whether the instance was deregistered, and how the app has ended if it was started
+   */
+  async stop(isOnTrial: boolean): Promise<{ isOrderly: boolean; end: AppEnd | undefined }> {
+    await this.#launching;
+    const run = this.#run;
+    const wasHealthy = run === undefined || (run.hasPassed && run.health !== "failing");
+
+    this.#isDeregistered = !isOnTrial;
+    await this.#stopApp(PLANNED_OUTPUTS.stopping);
+
+    const end = run?.end;
+    const wasKilled = end?.code === KILLED && run?.stopLevel !== "killed";
+    const hasExited = run?.stopLevel === "none" && end?.code !== 0 && end?.code !== TERMINATED;
+    if (run && end && (wasKilled || (hasExited && isOnTrial))) {
+      await this.#reportCrash(run, end);
+      return { isOrderly: false, end };
+    }
+
+    if (isOnTrial && !wasHealthy) {
+      this.#withdrawal = "The app was stopped during a rollout, while it was not healthy";
+      await this.#registration.flush();
+      return { isOrderly: false, end };
+    }
+    await this.#deregister();
+    return { isOrderly: true, end };
+  }
+
+  /**
+   * Reports an app that has ended by itself. A crash leaves the instance registered and critical.
+   *
+   * @returns the app's end, with the wrapper's exit code
+   */
+  async reportEnd(): Promise<AppEnd> {
+    const { settleMs, log } = this.#options;
+    const run = this.#run as AppRun;
+    const end = await run.ended;
+    log(`The app ${end.text}`);
+    if (end.code === 0 && run.ageMs >= settleMs && (run.hasPassed || run.health === "unknown")) {
+      await this.#deregister();
+      return end;
+    }
+
+    if (end.code === 0) log(`Warning: the app ended as soon as it started. ${FOREGROUND_ADVICE}`);
+    await this.#reportCrash(run, end);
+    return { ...end, code: end.code || 1 };
+  }
+
+  [Symbol.dispose](): void {
+    this.#registration[Symbol.dispose]();
+  }
+
+  async #replaceApp(settings: Settings, saving: Promise<void> | undefined): Promise<void> {
+    const { app, prefixes, signal, log } = this.#options;
+    const isRestart = this.#run !== undefined;
+    await saving;
+    if (isRestart) await this.#stopApp(PLANNED_OUTPUTS.restarting);
+
+    let process: AppProcess;
     try {
-      return await work();
-    } finally {
-      this.#isInTrial = false;
-      // A wrapper that is stopping must not return to discovery.
-      if (!this.#options.signal.aborted) this.#withdrawal = undefined;
-      this.#report();
+      if (isRestart) await requireFreePort(this.#options, PORT_RELEASE_MS);
+      if (signal.aborted) return;
+      if (prefixes.length > 0) log(`Starting the app with settings ${settings.version}`);
+      process = await app.start(settings);
+    } catch (error) {
+      if (signal.aborted) return;
+      const end = { code: 1, text: `could not be started: ${messageOf(error)}` };
+      process = { ended: Promise.resolve(end), stop() {}, kill() {} };
     }
+
+    this.#run = new AppRun(process, this.#options, () => this.#onChange());
+    this.#withdrawal = this.#addressProblem = undefined;
+    this.#loggedHealth = "unknown";
+    if (prefixes.length > 0) this.publish({ [RUN_META.version]: settings.version });
   }
 
-  /** Takes the instance out of discovery until its app restarts or the trial ends. */
-  withdraw(): void {
-    this.#withdrawal = RESTART_OUTPUT;
-    this.#report();
+  /** Leaves discovery, waits for callers to notice, and stops the app. */
+  async #stopApp(reason: string): Promise<void> {
+    const { platform, service, drainMs, log } = this.#options;
+    const run = this.#run;
+    // While the agent is out of reach, an earlier registration can list an app that never passed.
+    const mayBeListed = run?.hasPassed === true || !this.#registration.isInSync;
+    const hasCallers = service.Port > 0 && mayBeListed && run?.health !== "failing";
+
+    this.#withdrawal = reason;
+    await this.#registration.flush();
+    if (run === undefined) return;
+
+    if (hasCallers && run.end === undefined && run.stopLevel === "none") {
+      log(`Draining for ${drainMs / 1000}s`);
+      await waitAtMost(platform.clock, drainMs, run.ended.then(ignore));
+    }
+    await run.stop();
   }
 
-  /**
-   * Drains and stops the app if it runs, starts it with these settings, and waits for the goal.
-   *
-   * @returns why the app did not reach the goal, or undefined if it did
-   * @throws {RunError} if the app cannot be started at all
-   */
-  async restart(settings: Settings, goal: "healthy" | "settled"): Promise<string | undefined> {
-    const { platform, timeoutMs, drainMs, signal } = this.#options;
-    if (this.#app !== undefined) {
-      this.withdraw();
-      if (this.#mayHaveCallers) await this.#sleep(drainMs);
-      await this.#app.stop();
-    }
-    await requireFreePort(this.#options, PORT_RELEASE_MS);
-    signal.throwIfAborted();
-
-    const process = await this.#options.app.start(settings);
-    const app = new ProbedApp(process, this.#options, () => this.#onChange());
-    this.#app = app;
-    this.#withdrawal = undefined;
-
-    const startedAt = platform.clock.now();
-    for (;;) {
-      await this.#sleep(POLL_MS);
-      const failure = app.end?.text ?? app.relapse;
-      if (failure !== undefined) return failure;
-      if (goal === "healthy" ? app.hasPassed : app.isSettled) return undefined;
-      if (!app.hasPassed && platform.clock.now() - startedAt >= timeoutMs) {
-        return `not healthy after ${timeoutMs / 1000}s: ${app.failure}`;
-      }
-    }
+  async #deregister(): Promise<void> {
+    const isDone = this.#isDeregistered && this.#registration.isInSync;
+    this.#isDeregistered = true;
+    const saving = this.#file.state.crashes.length > 0 && this.#file.update({ crashes: [] });
+    await Promise.all([saving, isDone || this.#registration.flush()]);
   }
 
-  /**
-   * Deregisters the instance, drains it and stops the app.
-   *
-   * @returns undefined if no app was started
-   */
-  async stop(): Promise<AppEnd | undefined> {
-    const { platform, drainMs, log } = this.#options;
-    const isDeregistered = await this.#registration.end();
+  async #reportCrash({ ageMs }: AppRun, { text }: AppEnd): Promise<void> {
+    const atMs = this.#options.platform.clock.wallMs();
+    const crashes = [...recentCrashes(this.#crashes, atMs), { atMs, ranMs: ageMs, ending: text }];
 
-    if (this.#mayHaveCallers) {
-      // Without a deregistration, the instance leaves discovery only when its check expires.
-      const waitMs = drainMs + (isDeregistered ? 0 : TTL_MS);
-      log(`Draining for ${waitMs / 1000}s`);
-      await pause(platform.clock, waitMs, new AbortController().signal);
-    }
-    return await this.#app?.stop();
+    this.#withdrawal = describeCrashes(crashes);
+    this.#isDeregistered = false;
+    await Promise.all([this.#file.update({ crashes }), this.#registration.flush()]);
   }
 
-  get #mayHaveCallers(): boolean {
-    return this.#app !== undefined && this.#app.hasPassed && this.#app.end === undefined;
+  #wanted(): Wanted | undefined {
+    if (this.#isDeregistered) return undefined;
+
+    const run = this.#run;
+    const probed = this.#withdrawal === undefined && run?.end === undefined ? run : undefined;
+    const ageMs = run?.ageMs ?? 0;
+    const isLoop = !this.#withdrawal && isCrashLoop(this.#crashes, ageMs, this.#options.settleMs);
+    const crashes = isLoop ? describeCrashes(this.#crashes) : undefined;
+    const meta = { ...this.#meta, [RUN_META.crashes]: crashes };
+    return { failure: this.#withdrawal ?? this.#findFailure(), meta, probed };
+  }
+
+  /** Returns the output of the process check, or undefined if it passes. */
+  #findFailure(): string | undefined {
+    const { platform, timeoutMs } = this.#options;
+    const run = this.#run;
+    const starting = this.#crashReport ?? PLANNED_OUTPUTS.starting;
+    if (run === undefined) {
+      return platform.clock.now() - this.#createdAt < timeoutMs ? starting : NO_SETTINGS_OUTPUT;
+    }
+
+    // The rollout decides next whether the app restarts, or has crashed.
+    if (run.end !== undefined) return this.#crashReport ?? `The app ${run.end.text}`;
+    if (run.hasPassed) return run.command.health === "failing" ? run.reason : undefined;
+    return this.#addressProblem || (run.failingMs >= timeoutMs ? run.reason : starting);
+  }
+
+  #onProbes(verdict: Verdict): void {
+    const run = this.#run as AppRun;
+    // A worker that crashes a moment after each start would otherwise be passing most of the time.
+    const isUnproven =
+      !this.#hasProbes && this.#crashReport !== undefined && run.ageMs < this.#options.settleMs;
+    if (!isUnproven) run.observe(this.#hasProbes ? verdict : PASSING);
+
+    if (run.hasPassed) this.#crashReport = undefined;
+    else if (run.failingMs >= RELAPSE_MS) void this.#testAddress(run);
+    this.#logHealth(run);
+    this.#listener.onChange();
+  }
+
+  async #testAddress(run: AppRun): Promise<void> {
+    const { service, probe, log } = this.#options;
+    const host = service.Address || this.#registration.nodeAddress;
+    if (probe === undefined || !host || this.#addressProblem !== undefined) return;
+
+    this.#addressProblem = "";
+    const problem = await explainAddress(this.#options, host);
+    if (run !== this.#run) return;
+    this.#addressProblem = problem;
+    if (problem !== undefined) log(`Warning: ${problem}`);
+  }
+
+  #logHealth({ health, hasPassed, failingMs, reason }: AppRun): void {
+    const { service, timeoutMs, log } = this.#options;
+    const isStarting = !hasPassed && failingMs < timeoutMs;
+    if (health === "unknown" || health === this.#loggedHealth || isStarting) return;
+
+    this.#loggedHealth = health;
+    log(`${service.ID} is ${health === "passing" ? "healthy" : `failing: ${reason}`}`);
   }
 
   #onChange(): void {
-    const { service, log } = this.#options;
-    if (this.#mayHaveCallers) {
-      const state = this.isHealthy ? "healthy" : `failing: ${this.#app?.failure}`;
-      log(`${service.ID} on ${this.#registration.node} is ${state}`);
-    }
-    this.#report();
-  }
-
-  #report(): void {
-    if (this.#app === undefined) return;
-    this.#registration.setFailure(this.#withdrawal ?? this.#app.failure);
-    if (this.#app.end !== undefined && !this.#isInTrial) this.#onExit();
-  }
-
-  async #sleep(durationMs: number): Promise<void> {
-    const { platform, signal } = this.#options;
-    await pause(platform.clock, durationMs, signal);
-    signal.throwIfAborted();
+    this.#registration.wake();
+    this.#listener.onChange();
   }
 }

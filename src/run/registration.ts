@@ -1,217 +1,246 @@
 /**
- * Keeps an instance registered with its agent. Callers set the wanted status and metadata without
- * waiting, and a loop sends them, so an unreachable agent never holds up the app.
+ * Keeps an instance registered with its agent. A loop reads the instance's checks every second,
+ * reports the probes, and sends whatever differs from what the instance wants. Nothing else waits
+ * for the agent for more than a moment, so an agent that is down never holds up the app.
  */
 import type { HealthCheck } from "@rollcall/client";
 import { messageOf } from "../errors/index.ts";
 import { alignedDelayMs, pause, waitAtMost } from "../platform/index.ts";
-import { RUN_META, runCheckId } from "../status/index.ts";
-import { parseResponse, type AgentApi } from "./agent-api.ts";
-import { RunError, type RunOptions } from "./run-options.ts";
+import { runCheckId } from "../status/index.ts";
+import type { AgentApi } from "./agent-api.ts";
+import { PASSING, UNKNOWN, type AppRun, type Verdict } from "./app-run.ts";
+import { definitionOf, probeIdsOf, type Meta } from "./definition.ts";
+import { LocalAgent } from "./local-agent.ts";
+import type { RunOptions } from "./run-options.ts";
 import { Warning } from "./warning.ts";
 
-/** The time after which the instance of a killed wrapper leaves discovery. */
-export const TTL_MS = 5000;
-const UPDATE_INTERVAL_MS = 1000;
-/** These two are short enough that the next update still arrives within the TTL. */
-const REFRESH_WAIT_MS = 500;
-const UPDATE_TIMEOUT_MS = 3000;
-/** Removes the instance of a killed wrapper. A running wrapper would register it again. */
-const DEREGISTER_CRITICAL_AFTER = "10m";
-/** How long a starting app must fail in the same way before the catalog gets the reason. */
-const LASTING_FAILURE_MS = 3000;
-/** Consul refuses longer metadata values. */
-const META_VALUE_BYTES = 512;
+const INTERVAL_MS = 1000;
+/** The interval while the app starts, which shortens the time that it is out of discovery. */
+const STARTUP_INTERVAL_MS = 250;
+/** How often a worker renews its process check. */
+const RENEWAL_MS = 10_000;
+/** How long a drain or an exit waits for the agent to learn of it. */
+const FLUSH_MS = 3000;
+/** After this time, a probe that an earlier wrapper has left shows the current app's health. */
+const PROBE_FRESH_MS = 5000;
+/** The most rounds of reading and writing that one change takes, with room to spare. */
+const ROUNDS_MAX = 6;
 
-export class Registration {
-  /** The name of the agent's node. It is known once `start` has resolved. */
+/** The instance, as the agent should have it. */
+export interface Wanted {
+  /** The output of the critical process check, or undefined if that check passes. */
+  readonly failure: string | undefined;
+  readonly meta: Meta;
+  /** The run that the probes test, or undefined if there should be none. */
+  readonly probed: AppRun | undefined;
+}
+
+export interface Registrant {
+  /** Returns undefined once the instance is to be deregistered. */
+  wanted(): Wanted | undefined;
+  /** Receives the result of the probes of the wanted run, after each read. */
+  onProbes(verdict: Verdict): void;
+  /** Called if the agent still had the instance, with the output of its process check. */
+  onLeftBehind(output: string): void;
+}
+
+export class Registration implements Disposable {
+  /** The name of the agent's node; "" until the agent has had the instance. */
   node = "";
+  /** It is undefined until the agent has been asked. */
+  nodeAddress: string | undefined;
+  /** Whether the agent has confirmed everything in the latest attempt. */
+  isInSync = false;
   readonly #api: AgentApi;
+  readonly #agent: LocalAgent;
   readonly #options: RunOptions;
-  readonly #needs: string;
-  readonly #updateWarning: Warning;
-  readonly #registerWarning: Warning;
-  readonly #ended = new AbortController();
+  readonly #registrant: Registrant;
+  readonly #probeIds: readonly string[];
+  readonly #warning: Warning;
+  readonly #tokenWarning: Warning;
+  #isDisposed = false;
   #wake = new AbortController();
-  #failure: string | undefined = "The app is starting";
-  #failedAt = Infinity;
-  #hasPassed = false;
-  #registeredNotes = "";
-  #meta: Readonly<Record<string, string | undefined>>;
-  /** The metadata that the agent has; undefined if the agent lacks the instance. */
-  #registeredMeta: object | undefined;
-  #refreshing: Promise<void> | undefined;
+  #waiters: (() => void)[] = [];
+  /** Whether the agent's instance with this ID is known to be this one. */
+  #isOwner = false;
+  #hasRegistered = false;
+  /** The token and the definition of the last registration, without the process check's status. */
+  #sent = "";
+  #renewedAt = -Infinity;
+  /** The run that the agent's probes test. */
+  #probed: AppRun | undefined;
 
-  constructor(api: AgentApi, options: RunOptions) {
+  constructor(api: AgentApi, options: RunOptions, registrant: Registrant) {
     this.#api = api;
+    this.#agent = new LocalAgent(api, options);
     this.#options = options;
-    this.#needs = `service:write on ${options.service.Name}`;
-    this.#updateWarning = new Warning(options.log);
-    this.#registerWarning = new Warning(options.log);
-    this.#meta = { [RUN_META.prefix]: options.prefix };
+    this.#registrant = registrant;
+    this.#probeIds = probeIdsOf(options);
+    this.#warning = new Warning(options.log);
+    this.#tokenWarning = new Warning(options.log);
+    void this.#keepSyncing();
+  }
+
+  /** Sends the wanted state soon. */
+  wake(): void {
+    this.#wake.abort();
+  }
+
+  /** Sends the wanted state, and resolves when that has succeeded, failed or taken too long. */
+  flush(): Promise<void> {
+    const attempt = new Promise<void>((resolve) => this.#waiters.push(resolve));
+    this.wake();
+    return waitAtMost(this.#options.platform.clock, FLUSH_MS, attempt);
+  }
+
+  [Symbol.dispose](): void {
+    this.#isDisposed = true;
+    this.#agent[Symbol.dispose]();
+    this.wake();
+  }
+
+  async #keepSyncing(): Promise<void> {
+    const { platform, timeoutMs } = this.#options;
+    while (!this.#isDisposed) {
+      const wake = (this.#wake = new AbortController());
+      const waiters = this.#waiters.splice(0);
+
+      const problem = await this.#syncWithCurrentToken().catch(messageOf);
+      if (this.#isDisposed) return;
+      this.isInSync = problem === undefined;
+      if (problem === undefined) this.#warning.clear("The agent has the instance's state again");
+      else this.#warning.raise(`cannot update the instance's registration: ${problem}`);
+      for (const resolve of waiters) resolve();
+
+      const run = this.#probed;
+      const isStarting = this.isInSync && run?.hasPassed === false && run.ageMs < timeoutMs;
+      const delayMs = isStarting
+        ? STARTUP_INTERVAL_MS
+        : alignedDelayMs(platform.clock, INTERVAL_MS);
+      await pause(platform.clock, delayMs, wake.signal);
+    }
   }
 
   /**
-   * Registers the instance as critical, and starts the updates.
-   *
-   * @throws {RunError} and can then be called again
+   * Adopts a new token only once it has worked, so that a bad file takes no instance down. A new
+   * token registers the instance again, because an agent syncs it with that request's token.
    */
-  async start(): Promise<void> {
-    const { readToken, service, signal } = this.#options;
-    this.#api.token = await readToken();
-    await this.#register(this.#api.token);
+  async #syncWithCurrentToken(): Promise<undefined> {
+    const { readToken, log } = this.#options;
+    const known = this.#api.token;
+    try {
+      const token = await readToken();
+      if (token !== known) {
+        await this.#sync(token);
+        this.#api.token = token;
+        if (known !== undefined) log("Switched to the new token");
+        return;
+      }
+      this.#tokenWarning.clear();
+    } catch (error) {
+      if (known === undefined) throw error;
+      this.#tokenWarning.raise(`keeping the previous token: ${messageOf(error)}`);
+    }
+    await this.#sync(known);
+  }
 
-    // `/v1/agent/self` also has the node's name, but needs `agent:read`.
-    const path = "/v1/agent/checks";
-    const response = await this.#api.call({ method: "GET", path, needs: this.#needs, signal });
-    const checks = parseResponse(response) as Record<string, HealthCheck> | null;
-    this.node = checks?.[runCheckId(service.ID)]?.Node ?? "";
-    if (this.node === "") {
-      throw new RunError("the agent has lost the registration", { isTransient: true });
+  async #sync(token: string): Promise<void> {
+    for (let round = 0; round < ROUNDS_MAX; round += 1) {
+      const checks = await this.#agent.readChecks(token).catch((error: unknown) => {
+        // The agent may come back with another address.
+        this.nodeAddress = undefined;
+        this.#report([]);
+        throw error;
+      });
+      if (!(await this.#repair(checks, token))) return;
+    }
+  }
+
+  /** Makes the agent's state more like the wanted one. Returns whether it had to change any. */
+  async #repair(checks: readonly HealthCheck[], token: string): Promise<boolean> {
+    const { service, platform } = this.#options;
+    const own = checks.find(({ CheckID }) => CheckID === runCheckId(service.ID));
+    if (own === undefined || !this.#isOwner) {
+      this.#report([]);
+      await this.#takeOver(own, token);
+    }
+    if (own !== undefined) {
+      this.node = own.Node;
+      this.nodeAddress ??= await this.#agent.readNodeAddress(own.Node, token);
     }
 
-    void this.#keepUpdating();
-  }
-
-  /** Makes the check critical with this output, or passing without one. */
-  setFailure(failure: string | undefined): void {
-    if (failure === this.#failure) return;
-    this.#failure = failure;
-    this.#failedAt = this.#options.platform.clock.now();
-    this.#hasPassed ||= failure === undefined;
-    this.#wake.abort();
-  }
-
-  setMeta(name: "version" | "problem", text: string | undefined): void {
-    const value = text && shorten(text);
-    if (value === this.#meta[RUN_META[name]]) return;
-    this.#meta = { ...this.#meta, [RUN_META[name]]: value };
-    this.#wake.abort();
-  }
-
-  /**
-   * Stops the updates and deregisters the instance.
-   *
-   * @returns whether the agent has confirmed it
-   */
-  async end(): Promise<boolean> {
-    this.#ended.abort();
-    this.#wake.abort();
-    // A registration that arrived after the deregistration would bring the instance back.
-    await this.#refreshing;
-
-    const path = `/v1/agent/service/deregister/${this.#options.service.ID}`;
-    try {
-      await this.#api.call({ method: "PUT", path, needs: this.#needs });
-      return true;
-    } catch (error) {
-      if (this.node !== "") this.#options.log(`Warning: cannot deregister: ${messageOf(error)}`);
+    const stale = this.#report(checks);
+    const wanted = this.#registrant.wanted();
+    if (wanted === undefined) {
+      if (own !== undefined) await this.#agent.deregister(token);
       return false;
     }
+
+    // The process check changes first, so that an instance without probes is never passing.
+    const { failure, probed } = wanted;
+    const isRenewalDue =
+      this.#probeIds.length === 0 && platform.clock.now() - this.#renewedAt >= RENEWAL_MS;
+    const isSame = own?.Status === (failure === undefined ? "passing" : "critical");
+    if (own !== undefined && (!isSame || own.Output !== (failure ?? "") || isRenewalDue)) {
+      await this.#agent.updateProcessCheck(failure, token);
+      this.#renewedAt = platform.clock.now();
+    }
+    for (const { CheckID } of stale) await this.#agent.deregisterCheck(CheckID, token);
+    this.#probed = probed;
+
+    const hasProbes = probed !== undefined && this.nodeAddress !== undefined;
+    const lacksProbe = hasProbes && this.#probesAmong(checks).length < this.#probeIds.length;
+    const notes = own === undefined ? "" : (failure ?? "");
+    const parts = { meta: wanted.meta, notes, hasProbes, nodeAddress: this.nodeAddress };
+    const identity = JSON.stringify([token, parts]);
+    if (own !== undefined && !lacksProbe && stale.length === 0 && identity === this.#sent) {
+      return false;
+    }
+
+    this.#sent = "";
+    this.#hasRegistered = true;
+    const isPassing = failure === undefined && hasProbes === this.#probeIds.length > 0;
+    await this.#agent.register(definitionOf(this.#options, { ...parts, isPassing }), token);
+    this.#sent = identity;
+    return true;
   }
 
-  async #keepUpdating(): Promise<void> {
-    const { clock } = this.#options.platform;
-    while (!this.#ended.signal.aborted) {
-      this.#wake = new AbortController();
-
-      // This comes first, because Consul takes a minute to retry a status that a deleted token has
-      // lost. But a registration can wait for the servers for longer than the TTL.
-      this.#refreshing ??= this.#refresh().finally(() => (this.#refreshing = undefined));
-      await waitAtMost(clock, REFRESH_WAIT_MS, this.#refreshing);
-      if (this.#ended.signal.aborted) return;
-
-      await this.#updateCheck();
-      await pause(clock, alignedDelayMs(clock, UPDATE_INTERVAL_MS), this.#wake.signal);
-    }
-  }
-
-  async #updateCheck(): Promise<void> {
-    const { signal } = this.#ended;
-    try {
-      const { status } = await this.#api.call({
-        method: "PUT",
-        path: `/v1/agent/check/update/${runCheckId(this.#options.service.ID)}`,
-        body: JSON.stringify({ Status: this.#status, Output: this.#failure ?? "" }),
-        needs: this.#needs,
-        timeoutMs: UPDATE_TIMEOUT_MS,
-        signal,
-      });
-      if (status === 404) this.#registeredMeta = undefined;
-      this.#updateWarning.clear("The agent is accepting health updates again");
-    } catch (error) {
-      if (!signal.aborted) {
-        this.#updateWarning.raise(`health updates are failing: ${messageOf(error)}`);
-      }
-    }
+  async #takeOver(own: HealthCheck | undefined, token: string): Promise<void> {
+    this.#isOwner = false;
+    const isRegistered = await this.#agent.requireOwnId(own, token);
+    this.#isOwner = true;
+    if (isRegistered && !this.#hasRegistered) this.#registrant.onLeftBehind(own?.Output ?? "");
   }
 
   /**
-   * Registers again if the token, metadata or notes have changed, or the agent lacks the instance.
-   * An agent syncs an instance with the token of its registration, so it would otherwise fail to
-   * report a sick instance once the old token is deleted.
+   * Passes on the result of the probes. A probe has no timestamp, and keeps its status when it is
+   * registered again, so one that is older than the app must be removed first.
+   *
+   * @returns the probes to remove
    */
-  async #refresh(): Promise<void> {
-    const problems: string[] = [];
-    const note = (subject: string) => (error: unknown) =>
-      void problems.push(`${subject}: ${messageOf(error)}`);
+  #report(checks: readonly HealthCheck[]): readonly HealthCheck[] {
+    const run = this.#registrant.wanted()?.probed;
+    const isFresh = run !== undefined && (run === this.#probed || run.ageMs >= PROBE_FRESH_MS);
+    const probes = isFresh ? this.#probesAmong(checks) : [];
+    if (run !== undefined) this.#registrant.onProbes(verdictOf(probes, this.#probeIds.length));
 
-    await this.#rotateToken().catch(note("keeping the previous token"));
-    if (this.#registeredMeta !== this.#meta || this.#registeredNotes !== this.#notes) {
-      await this.#register(this.#api.token).catch(note("cannot register"));
-    }
-
-    if (problems.length === 0) this.#registerWarning.clear();
-    else this.#registerWarning.raise(problems.join("; "));
+    const prefix = `${runCheckId(this.#options.service.ID)}:`;
+    const isProbe = (id: string) => id.startsWith(prefix) || this.#probeIds.includes(id);
+    return checks.filter((check) => isProbe(check.CheckID) && !probes.includes(check));
   }
 
-  /** Adopts a new token only once it has worked, so that a bad file takes no instance down. */
-  async #rotateToken(): Promise<void> {
-    const token = await this.#options.readToken();
-    if (token === this.#api.token) return;
-
-    await this.#register(token);
-    this.#api.token = token;
-    this.#options.log("Switched to the new token");
-  }
-
-  async #register(token: string): Promise<void> {
-    const { service } = this.#options;
-    const [Meta, Status, Notes] = [this.#meta, this.#status, this.#notes];
-    const Check = {
-      CheckID: runCheckId(service.ID),
-      Name: `Service '${service.Name}' check`,
-      TTL: `${TTL_MS}ms`,
-      Status,
-      Notes,
-      DeregisterCriticalServiceAfter: DEREGISTER_CRITICAL_AFTER,
-    };
-    const body = JSON.stringify({ ...service, Meta, Check });
-    const path = "/v1/agent/service/register";
-    await this.#api.call({ method: "PUT", path, body, token, needs: this.#needs });
-
-    this.#registeredMeta = Meta;
-    this.#registeredNotes = Notes;
-    // This request may have overwritten a newer status.
-    if (Status !== this.#status) this.#wake.abort();
-  }
-
-  /**
-   * Why the app has never been healthy. While a check stays critical, an agent delays its output by
-   * minutes, but new notes make it sync the whole check at once.
-   */
-  get #notes(): string {
-    if (this.#hasPassed || this.#failure === undefined) return "";
-    const isLasting = this.#options.platform.clock.now() - this.#failedAt >= LASTING_FAILURE_MS;
-    return isLasting ? this.#failure : this.#registeredNotes;
-  }
-
-  get #status(): "passing" | "critical" {
-    return this.#failure === undefined ? "passing" : "critical";
+  #probesAmong(checks: readonly HealthCheck[]): readonly HealthCheck[] {
+    return checks.filter(({ CheckID }) => this.#probeIds.includes(CheckID));
   }
 }
 
-function shorten(text: string): string {
-  const { read } = new TextEncoder().encodeInto(text, new Uint8Array(META_VALUE_BYTES));
-  return text.slice(0, read);
+/** A critical probe without output has not run yet. A warning keeps an instance in lookups. */
+function verdictOf(probes: readonly HealthCheck[], expectedCount: number): Verdict {
+  const critical = probes.filter(({ Status }) => Status === "critical");
+  const output = critical.find(({ Output }) => Output !== "")?.Output;
+
+  // The reason goes into notifications, so it leaves out the body, which can show the settings.
+  const [reason] = output?.split(/ Output: |\n/) ?? [];
+  if (reason !== undefined) return { health: "failing", reason };
+  return critical.length > 0 || probes.length < expectedCount ? UNKNOWN : PASSING;
 }

@@ -1,30 +1,27 @@
 /** What `runService` needs from its caller: an app, a way to reach the agent, and the timings. */
 import type { Query } from "../encoding/go/index.ts";
-import type { Weights } from "../model/index.ts";
 import type { Platform } from "../platform/index.ts";
 import type { Settings } from "../status/index.ts";
 
-export interface RunOptions {
+export interface RunOptions extends Timings {
   readonly platform: Platform;
   readonly app: App;
-  readonly service: Readonly<{
-    ID: string;
-    Name: string;
-    Address: string;
-    Port: number;
-    Tags: readonly string[];
-    Weights: Weights | null;
-  }>;
-  /** Where the app listens. With a `url`, that must return 2xx; otherwise a connection suffices. */
-  readonly check: Readonly<{ host: string; port: number; url: string | undefined }>;
-  /** The key prefix of the settings, with a final slash, or undefined if the app has none. */
-  readonly prefix: string | undefined;
-  /** The wait between leaving discovery and stopping the app. */
-  readonly drainMs: number;
-  /** How long the app must stay healthy with new settings. */
-  readonly settleMs: number;
-  /** The time allowed to reach the agent at startup, to start the app, and to stop it. */
-  readonly timeoutMs: number;
+  readonly service: ServiceDefinition;
+  /**
+   * The check that the agent runs every second at the address that callers get, beside those of
+   * `service`. With a `path`, that must return 2xx; otherwise a connection suffices. It is
+   * undefined for none.
+   */
+  readonly probe: Readonly<{ path: string | undefined }> | undefined;
+  /**
+   * The address at which this process would reach the app's port, which must be free before the app
+   * starts. It is undefined if the app has no port, or inherits its socket.
+   */
+  readonly localHost: string | undefined;
+  /** The key prefixes of the settings, each with a final slash. Later ones win. */
+  readonly prefixes: readonly string[];
+  /** Where to save the instance's state. It need not exist. Without one, nothing is saved. */
+  readonly stateDirectory: string | undefined;
   /** Sends a request to the local agent. It rejects only if there is no response. */
   readonly send: (request: AgentRequest) => Promise<AgentResponse>;
   /** Returns the current ACL token, or "" for none. It is called every second. */
@@ -35,25 +32,71 @@ export interface RunOptions {
   readonly signal: AbortSignal;
 }
 
+export interface Timings {
+  /** The wait between leaving discovery and stopping the app. Apps without a port don't drain. */
+  readonly drainMs: number;
+  /** How long the app must stay healthy with new settings. */
+  readonly settleMs: number;
+  /** How long the app may take to become healthy. */
+  readonly timeoutMs: number;
+  /** How long the app may take to stop, before it is killed. */
+  readonly stopTimeoutMs: number;
+}
+
+/** A body of `/v1/agent/service/register`. Fields that aren't listed are passed on unchanged. */
+export interface ServiceDefinition {
+  readonly ID: string;
+  readonly Name: string;
+  /** It is "" for the node's address. */
+  readonly Address: string;
+  /** It is 0 for a worker. */
+  readonly Port: number;
+  readonly Meta?: Readonly<Record<string, string>> | null;
+  /** All checks of the definition, including the one that the API also accepts as `Check`. */
+  readonly Checks?: readonly Readonly<{ CheckID?: string; [field: string]: unknown }>[];
+  readonly [field: string]: unknown;
+}
+
 export interface App {
+  /**
+   * Returns why the app doesn't get the setting with this name, such as "-env doesn't allow
+   * DB_URL", or undefined if it does. A change of such a setting restarts nothing.
+   */
+  whyIgnored(name: string): string | undefined;
   /** Returns why the app must not get these settings. The reason is public, so it has no values. */
   validate(settings: Settings): string | undefined;
-  /** @throws {RunError} if the app cannot be started at all */
+  /** @throws {RunError} if the app cannot be started at all. The message follows a colon. */
   start(settings: Settings): Promise<AppProcess>;
 }
 
 export interface AppProcess {
-  /** Resolves when the app has exited. It never rejects. */
+  /** Resolves when the app and the processes that it has started have ended. It never rejects. */
   readonly ended: Promise<AppEnd>;
-  /** Asks the app to exit, or forces it to. */
-  stop(signal: "SIGTERM" | "SIGKILL"): void;
+  /**
+   * Runs the check command once, if there is one. It never rejects, and has its own time limit.
+   *
+   * @returns a sentence about the failure, which becomes public, or undefined if the check passes
+   */
+  readonly check?: ((signal: AbortSignal) => Promise<string | undefined>) | undefined;
+  /** Asks the app to exit. */
+  stop(): void;
+  /** Forces the app and its processes to exit. */
+  kill(): void;
 }
 
-/** How an app has exited: the wrapper's exit code for it, and a text such as "exit status 3". */
-export type AppEnd = Readonly<{ code: number; text: string }>;
+/** How an app has ended. */
+export interface AppEnd {
+  /**
+   * The wrapper's exit code: the app's, or 128 plus the number of a signal. It is 0 if the stop
+   * signal has ended an app that was meant to stop.
+   */
+  readonly code: number;
+  /** A text that follows "The app", such as "exited with status 3" or "was killed by SIGKILL". */
+  readonly text: string;
+}
 
 export interface AgentRequest {
-  readonly method: "GET" | "PUT" | "DELETE";
+  readonly method: "GET" | "PUT";
   /** The path without percent-encoding, such as `/v1/kv/a b`. */
   readonly path: string;
   readonly query?: Query;
@@ -61,12 +104,16 @@ export interface AgentRequest {
   readonly token: string;
   /** Whether to send `X-Rollcall-Visit`, so that a service doesn't count as its own caller. */
   readonly isVisit?: boolean;
+  /** The size at which to stop reading the response's body; see `isTooLarge`. */
+  readonly bodyMaxBytes?: number;
   readonly signal: AbortSignal;
 }
 
 export interface AgentResponse {
   readonly status: number;
   readonly body: string;
+  /** Whether the body exceeds `bodyMaxBytes`. `body` is then "". */
+  readonly isTooLarge?: boolean;
   /** Callers pass names in lower case. */
   readonly headers: { get(name: string): string | null | undefined };
 }

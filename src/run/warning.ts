@@ -7,6 +7,10 @@ export class Warning {
     this.#log = log;
   }
 
+  get isRaised(): boolean {
+    return this.#text !== undefined;
+  }
+
   raise(text: string): void {
     if (text !== this.#text) this.#log(`Warning: ${text}`);
     this.#text = text;

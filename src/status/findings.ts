@@ -28,7 +28,7 @@ export interface Problem {
   readonly MissingPermissions?: readonly string[];
   /** Replaces `Text` for readers who must not see the output of a check, if `Text` has one. */
   readonly TextWithoutOutput?: string;
-  /** True if the only cause is one of several instances that is restarting in a rollout. */
+  /** True if the only cause is a restart, but one that is slow or of unknown age. */
   readonly IsPlanned?: true;
 }
 

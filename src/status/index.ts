@@ -8,10 +8,18 @@ export { worstLevel, type Level, type Outcome, type Problem } from "./findings.t
 export * from "./instances.ts";
 export { UNREACHABLE_RUNBOOK } from "./link-topics.ts";
 export * from "./member-faults.ts";
+export {
+  byExplanation,
+  classifyProcessOutput,
+  formatCrash,
+  PLANNED_OUTPUTS,
+  runCheckId,
+} from "./process-checks.ts";
 export * from "./read-facts.ts";
 export * from "./rollouts.ts";
 export { rolloutProblemsOf } from "./rollouts-topic.ts";
 export * from "./rule-faults.ts";
+export * from "./run-metadata.ts";
 export { serversOf, type Server } from "./servers-topic.ts";
 export * from "./servers.ts";
 export * from "./services-overview.ts";

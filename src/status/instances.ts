@@ -1,8 +1,9 @@
 /**
  * The instances of a service: their addresses and status, and what the failing ones have in common.
  */
-import type { CheckServiceNode } from "@rollcall/client";
+import type { CheckServiceNode, HealthCheck } from "@rollcall/client";
 import { NO_FAULTS } from "./member-faults.ts";
+import { CRASHES_META } from "./process-checks.ts";
 import { compareStatus, isUnreachable, statusOfChecks, type Status } from "./status.ts";
 
 export interface Instance {
@@ -20,6 +21,13 @@ export interface Instance {
 
 export const instanceKey = (node: string, id: string): string => `${node}/${id}`;
 
+/** An app that keeps crashing has a warning even while its checks pass. */
+function statusOf({ Service }: CheckServiceNode, checks: readonly HealthCheck[]): Status {
+  const status = statusOfChecks(checks);
+  const isCrashing = Boolean(Service.Meta?.[CRASHES_META]);
+  return isCrashing && status === "passing" ? "warning" : status;
+}
+
 export function instanceOf(record: CheckServiceNode): Instance {
   const { Node, Service, Checks } = record;
   return {
@@ -27,7 +35,7 @@ export function instanceOf(record: CheckServiceNode): Instance {
     id: Service.ID,
     node: Node.Node,
     address: hostPort(Service.Address || Node.Address, Service.Port ?? 0),
-    status: statusOfChecks(Checks ?? []),
+    status: statusOf(record, Checks ?? []),
     record,
   };
 }
@@ -64,7 +72,7 @@ export function withSidecars(
   return instances.map((one) => {
     const sidecars = [one.key, instanceKey(one.node, "")].flatMap((key) => byKey.get(key) ?? []);
     const checks = [...(one.record.Checks ?? []), ...sidecars.flatMap(ownChecks)];
-    return { ...one, sidecars, status: statusOfChecks(checks) };
+    return { ...one, sidecars, status: statusOf(one.record, checks) };
   });
 }
 

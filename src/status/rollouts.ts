@@ -1,159 +1,200 @@
-/**
- * The state that `rollcall run` publishes about a rollout, and how to read it. The state is in each
- * instance's metadata, and in two keys under `PREFIX/.run/SERVICE/`: `turn` and `good`.
- */
+/** Reads the state of a rollout from the metadata and the checks of a service's instances. */
 import type { CheckServiceNode } from "@rollcall/client";
-import { isUnreachable } from "./status.ts";
+import { classifyProcessOutput, runCheckId } from "./process-checks.ts";
+import {
+  classifyProblem,
+  formatPrefixes,
+  formatProblem,
+  RUN_META,
+  runMetadataOf,
+  type ProblemKind,
+} from "./run-metadata.ts";
+import { isSettingName, settingsOf, type Folder } from "./settings-version.ts";
+import { isMaintenanceCheck, isUnreachable } from "./status.ts";
 
-/** The names of the service metadata that `rollcall run -config` sets. */
-export const RUN_META = {
-  /** The key prefix of the instance's settings, with a final slash. */
-  prefix: "run-config",
-  /** The version of the settings that the instance runs. It is absent while the app starts. */
-  version: "run-version",
-  /** Why the rollout is rejected or stuck. It is absent otherwise. */
-  problem: "run-problem",
-} as const;
+/** The key prefixes from which an instance reads its settings, each with a final slash. */
+export type Prefixes = readonly string[];
 
-/** The output of an instance's check while it restarts in its turn. */
-export const RESTART_OUTPUT = "Restarting with other settings";
-
-/** Returns the ID of the check that `rollcall run` updates for an instance. */
-export const runCheckId = (instanceId: string): string => `${instanceId}:run`;
-
-/** The subject of a rollout: one service, and the prefix of its settings with a final slash. */
-export type RolloutTarget = Readonly<{ prefix: string; service: string }>;
-
-/** Returns the key of a rollout's current turn, or of its copy of the last healthy settings. */
-export const runKeyOf = ({ prefix, service }: RolloutTarget, name: "turn" | "good"): string =>
-  `${prefix}.run/${service}/${name}`;
-
-/** Returns the rollout whose state a key holds, or undefined for an ordinary key. */
-export function parseRunKey(key: string): (RolloutTarget & { name: "turn" | "good" }) | undefined {
-  const [, prefix = "", service, name] = /^(.*\/)\.run\/([^/]+)\/(turn|good)$/s.exec(key) ?? [];
-  if (service === undefined) return undefined;
-  return { prefix, service, name: name === "turn" ? "turn" : "good" };
+/** Returns the distinct lists of prefixes that these instances read. Each list has a rollout. */
+export function settingsPrefixesOf(records: readonly CheckServiceNode[]): readonly Prefixes[] {
+  const lists = records.map(({ Service }) => runMetadataOf(Service.Meta).prefixes);
+  const distinct = new Map(lists.map((prefixes) => [formatPrefixes(prefixes), prefixes]));
+  return [...distinct.values()].filter(({ length }) => length > 0);
 }
 
-/** The JSON value of the `turn` key: the one instance that may restart to try new settings. */
-export interface Turn {
-  readonly Node: string;
-  readonly Instance: string;
-  /** Identifies the wrapper process, because a restarted wrapper has the same instance ID. */
-  readonly Nonce: string;
-  readonly Version: string;
-  /** The time after which the other instances reject the version on the holder's behalf. */
-  readonly LimitMs: number;
-  /** Why the version was rejected. It is absent while the instance is still trying it. */
-  readonly Reason?: string;
+/**
+ * Returns a filter for `/v1/catalog/services` that selects the services which read a folder or one
+ * of its parents.
+ *
+ * @param folder a prefix with a final slash, or "" for all keys
+ * @param includesBelow also selects the services that read only a subfolder
+ */
+export function readersFilter(
+  folder: string,
+  { includesBelow }: { readonly includesBelow: boolean },
+): string {
+  const escape = (name: string): string =>
+    name.replaceAll(/\W/gu, (character) => `\\x{${character.codePointAt(0)?.toString(16)}}`);
+  // For `a/b/`, the pattern is `a/($|/|b/($|/|$))`. A second slash starts the next prefix.
+  const pattern = folder
+    .split("/")
+    .slice(0, -1)
+    .reduceRight((rest, name) => `${escape(name)}/($|/|${rest})`, includesBelow ? "" : "$");
+  const name = `"${RUN_META.prefixes}"`;
+  return `${name} in ServiceMeta and ServiceMeta[${name}] matches \`(^|//)${pattern}\``;
 }
 
-/** Parses the value of a `turn` key. Returns undefined if it is malformed. */
-export function parseTurn(value: Uint8Array | null): Turn | undefined {
-  try {
-    const turn = JSON.parse(new TextDecoder().decode(value ?? undefined)) as Turn;
-    const { Node, Instance, Nonce, Version, LimitMs, Reason = "" } = turn;
-    const texts = [Node, Instance, Nonce, Version, Reason];
-    const isValid = texts.every((text) => typeof text === "string") && Number.isFinite(LimitMs);
-    return isValid ? turn : undefined;
-  } catch {
-    return undefined;
-  }
-}
-
-/** Returns a text such as "rejected by orders-8080 on web-1: exit status 3". */
-export const describeRejection = ({ Instance, Node, Reason }: Turn): string =>
-  `rejected by ${Instance} on ${Node}: ${Reason}`;
-
-/** Returns the prefixes from which these instances read their settings; usually one or none. */
-export const settingsPrefixesOf = (instances: readonly CheckServiceNode[]): readonly string[] => [
-  ...new Set(instances.flatMap(({ Service }) => Service.Meta?.[RUN_META.prefix] || [])),
-];
-
-/** Whether an instance's wrapper or agent is down, so that its metadata may be outdated. */
-export const isWrapperLost = ({ Service, Checks }: CheckServiceNode): boolean =>
-  (Checks ?? []).some(
-    (check) =>
-      isUnreachable(check) ||
-      (check.CheckID === runCheckId(Service.ID) &&
-        check.Status === "critical" &&
-        check.Output.startsWith("TTL expired")),
+/** Returns the version that an instance without `-env` computes from these keys. */
+export function unfilteredVersionOf(
+  folders: readonly Folder<Readonly<{ Key: string; Value: Uint8Array | null }>>[],
+): string {
+  const pairs = folders.flatMap(({ prefix, entries }) =>
+    entries
+      .filter(({ Key, Value }) => !Key.endsWith("/") || (Value?.length ?? 0) > 0)
+      .map(({ Key, Value }) => [Key.slice(prefix.length), Value ?? new Uint8Array()] as const),
   );
+  return settingsOf(pairs.filter(([name]) => isSettingName(name))).version;
+}
 
 export interface RolloutInstance {
   readonly node: string;
   readonly id: string;
   /** The version that the instance runs; "" while it starts. */
   readonly version: string;
+  /** Whether the instance has applied the current revision, and tries no other settings. */
   readonly isCurrent: boolean;
-  /** Whether the app fails its check, is restarting, or has lost its wrapper. */
+  /** Why the current revision has failed at this instance, or "". */
+  readonly failure: string;
+  /** Whether a check of the instance itself is critical, as it also is during a restart. */
   readonly isFailing: boolean;
+  /**
+   * Whether the instance's wrapper or agent is down, so that it takes no part in the rollout. An
+   * app that has crashed with the current revision still takes part.
+   */
+  readonly isAbsent: boolean;
 }
 
-/** The keys of a rollout: the current version of the settings, and the turn if there is one. */
-export type RolloutKeys = Readonly<{ version: string; turn: Turn | undefined }>;
-
 export interface Rollout {
-  /** A rollout is `unknown` if the keys could not be read and no instance reports a problem. */
-  readonly state: "applied" | "rolling" | "rejected" | "stuck" | "unknown";
+  /**
+   * A `failed` revision gets one more trial, but a `rejected` one doesn't. A rollout is `unknown`
+   * if the keys could not be read and no instance reports a problem.
+   */
+  readonly state: "applied" | "rolling" | ProblemKind | "unknown";
   /** One line in lower case, such as "applied by 3 of 3". It can contain any character. */
   readonly text: string;
+  /** The distinct reports of instances about keys that don't reach their apps. */
+  readonly notes: readonly string[];
   readonly instances: readonly RolloutInstance[];
 }
 
-const NAMES_MAX = 3;
+/** Whether a rollout has a problem, which its text describes. */
+export const isHalted = ({ state }: Pick<Rollout, "state">): boolean =>
+  state === "failed" || state === "rejected" || state === "blocked";
 
 /**
- * Returns how far the settings under a prefix have been rolled out.
+ * Returns how far the settings under a list of prefixes have been rolled out.
  *
- * @param records the service's instances in the datacenter of the keys; those that don't read this
- *   prefix are ignored
- * @param keys the result of `rolloutKeysOf`, or undefined if the token may not read the whole
- *   prefix
+ * @param records the service's instances in the datacenter of the keys; those that read other
+ *   prefixes are ignored
+ * @param revision the result of `revisionOf`, or undefined if the token may not read all the keys
  */
 export function rolloutOf(
-  prefix: string,
+  prefixes: Prefixes,
   records: readonly CheckServiceNode[],
-  keys: RolloutKeys | undefined,
+  revision: string | undefined,
 ): Rollout {
-  const readers = records.filter(({ Service }) => Service.Meta?.[RUN_META.prefix] === prefix);
-  const instances = readers.map(({ Node, Service, Checks }) => {
-    const version = Service.Meta?.[RUN_META.version] ?? "";
-    const check = Checks?.find(({ CheckID }) => CheckID === runCheckId(Service.ID));
-    const isFailing = check?.Status !== "passing";
-    const isCurrent = version === keys?.version;
-    return { node: Node.Node, id: Service.ID, version, isCurrent, isFailing };
-  });
-  const problems = readers
-    .filter((record) => !isWrapperLost(record))
-    .flatMap(({ Service }) => Service.Meta?.[RUN_META.problem] || []);
-  const isRejection = (text: string): boolean => text.startsWith("rejected");
+  const reports = records
+    .filter(({ Service }) => Service.Meta?.[RUN_META.prefixes] === formatPrefixes(prefixes))
+    .map((record) => reportOf(record, revision));
+  const notes = reports.flatMap(
+    ({ result }) => (result?.outcome === "applied" && result.reason) || [],
+  );
 
-  if (keys === undefined) {
-    const [text] = problems;
-    if (text) return { state: isRejection(text) ? "rejected" : "stuck", text, instances };
-    return { state: "unknown", text: `unknown: the token needs key:read on ${prefix}`, instances };
-  }
-
-  const { turn, version } = keys;
-  if (turn?.Reason !== undefined && turn.Version === version) {
-    return { state: "rejected", text: describeRejection(turn), instances };
-  }
-
-  // The keys are newer than the metadata, so a rejection that only the metadata has is over.
-  const obstacle = problems.find((text) => !isRejection(text));
-  if (obstacle !== undefined) return { state: "stuck", text: obstacle, instances };
-
-  const waiting = instances.filter(({ isCurrent }) => !isCurrent);
-  const applied = `applied by ${instances.length - waiting.length} of ${instances.length}`;
-  if (waiting.length === 0) return { state: "applied", text: applied, instances };
-
-  const isTrying = turn !== undefined && turn.Reason === undefined;
-  const next = isTrying
-    ? `${turn.Instance} on ${turn.Node} is taking its turn`
-    : `waiting for ${listInstances(waiting)}`;
-  return { state: "rolling", text: `${applied}, ${next}`, instances };
+  const progress =
+    revision === undefined ? progressWithoutKeys(prefixes, reports) : progressOf(reports);
+  return {
+    ...progress,
+    notes: [...new Set(notes)],
+    instances: reports.map(({ instance }) => instance),
+  };
 }
+
+type Report = ReturnType<typeof reportOf>;
+type Progress = Pick<Rollout, "state" | "text">;
+
+/** Returns what an instance reports about a revision. */
+function reportOf({ Node, Service, Checks }: CheckServiceNode, revision: string | undefined) {
+  const { version = "", trying, problem, result: latest } = runMetadataOf(Service.Meta);
+  const result = latest?.revision === revision ? latest : undefined;
+
+  const critical = (Checks ?? []).filter(({ Status }) => Status === "critical");
+  const output = critical.find(({ CheckID }) => CheckID === runCheckId(Service.ID))?.Output;
+  const process = classifyProcessOutput(output ?? "");
+  const isLost = process === "lost" || critical.some(isUnreachable);
+  const hasRevision =
+    result !== undefined || (trying !== undefined && trying.revision === revision);
+
+  const instance: RolloutInstance = {
+    node: Node.Node,
+    id: Service.ID,
+    version,
+    isCurrent: result?.outcome === "applied" && trying === undefined,
+    failure: result === undefined || result.outcome === "applied" ? "" : result.reason,
+    isFailing: critical.some((check) => check.ServiceID !== "" && !isMaintenanceCheck(check)),
+    isAbsent: isLost || (process === "crashed" && !hasRevision),
+  };
+  return {
+    instance,
+    result,
+    isTrying: trying !== undefined,
+    // Nothing clears the metadata of a wrapper that has exited.
+    problem: isLost || process === "crashed" ? undefined : problem,
+  };
+}
+
+function progressWithoutKeys(prefixes: Prefixes, reports: readonly Report[]): Progress {
+  const text = reports.find(({ problem }) => problem !== undefined)?.problem;
+  if (text !== undefined) return { state: classifyProblem(text), text };
+  return { state: "unknown", text: `unknown: the token needs key:read on ${prefixes.join(", ")}` };
+}
+
+function progressOf(reports: readonly Report[]): Progress {
+  const failure = (state: "failed" | "rejected"): Progress | undefined => {
+    const { instance, result } = reports.find((one) => one.result?.outcome === state) ?? {};
+    if (instance === undefined || result === undefined) return undefined;
+    return { state, text: formatProblem(state, listInstances([instance]), result.reason) };
+  };
+  // A failure that only `problem` still has belongs to an earlier revision.
+  const obstacle = reports
+    .flatMap(({ problem }) => problem ?? [])
+    .find((text) => classifyProblem(text) === "blocked");
+  const blocked =
+    obstacle === undefined ? undefined : ({ state: "blocked", text: obstacle } as const);
+
+  const all = reports.map(({ instance }) => instance);
+  const present = all.filter(({ isAbsent }) => !isAbsent);
+  const waiting = present.filter(({ isCurrent }) => !isCurrent);
+  // The failure of an instance that is down matters only while it keeps another one waiting.
+  const isOver = present.length > 0 && waiting.length === 0;
+  const halted = isOver ? blocked : (failure("rejected") ?? blocked ?? failure("failed"));
+  if (halted !== undefined) return halted;
+  if (present.length === 0) return { state: "rolling", text: "no instance is running" };
+
+  const applied = `applied by ${present.length - waiting.length} of ${present.length}`;
+  if (waiting.length > 0) {
+    const trying = reports.find(({ isTrying, instance }) => isTrying && !instance.isAbsent);
+    const next = trying
+      ? `${listInstances([trying.instance])} is taking its turn`
+      : `waiting for ${listInstances(waiting)}`;
+    return { state: "rolling", text: `${applied}, ${next}` };
+  }
+
+  const absent = all.filter(({ isAbsent }) => isAbsent);
+  const note = absent.length === 0 ? "" : `, not counting ${listInstances(absent)} (down)`;
+  return { state: "applied", text: applied + note };
+}
+
+const NAMES_MAX = 3;
 
 /** Returns a text such as "orders-8080 on web-1, orders-8080 on web-2". */
 export function listInstances(instances: readonly RolloutInstance[]): string {

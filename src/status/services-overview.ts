@@ -4,10 +4,12 @@
  */
 import type { CatalogSummary, FailingCheck, NodeState, ServiceState } from "@rollcall/client";
 import { deniedTexts, NO_FAULTS, type MemberFaults } from "./member-faults.ts";
+import { byExplanation, isPlainCrash, isPlannedCheck, isProcessCheck } from "./process-checks.ts";
 import {
   compareStatus,
   isMaintenanceCheck,
   isUnreachable,
+  outputLine,
   reasonOf,
   STATUSES,
   worstOf,
@@ -29,6 +31,13 @@ export interface ServiceHealth {
   readonly reasonWithoutOutput: string;
   /** Time since which that check fails; 0 if it is unknown. */
   readonly sinceMs: number;
+  /** Whether an app keeps crashing, although its instance may be serving at the moment. */
+  readonly isCrashing: boolean;
+  /**
+   * Set if an instance is serving, and all others are starting, restarting or stopping. It is the
+   * time at which the first of them left discovery, or 0 if that is unknown.
+   */
+  readonly plannedSinceMs: number | undefined;
 }
 
 export interface NodeProblem {
@@ -182,6 +191,13 @@ export function effectText({ reason, services, down }: NodeProblem): string {
     .join(". ");
 }
 
+/** The longest restart that is no problem. A killed wrapper never reports the end of one. */
+const PLANNED_MAX_MS = 180_000;
+
+/** Whether a service lacks instances only because they have just begun to restart or stop. */
+export const isRestarting = ({ plannedSinceMs = 0 }: ServiceHealth, nowWallMs: number): boolean =>
+  plannedSinceMs > 0 && Math.abs(nowWallMs - plannedSinceMs) < PLANNED_MAX_MS;
+
 /**
  * Orders services by their health, worst first. Services without a passing instance come before all
  * others.
@@ -202,7 +218,7 @@ export const sinceMsOf = (check: FailingCheck | undefined): number =>
   // oxlint-disable-next-line no-restricted-globals -- Parsing reads no clock.
   typeof check?.Since === "string" ? Date.parse(check.Since) : 0;
 
-/** Returns the failing checks of each service: its own, then those of its nodes. */
+/** Returns the failing checks of each service and of its nodes, the most telling one first. */
 function causesOf(
   nodes: NonNullable<CatalogSummary["Nodes"]>,
   checks: readonly FailingCheck[],
@@ -219,7 +235,7 @@ function causesOf(
     if (check.ServiceID !== undefined) continue;
     for (const service of servicesOf.get(check.Node) ?? []) add(service, check);
   }
-  return causes;
+  return new Map([...causes].map(([service, all]) => [service, byExplanation(all)]));
 }
 
 /**
@@ -271,6 +287,8 @@ function healthOf(
         ? isMaintenanceCheck(check)
         : check.Status === status && !isMaintenanceCheck(check),
     );
+  const planned = (causes.get(service.Name) ?? []).filter(isPlannedCheck);
+  const isPlanned = Passing > 0 && Warning === 0 && Critical > 0 && planned.length === Critical;
   return {
     name: service.Name,
     status,
@@ -279,13 +297,26 @@ function healthOf(
     passing: Passing + Unchecked,
     tags: service.Tags ?? [],
     sources: service.ExternalSources ?? [],
-    reason: cause === undefined ? "" : causeText(cause, service.Name),
-    reasonWithoutOutput:
-      cause === undefined
-        ? ""
-        : causeText({ ...cause, Name: `Check: ${cause.Name}`, Output: "" }, service.Name),
+    ...reasonsOf(service, cause),
     sinceMs: sinceMsOf(cause),
+    isCrashing: Boolean(service.Crashes),
+    plannedSinceMs: isPlanned ? Math.min(...planned.map(sinceMsOf)) : undefined,
   };
+}
+
+function reasonsOf({ Name, Crashes }: ServiceState, cause: FailingCheck | undefined) {
+  // An app in a crash loop also fails its probe for a moment before each crash is reported.
+  const isWrapperFault = cause !== undefined && isProcessCheck(cause) && !isPlannedCheck(cause);
+  if (Crashes && !isWrapperFault && !(cause && isUnreachable(cause))) {
+    const reason = outputLine(Crashes);
+    return { reason, reasonWithoutOutput: isPlainCrash(reason) ? reason : "Check: Process" };
+  }
+  if (cause === undefined) return { reason: "", reasonWithoutOutput: "" };
+
+  const reason = causeText(cause, Name);
+  const isPlain = isPlannedCheck(cause) || (isProcessCheck(cause) && isPlainCrash(reason));
+  const withoutOutput = { ...cause, Name: `Check: ${cause.Name}`, Output: "" };
+  return { reason, reasonWithoutOutput: isPlain ? reason : causeText(withoutOutput, Name) };
 }
 
 function causeText(check: FailingCheck, service: string): string {

@@ -17,8 +17,8 @@ import {
 } from "./findings.ts";
 import { deniedTexts, unsyncedTexts } from "./member-faults.ts";
 import { FAULT_RUNBOOKS, faultsOf } from "./members-topic.ts";
-import { RESTART_OUTPUT } from "./rollouts.ts";
 import {
+  isRestarting,
   overviewOf,
   overviewTitle,
   worstFirst,
@@ -44,7 +44,9 @@ export function judgeServices(facts: Facts, expect: Expectations): Findings {
   const healthOf = (name: string) => overview.all.get(name) ?? sidecarHealth(catalog.value, name);
 
   const { attention, onFailingNodes, maintenance } = overview;
-  const impaired = [...attention, ...onFailingNodes, ...maintenance].toSorted(worstFirst);
+  const impaired = [...attention, ...onFailingNodes, ...maintenance]
+    .filter((health) => !isRestarting(health, facts.nowWallMs))
+    .toSorted(worstFirst);
   // A token that sees only some instances cannot count them.
   const missed = Object.entries(catalog.isPartial ? {} : expect).flatMap(([name, least]) =>
     judgeExpectation(name, healthOf(name), least),
@@ -75,6 +77,7 @@ export function judgeServices(facts: Facts, expect: Expectations): Findings {
       }
       if (!id.startsWith("services/")) return undefined;
       const health = healthOf(name);
+      if (health !== undefined && isRestarting(health, facts.nowWallMs)) return UNKNOWN;
       return (health === undefined ? gone : resolved)(countText(name, health));
     },
   };
@@ -119,11 +122,11 @@ function judgeService(health: ServiceHealth): Problem[] {
     return [serviceProblem(name, "warning", text, MISSING_RUNBOOK)];
   }
   if (status === "maintenance") return [];
-  const level = passing + counts.warning === 0 ? "critical" : "warning";
-  const isPlanned =
-    level === "warning" && counts.critical === 1 && health.reason === RESTART_OUTPUT;
+  // An instance that keeps crashing counts as a warning, but callers can't rely on it.
+  const isDown = passing === 0 && (counts.warning === 0 || health.isCrashing);
+  const level = isDown ? "critical" : "warning";
   const found = checkProblem(health, level, countText(name, health));
-  return [isPlanned ? { ...found, IsPlanned: true } : found];
+  return [health.plannedSinceMs !== undefined ? { ...found, IsPlanned: true } : found];
 }
 
 function judgeExpectation(

@@ -1,5 +1,6 @@
 /** The status of checks, instances and services, worst first. */
 import type { FailingCheck, HealthCheck } from "@rollcall/client";
+import { isProcessCheck } from "./process-checks.ts";
 
 export const STATUSES = ["critical", "warning", "maintenance", "passing", "none"] as const;
 export type Status = (typeof STATUSES)[number];
@@ -78,5 +79,6 @@ export function reasonOf(check: FailingCheck): string {
   const line = outputLine(check.Output ?? "");
   if (isMaintenanceCheck(check)) return line;
   if (line === "") return check.Name;
+  if (isProcessCheck(check)) return line;
   return check.Name === `Service '${check.ServiceName}' check` ? line : `${check.Name}: ${line}`;
 }

@@ -12,6 +12,7 @@
  * While the node belongs to another live agent, each sync fails before its first write
  * (../pools/name-conflict.ts).
  */
+import type { PermissionSource } from "../../acl/index.ts";
 import { messageOf, reasonOf, refused } from "../../errors/index.ts";
 import { sameRecord, type HealthCheck, type NodeService } from "../../model/index.ts";
 import { runInBatches, SerialQueue } from "../../platform/index.ts";
@@ -42,6 +43,7 @@ import { tokenOf, type RegistrationContext } from "./registration-context.ts";
 import { groupsThatFit, withoutTags } from "./registration-size.ts";
 import { SyncSchedule } from "./sync-schedule.ts";
 import { findOutdated, unreportedFailuresOf, withdrawIfWrong } from "./withdraw-if-wrong.ts";
+import { markDeniedWrappers } from "./wrapper-tokens.ts";
 
 /** Maximum number of refused records that a sync logs. */
 const LOGGED_REFUSALS_MAX = 20;
@@ -50,6 +52,8 @@ export interface AntiEntropyOptions extends RegistrationContext {
   readonly delegate: Delegate;
   readonly memberCount: () => number;
   readonly describeToken: DescribeToken;
+  /** Resolves the tokens of registrations; absent if access control is disabled. */
+  readonly permissions?: PermissionSource | undefined;
   readonly nameConflict: NameConflict;
   /** Reads the settings of new proxies from config entries. Rejects after an outage. */
   readonly configureProxies: () => Promise<void>;
@@ -211,6 +215,7 @@ export class AntiEntropy implements Disposable {
     return this.#syncs.run(() =>
       this.#runSync(async () => {
         const isCompared = await this.#tryToCompare();
+        await markDeniedWrappers(this.#options);
         await this.#pushChanges();
         if (isCompared) this.#syncError = undefined;
       }),

@@ -3,9 +3,8 @@ import { describe, expect, test } from "vitest";
 import { runCli } from "../../cli/run-cli.ts";
 import { createTestHost } from "../../cli/testkit.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
-import { RUN_META, runCheckId } from "../../status/index.ts";
+import { formatCrash, PLANNED_OUTPUTS, RUN_META, runCheckId } from "../../status/index.ts";
 import { startTestAgent, writeFile } from "../testkit.ts";
-import { RESTART_OUTPUT } from "../../status/index.ts";
 import { startReceiver } from "./testkit.ts";
 // Before the simulated clock starts: loading takes real time.
 import "../../cli/notify/send-test.ts";
@@ -156,6 +155,15 @@ See docs/runbooks/rollouts.md`,
       false,
       { CheckID: runCheckId("orders"), ServiceID: "orders", Output: "TTL expired" },
     ],
+    [
+      "crashed app",
+      false,
+      {
+        CheckID: runCheckId("orders"),
+        ServiceID: "orders",
+        Output: formatCrash("exited with status 3", 1),
+      },
+    ],
     ["agent", false, { CheckID: "serfHealth" }],
   ] as const)("is reported by an instance whose %s is down: %s", async ([, isShown, check]) => {
     await using server = await startServer();
@@ -238,16 +246,17 @@ describe("failures and abuse", () => {
     ["a lone instance that keeps crashing is reported once", "exit status 1", false, 6, "CRITICAL"],
     ["one of two instances that keeps crashing is a warning", "exit status 1", true, 6, "WARNING"],
     ["quick restarts more than a minute apart are not reported", "exit status 1", false, 70, ""],
-    ["the restarts of a long rollout are not reported", RESTART_OUTPUT, true, 6, ""],
+    ["the restarts of a long rollout are not reported", PLANNED_OUTPUTS.restarting, true, 6, ""],
   ])("%s", async (_, Output, hasPeer, passingS, level) => {
     await using server = await startServer(receiverBlock("ops", 'level = "warning"'));
     if (hasPeer) await server.register("shop", "passing", {}, "peer");
 
+    const CheckID = runCheckId("id");
     const texts: string[] = [];
     for (let count = 0; count < 20; count += 1) {
-      await server.register("shop", "critical", { Name: "Service 'shop' check", Output });
+      await server.register("shop", "critical", { CheckID, Output });
       texts.push(...(await server.pass(9)));
-      await server.register("shop", "passing");
+      await server.register("shop", "passing", { CheckID });
       texts.push(...(await server.pass(passingS)));
     }
     expect(texts).toEqual(level === "" ? [] : [expect.stringContaining(`\n${level} shop: `)]);

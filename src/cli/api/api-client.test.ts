@@ -37,6 +37,33 @@ const respondWith =
     stream.once("data", () => stream.end(Buffer.from(bytes)));
   };
 
+test.each([
+  [6, { body: "abcdef" }],
+  [5, { body: "", isTooLarge: true }],
+])("reads a body of six bytes with a limit of %i", async (bodyMaxBytes, expected) => {
+  const platform = simPlatform({ seed: 1 });
+  const response = "HTTP/1.1 200 OK\r\nX-Consul-Index: 7\r\nContent-Length: 6\r\n\r\nabcdef";
+  await using _listener = await platform.network.listen(remote, respondWith(response));
+  using api = new ApiClient(config, platform);
+
+  const { headers: _headers, ...rest } = await api.send({ method: "GET", path: "/", bodyMaxBytes });
+  expect(rest).toEqual({ status: 200, index: 7n, ...expected });
+});
+
+test("closes the connection of a body that exceeds its limit", async () => {
+  const platform = simPlatform({ seed: 1 });
+  let isClosed = false;
+  await using _listener = await platform.network.listen(remote, (stream) => {
+    stream.once("data", () => stream.write("HTTP/1.1 200 OK\r\nContent-Length: 999\r\n\r\nabcdef"));
+    for (const event of ["end", "error"]) stream.on(event, () => (isClosed = true));
+  });
+  using api = new ApiClient(config, platform);
+
+  await api.send({ method: "GET", path: "/", bodyMaxBytes: 5 });
+  await platform.clock.run(1000);
+  expect(isClosed).toBe(true);
+});
+
 describe("returns the response or an error when the agent", () => {
   test.each([
     ["closes the connection", "", 'Get "http://agent/v1/x": EOF'],

@@ -37,12 +37,16 @@ export interface ApiRequest {
   readonly token?: string;
   /** Whether the request only looks at a service or key, and so does not count as its use. */
   readonly isVisit?: boolean;
+  /** The size at which `send` stops reading the response's body; see `isTooLarge`. */
+  readonly bodyMaxBytes?: number;
   /** Aborts the request with `request/aborted`. */
   readonly signal?: AbortSignal;
 }
 export interface ApiResponse {
   readonly status: number;
   readonly body: string;
+  /** Whether the body exceeds the request's `bodyMaxBytes`. `body` is then "". */
+  readonly isTooLarge?: boolean;
   /** The known cause of an error response, such as `permission-denied`. */
   readonly reason?: ErrorReason | undefined;
   /** X-Consul-Index, or 0 if it is missing. Indexes of events use all 64 bits. */
@@ -86,18 +90,23 @@ export class ApiClient implements Disposable {
    */
   async send(request: ApiRequest): Promise<ApiResponse> {
     return this.#withUrlInErrors(request, async (target) => {
+      const { bodyMaxBytes } = request;
+      const read = (one: HttpResponse) =>
+        bodyMaxBytes === undefined ? readText(one) : readAtMost(one, bodyMaxBytes);
+
       let response = await this.#open(request, target);
-      let body = await readText(response);
+      let body = await read(response);
       for (let hop = 0; isRedirect(response.status); hop += 1) {
         if (hop === REDIRECTS_MAX) throw failed(`stopped after ${REDIRECTS_MAX} redirects`);
         const next = redirectTarget(response, this.#config.origin);
         requireRepeatable(request, response.status, next);
         response = await this.#open(request, next);
-        body = await readText(response);
+        body = await read(response);
       }
-      const { status, headers } = response;
-      const reason = status >= 400 ? classifyError(body).reason : undefined;
-      return { status, body, reason, index: indexOf(response), headers };
+
+      const head = { status: response.status, index: indexOf(response), headers: response.headers };
+      if (body === undefined) return { ...head, body: "", isTooLarge: true };
+      return { ...head, body, reason: head.status >= 400 ? classifyError(body).reason : undefined };
     });
   }
 
@@ -311,15 +320,20 @@ export async function readAgentSelf(
   return { datacenter: Config.Datacenter, nodeName: Config.NodeName };
 }
 
-async function readText({ body }: HttpResponse): Promise<string> {
+async function readText(response: HttpResponse): Promise<string> {
+  const body = await readAtMost(response, BODY_MAX_BYTES);
+  if (body === undefined) throw failed(`the response exceeds ${BODY_MAX_BYTES} bytes`);
+  return body;
+}
+
+/** Returns the body, or closes the connection and returns undefined if the body is larger. */
+async function readAtMost({ body }: HttpResponse, maxBytes: number): Promise<string | undefined> {
   const chunks: Buffer[] = [];
   let sizeBytes = 0;
   try {
     for await (const chunk of body) {
       sizeBytes += chunk.byteLength;
-      if (sizeBytes > BODY_MAX_BYTES) {
-        throw failed(`the response exceeds ${BODY_MAX_BYTES} bytes`);
-      }
+      if (sizeBytes > maxBytes) return undefined;
       chunks.push(chunk);
     }
   } catch (error) {

@@ -202,13 +202,3 @@ test.each([
     expect(/datacenter dc1, through the agent at http/.test(restored.stdout)).toBe(stdin !== "");
   },
 );
-
-test("restore -key: leaves the state of rollouts alone", async () => {
-  const keys = ["app/.run/web/good", "app/.run/web/turn", "app/port"];
-  const { requests } = await runScripted({
-    args: ["backup", "restore", "-key=app/", "-from=b", LOST],
-    files: { [`b/${LOST}`]: (await buffer(archiveOf(51, { keys }))).toString("latin1") },
-    responses: keys.map(() => ({ status: 200, body: "true" })),
-  });
-  expect(requests.map(({ request }) => request)).toEqual(["PUT /v1/kv/app/port"]);
-});

@@ -2,7 +2,7 @@
  * `rollcall backup restore`: replaces the state of the servers with that of a backup, or restores
  * the keys under a prefix.
  */
-import { isRolloutKey, type DirEntry } from "../../model/index.ts";
+import type { DirEntry } from "../../model/index.ts";
 import { secondsTimestamp } from "../../platform/index.ts";
 import { scanBackup } from "../../server/backup/index.ts";
 import { ReadView, type Tables } from "../../server/state/index.ts";
@@ -89,7 +89,7 @@ async function readBackup(context: CommandContext): Promise<VerifiedBackup> {
       `Nothing was restored: ${name} contains no keys, services or config entries, so it may be a new cluster's first backup. Pass -from to use other backups, or pass its name to restore it anyway.`,
     );
   }
-  return { ...backup, index, entries: entries.filter(({ Key }) => !isRolloutKey(Key)) };
+  return { ...backup, index, entries };
 }
 
 /** Returns whether a part of a backup has a key, service or config entry that new servers lack. */

@@ -504,7 +504,7 @@ async function runEnvoy(
       argv: [binary, ...given],
       env: {},
       stdin: "none",
-      isSupervised: true,
+      supervision: "group",
     }).catch((error: unknown) => {
       throw new Failure(
         (error as Error).message.replace("Error starting handler:", "Couldn't find envoy binary:"),

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import { startTestAgent } from "../../agent/testkit.ts";
 import { refused } from "../../errors/index.ts";
-import { RUN_META, settingsOf } from "../../status/index.ts";
+import { revisionOf, RUN_META } from "../../status/index.ts";
 import type { ApiClient, ApiRequest } from "../api/api-client.ts";
 import type { CliHost } from "../command.ts";
 import { runCli } from "../run-cli.ts";
@@ -47,16 +47,21 @@ async function startShop(hcl = "") {
   return { platform, clock, put, register, start, run };
 }
 
-const runMeta = (prefix: string, version: string, problem?: string) => ({
-  Meta: { [RUN_META.prefix]: prefix, [RUN_META.version]: version, [RUN_META.problem]: problem },
+const runMeta = (prefix: string, version: string, more: object = {}) => ({
+  Meta: { [RUN_META.prefixes]: prefix, [RUN_META.version]: version, ...more },
 });
 
 test("shows the rollout, and each instance's version of the settings", async () => {
   const { put, register, run } = await startShop();
-  const { version } = settingsOf("", [{ Key: "a", Value: Buffer.from("{}") }]);
   await put("kv/app/a", {});
-  await register("web-1", { Status: "passing" }, runMeta("app/", version));
-  await register("web-2", { Status: "passing" }, runMeta("app/", "old"));
+  const ModifyIndex = Number(
+    /ModifyIndex +(\d+)/.exec((await run("kv get -detailed app/a")).stdout)?.[1],
+  );
+  const revision = revisionOf([{ prefix: "app/", entries: [{ Key: "app/a", ModifyIndex }] }]);
+  const version = "0123456789ab";
+  const applied = { [RUN_META.result]: `${revision} applied ignored by -env: app/a` };
+  await register("web-1", { Status: "passing" }, runMeta("all//app/", version, applied));
+  await register("web-2", { Status: "passing" }, runMeta("all//app/", "old"));
   await register("web-3", { Status: "passing" }, runMeta("../agent/", ""));
 
   expect((await run("health web")).stdout).toBe(`\
@@ -65,7 +70,8 @@ web-1     passing  app   10.0.0.1:80  ${version}
 web-2     passing  app   10.0.0.1:80  old
 web-3     passing  app   10.0.0.1:80  -
 
-Settings app/ (${version}): applied by 1 of 2, waiting for web-2 on app
+Settings all/, app/: applied by 1 of 2, waiting for web-2 on app
+  ignored by -env: app/a
 `);
 });
 
@@ -80,7 +86,11 @@ test("shows only a rollout's problem to a caller that can't read the keys", asyn
   await register("web-1", { Status: "passing" }, runMeta("app/", "old"));
   expect((await run("health web")).stdout).toContain("unknown: the token needs key:read on app/");
 
-  await register("web-1", { Status: "passing" }, runMeta("app/", "old", "rejected by\u001b x"));
+  await register(
+    "web-1",
+    { Status: "passing" },
+    runMeta("app/", "old", { [RUN_META.problem]: "rejected by\u001b x" }),
+  );
   expect((await run("health web")).stdout).toContain("Settings app/: rejected by? x\n");
 });
 

@@ -1,7 +1,7 @@
 /** `rollcall health`: prints the status of services or of their instances, with the reasons. */
 import { refused, RollcallError } from "../../errors/index.ts";
 import type { Query } from "../../encoding/go/index.ts";
-import type { Status } from "../../status/index.ts";
+import { isHalted, type Status } from "../../status/index.ts";
 import { deadlineSignal, pause } from "../../platform/index.ts";
 import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
@@ -229,9 +229,10 @@ function formatStatuses(report: HealthReport, paint: Paint): readonly string[] {
 function formatRollouts(report: HealthReport, paint: Paint): readonly string[] {
   if ("Services" in report || report.Rollouts === undefined) return [];
 
-  const lines = report.Rollouts.map(({ Prefix, Version, State, Text }) => {
-    const line = printable(`Settings ${Prefix}${Version && ` (${Version})`}: ${Text}`);
-    return State === "rejected" || State === "stuck" ? paint("yellow", line) : line;
+  const lines = report.Rollouts.flatMap(({ Prefixes, State, Text, Notes }) => {
+    const line = printable(`Settings ${Prefixes.join(", ")}: ${Text}`);
+    const notes = Notes.map((note) => paint("yellow", `  ${printable(note)}`));
+    return [isHalted({ state: State }) ? paint("yellow", line) : line, ...notes];
   });
   return ["", ...lines];
 }

@@ -5,6 +5,7 @@ import type { CatalogSummary, CheckServiceNode, Member } from "@rollcall/client"
 import { refused } from "../../errors/index.ts";
 import type { Query } from "../../encoding/go/index.ts";
 import {
+  byExplanation,
   compareInstances,
   FAULTS_FILTER,
   faultsForService,
@@ -13,7 +14,7 @@ import {
   overviewOf,
   ownChecks,
   reasonOf,
-  RUN_META,
+  runMetadataOf,
   statusOfCheck,
   withSidecars,
   worstFirst,
@@ -114,13 +115,13 @@ async function readInstances(request: HealthRequest, Service: string): Promise<H
     .toSorted(compareInstances)
     .map(({ id, status, node, address, reason, record }) => {
       const row = { ID: id, Status: status, Node: node, Address: address, Reason: reason };
-      const SettingsVersion = record.Service.Meta?.[RUN_META.version];
+      const SettingsVersion = runMetadataOf(record.Service.Meta).version;
       return SettingsVersion ? { ...row, SettingsVersion } : row;
     });
   const report = { Service, Instances, FilteredByACLs: own.isPartial };
 
   const reader = new RolloutReader(request.api, { signal: request.signal, consistent: false });
-  const Rollouts = await readRollouts(reader, Service, own.value);
+  const Rollouts = await readRollouts(reader, own.value);
   return { report: Rollouts.length === 0 ? report : { ...report, Rollouts }, index: own.index };
 }
 
@@ -133,11 +134,12 @@ function verdictOf(instance: Instance, faults: MemberFaults): { status: Status; 
   }
 
   const reasonsIn = (checks: CheckServiceNode["Checks"]): string[] =>
-    (checks ?? [])
+    byExplanation(checks ?? [])
       .filter((check) => statusOfCheck(check) === status)
       .map((check) => reasonOf({ ...check, Output: check.Output || check.Notes }));
   const ofSidecars = reasonsIn(sidecars.flatMap(ownChecks)).map((text) => `Sidecar: ${text}`);
-  return { status, reason: [...reasonsIn(record.Checks), ...ofSidecars].join("; ") };
+  const { crashes = [] } = status === "warning" ? runMetadataOf(record.Service.Meta) : {};
+  return { status, reason: [crashes, reasonsIn(record.Checks), ofSidecars].flat().join("; ") };
 }
 
 /**

@@ -5,7 +5,7 @@
  * a key is never lost, and never exists twice, even if the command is interrupted or another client
  * writes at the same time.
  */
-import { isRolloutKey, type DirEntry } from "../../model/index.ts";
+import type { DirEntry } from "../../model/index.ts";
 import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { checkArgumentCount, Failure, prefixErrors, type Command } from "../command.ts";
@@ -18,7 +18,7 @@ const FLAGS = [
   ...clientFlags,
   ...serverFlags,
   flag("bool", "force", "Overwrite existing keys."),
-  flag("bool", "recurse", "Treat SOURCE and TARGET as key prefixes. Skips rollout state in .run/."),
+  flag("bool", "recurse", "Treat SOURCE and TARGET as key prefixes."),
 ];
 
 export const kvCp: Command = {
@@ -124,7 +124,6 @@ async function transferKeys(
   using api = await createApiClient(context);
   let count = 0;
   for await (const entry of isRecursive ? readEntries(api, source) : readOne(api, source)) {
-    if (isRecursive && isRolloutKey(entry.Key)) continue;
     const key = target + entry.Key.slice(source.length);
     const writing = transfer(api, entry, key, flags.bool("force"));
     if (!(await prefixErrors(`Error! ${verb} ${count} keys, but not ${entry.Key}`, writing))) {

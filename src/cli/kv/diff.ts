@@ -1,6 +1,6 @@
 /** `rollcall kv diff`: compares the keys under two prefixes. */
 import { compareKeys, encodeKeyText } from "../../encoding/go/index.ts";
-import { isRolloutKey, sameBytes, type DirEntry } from "../../model/index.ts";
+import { sameBytes, type DirEntry } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { checkArgumentCount, Failure, type Command } from "../command.ts";
@@ -23,7 +23,7 @@ Usage: rollcall kv diff [options] PREFIX OTHER_PREFIX
       ~ key   differs between the two
 
   The exit code is 0 if nothing differs, 2 if there are differences and 1 on
-  error. Rollout state in .run/ is ignored.
+  error.
 
       $ rollcall kv diff app/ backup/app/`,
   flags: [...clientFlags, ...serverFlags],
@@ -57,11 +57,8 @@ async function* compareEntries(
   b: Side,
 ): AsyncGenerator<{ readonly sign: "-" | "+" | "~"; readonly name: string }> {
   const next = async ({ prefix, entries }: Side) => {
-    for (;;) {
-      const { done, value } = await entries.next();
-      if (done === true) return undefined;
-      if (!isRolloutKey(value.Key)) return { name: value.Key.slice(prefix.length), entry: value };
-    }
+    const { done, value } = await entries.next();
+    return done === true ? undefined : { name: value.Key.slice(prefix.length), entry: value };
   };
   let [left, right] = [await next(a), await next(b)];
   while (left !== undefined || right !== undefined) {

@@ -1,15 +1,7 @@
 /** `rollcall kv import`: writes the entries that `rollcall kv export` printed. */
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { decodeBase64 } from "../../encoding/go/index.ts";
-import {
-  isRolloutKey,
-  jsonDecoder,
-  list,
-  struct,
-  text,
-  uint64,
-  type Static,
-} from "../../model/index.ts";
+import { jsonDecoder, list, struct, text, uint64, type Static } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
 import { Failure, readData, prefixErrors, type Command } from "../command.ts";
@@ -29,7 +21,7 @@ Usage: rollcall kv import [DATA]
 
   Imports the output of "rollcall kv export", one entry at a time. The import
   stops at the first error and doesn't roll back earlier entries. Keys that
-  aren't in DATA are left unchanged, and rollout state in .run/ is skipped.
+  aren't in DATA are left unchanged.
 
       $ rollcall kv import @app.json
       $ rollcall kv export app/ | rollcall kv import -http-addr=10.0.0.9:8500 -`,
@@ -54,11 +46,6 @@ Usage: rollcall kv import [DATA]
       progress.set(`Importing key ${at + 1} of ${entries.length}`);
       const bytes = decodeValue(entry.key, entry.value);
       const key = prefix === "" ? entry.key : `${prefix}/${entry.key}`;
-      if (isRolloutKey(key)) {
-        progress.print(`Skipped rollout state: ${key}\n`);
-        continue;
-      }
-
       await prefixErrors(
         `Error! Failed writing data for key ${key}`,
         putKey(api, key, bytes, { flags: entry.flags }),

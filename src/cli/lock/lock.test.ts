@@ -146,6 +146,31 @@ test.each(["SIGHUP", "SIGQUIT"] as const)(
   },
 );
 
+test.each([
+  ["work", true],
+  ["/usr/bin/rollcall run -name=report -- ./report", false],
+])("after SIGTERM, %s is killed while the lock is still held: %s", async (line, isKilled) => {
+  await using fixture = await startCommandFixture();
+  const { clock } = fixture.platform;
+  const running = fixture.run("lock", "jobs/a", ...line.split(" "));
+  await fixture.waitFor(() => running.programs.length > 0);
+  const killedAtMs = () =>
+    running.programs[0]?.signals.find(({ name }) => name === "SIGKILL")?.atMs;
+
+  running.signal("SIGTERM");
+  await clock.run(120_000);
+  expect(killedAtMs() !== undefined).toBe(isKilled);
+  const [Session = expect.fail("no session")] = await sessionsOf(fixture);
+  expect((await entryOf(fixture, "jobs/a/.lock"))?.Session).toBe(Session.ID);
+
+  const lostAtMs = fixture.nowMs();
+  await fixture.delegate.call("Session.Apply", { Datacenter: "", Op: "destroy", Session });
+  await clock.run(5000);
+  expect(killedAtMs()).toBe(isKilled ? lostAtMs - 115_000 : lostAtMs + 5000);
+  running.programs[0]?.end(ended);
+  await clock.until(running.exitCode);
+});
+
 test("sends SIGKILL to a program that does not exit 5 s after SIGTERM", async () => {
   await using fixture = await startCommandFixture();
   const running = await startLocked(fixture);

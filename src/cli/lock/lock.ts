@@ -31,6 +31,8 @@ import { openSession } from "./session.ts";
 
 const MONITOR_RETRIES = 3;
 const CHILD_FAILED = 2;
+/** Matches a command that drains before it stops, and has its own time limit for that. */
+const WRAPPER_COMMAND = /(?:^|[\s/\\])(?:rollcall|consul)(?:\.exe)? run\s/;
 
 export const lock: Command = {
   name: "lock",
@@ -199,7 +201,7 @@ async function runProgram(
         ...(fence === undefined ? {} : { ROLLCALL_LOCK_FENCE: String(fence) }),
       },
       stdin: flags.bool("pass-stdin") ? "inherit" : "none",
-      isSupervised: true,
+      supervision: "group",
     });
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
@@ -223,7 +225,8 @@ async function runProgram(
   // SIGTERM.
   const caught = stop.interrupted.caught();
   if (caught !== undefined) child.kill(caught);
-  await stopChild(context, child, exited);
+  const isWrapper = WRAPPER_COMMAND.test(words.join(" "));
+  await stopChild(context, child, exited, isWrapper ? stop.lost : undefined);
   return 0;
 }
 
@@ -247,17 +250,23 @@ function waitForExit(
   });
 }
 
+/** @param graceStart delays the grace period until it aborts */
 async function stopChild(
   context: CommandContext,
   child: Child,
   exited: Promise<unknown>,
+  graceStart: AbortSignal | undefined,
 ): Promise<void> {
   const log = verboseLog(context);
   log(`Terminating child pid ${child.pid}`);
   child.kill("SIGTERM");
   const ended = new AbortController();
   void exited.then(() => ended.abort());
-  await pause(context.platform.clock, GRACE_MS, ended.signal);
+  const { clock } = context.platform;
+  if (graceStart !== undefined) {
+    await pause(clock, Infinity, AbortSignal.any([graceStart, ended.signal]));
+  }
+  await pause(clock, GRACE_MS, ended.signal);
   if (ended.signal.aborted) {
     log("Child terminated");
     return;

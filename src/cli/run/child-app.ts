@@ -1,22 +1,36 @@
 /** The app of `rollcall run`: a child process in its own process group, without a shell. */
 // oxlint-disable-next-line no-restricted-imports -- The numbers of signals are constants.
 import { constants } from "node:os";
+import { pause } from "../../platform/index.ts";
 import { RunError, type App, type AppEnd, type AppProcess } from "../../run/index.ts";
 import type { Settings } from "../../status/index.ts";
-import { describeExitError, describeStartError } from "../child-program.ts";
-import type { Child, ChildEnd, ChildRequest, CliHost } from "../command.ts";
-import { toEnvironment, validateEnvironment } from "./environment.ts";
-import type { SettingsDirectory } from "./settings-directory.ts";
+import { describeStartError } from "../child-program.ts";
+import type { Child, ChildEnd, ChildRequest, CliHost, SignalName } from "../command.ts";
+import { checkCommand } from "./check-command.ts";
+import type { SettingsEnvironment } from "./environment.ts";
+import { SettingsDirectory } from "./settings-directory.ts";
+import { forwardedSignals } from "./signals.ts";
 
-/** Apps use these to reload or to dump their state, which would kill their child processes. */
-const FORWARDED_SIGNALS = ["SIGHUP", "SIGQUIT", "SIGUSR1", "SIGUSR2"] as const;
 /** Shells report a process that a signal has ended as this number plus the signal's. */
 const SIGNAL_BASE = 128;
+/** How long a helper, such as a log filter, may outlive an app that has exited with 0. */
+const HELPER_MS = 1000;
+
+const IN_BACKGROUND: AppEnd = {
+  code: 1,
+  text: "moved to the background, but must stay in the foreground",
+};
 
 interface ChildAppOptions {
   readonly argv: ChildRequest["argv"];
-  /** Where to write the settings, or undefined to pass them as environment variables. */
-  readonly directory: SettingsDirectory | undefined;
+  /** How the app gets its settings. */
+  readonly delivery: SettingsDirectory | SettingsEnvironment;
+  /** A shell command line, or undefined for none. */
+  readonly checkCommand: string | undefined;
+  /** How many descriptors the app inherits for socket activation. */
+  readonly socketCount: number;
+  readonly stopSignal: SignalName;
+  readonly stopTimeoutMs: number;
   readonly log: (line: string) => void;
 }
 
@@ -30,39 +44,56 @@ export class ChildApp implements App, Disposable {
   constructor(host: CliHost, options: ChildAppOptions) {
     this.#host = host;
     this.#options = options;
-    const names = host.platform.host.os === "windows" ? [] : FORWARDED_SIGNALS;
-    this.#forwarders = names.map((name) =>
+    this.#forwarders = forwardedSignals(host.platform.host.os, options.stopSignal).map((name) =>
       host.onSignal(name, () => this.#child?.kill(name, "process")),
     );
   }
 
+  whyIgnored(name: string): string | undefined {
+    const { delivery } = this.#options;
+    return delivery instanceof SettingsDirectory ? undefined : delivery.whyIgnored(name);
+  }
+
   validate(settings: Settings): string | undefined {
-    const { directory } = this.#options;
-    if (directory !== undefined) return directory.validate(settings.values.keys());
-    return validateEnvironment(settings, this.#host.platform.host.os);
+    const { delivery } = this.#options;
+    if (delivery instanceof SettingsDirectory) return delivery.validate(settings.values.keys());
+    return delivery.validate(settings);
   }
 
   async start(settings: Settings): Promise<AppProcess> {
-    const { argv, directory } = this.#options;
-    await directory?.write(settings);
-    const env = directory === undefined ? this.#environmentOf(settings) : {};
+    const { argv, delivery, checkCommand: line, socketCount, stopSignal, log } = this.#options;
+    let env: Record<string, string> = {};
+    if (delivery instanceof SettingsDirectory) await delivery.write(settings);
+    else env = delivery.variablesOf(settings);
 
-    const request = { argv, env, stdin: "none", isSupervised: true } as const;
-    const child = await this.#host.startChild(request).catch((error: unknown) => {
-      throw new RunError(`cannot start the app: ${describeStartError(argv[0], error)}`);
-    });
+    const child = await this.#host
+      .startChild({ argv, env, stdin: "inherit", supervision: "tree", socketCount })
+      .catch((error: unknown) => {
+        throw new RunError(describeStartError(argv[0], error));
+      });
     this.#child = child;
 
-    let isStopping = false;
+    let [isStopping, isKilled] = [false, false];
+    const ended = (child.exited ?? child.ended).then(async (end) => {
+      if (!isStopping) return this.#cleanUp(child, end);
+
+      await child.ended;
+      if (isKilled) return toAppEnd({ kind: "signal", signal: "SIGKILL" });
+      // An app without a handler for the signal has stopped as asked, which is no failure.
+      const isAsAsked = end.kind === "signal" && end.signal === stopSignal;
+      return { ...toAppEnd(end), ...(isAsAsked && { code: 0 }) };
+    });
+
     return {
-      ended: child.ended.then((end) => {
-        // The workers of a crashed app would keep its port, and answer the next app's checks.
-        if (!isStopping) child.kill("SIGKILL");
-        return toAppEnd(end, isStopping);
-      }),
-      stop(signal) {
+      ended,
+      check: line === undefined ? undefined : checkCommand(this.#host.platform, { line, env, log }),
+      stop() {
         isStopping = true;
-        child.kill(signal);
+        child.kill(stopSignal, "tree");
+      },
+      kill() {
+        [isStopping, isKilled] = [true, true];
+        child.kill("SIGKILL");
       },
     };
   }
@@ -71,20 +102,30 @@ export class ChildApp implements App, Disposable {
     for (const forwarder of this.#forwarders) forwarder[Symbol.dispose]();
   }
 
-  #environmentOf(settings: Settings): Record<string, string> {
-    const env: Record<string, string> = {};
-    for (const [name, value] of toEnvironment(settings)) {
-      if (this.#host.platform.host.env(name) === undefined) env[name] = value;
-      else this.#options.log(`Warning: ${name} is already set, so its key has no effect`);
+  /** Ends the processes that remain after the app's main process has exited by itself. */
+  async #cleanUp(child: Child, end: ChildEnd): Promise<AppEnd> {
+    const { stopSignal, stopTimeoutMs } = this.#options;
+    const gone = new AbortController();
+    void child.ended.then(() => gone.abort());
+    const wait = (durationMs: number) => pause(this.#host.platform.clock, durationMs, gone.signal);
+
+    const isSuccess = end.kind === "exit" && end.code === 0;
+    if (isSuccess) await wait(HELPER_MS);
+    const isInBackground = isSuccess && !gone.signal.aborted;
+    if (isInBackground) {
+      child.kill(stopSignal, "tree");
+      await wait(stopTimeoutMs);
     }
-    return env;
+
+    // The workers of a crashed app would keep its port, and answer the next app's checks.
+    child.kill("SIGKILL");
+    await child.ended;
+    return isInBackground ? IN_BACKGROUND : toAppEnd(end);
   }
 }
 
-/** An app without a handler for the wrapper's SIGTERM has stopped as asked, which is no failure. */
-function toAppEnd(end: ChildEnd, isStopping: boolean): AppEnd {
-  const text = describeExitError(end) ?? "exit status 0";
-  if (end.kind === "exit") return { code: end.code, text };
-  if (isStopping && end.signal === "SIGTERM") return { code: 0, text };
-  return { code: SIGNAL_BASE + constants.signals[end.signal as NodeJS.Signals], text };
+function toAppEnd(end: ChildEnd): AppEnd {
+  if (end.kind === "exit") return { code: end.code, text: `exited with status ${end.code}` };
+  const code = SIGNAL_BASE + constants.signals[end.signal as NodeJS.Signals];
+  return { code, text: `was killed by ${end.signal}` };
 }

@@ -1,25 +1,27 @@
 /** `rollcall run`: runs any app as a service. The `run` module does the work. */
+import type { Host } from "../../platform/index.ts";
 import { RunError, runService } from "../../run/index.ts";
 import { createApiClient } from "../api/api-client.ts";
 import { clientFlags } from "../client-flags.ts";
 import { abortOnSignal, Failure, type Command, type CommandContext } from "../command.ts";
-import { flag, type CommandFlags } from "../flags.ts";
+import { flag, parseCommandFlags, type CommandFlags } from "../flags.ts";
 import { printable } from "../output/table.ts";
-import { checkTargetFrom, instanceFlags, weightsFrom } from "../services/instance-flags.ts";
+import { instanceFlags } from "../services/instance-flags.ts";
+import { stateDirectoryFlag, stateDirectoryFrom } from "../state-directory.ts";
 import { ChildApp } from "./child-app.ts";
+import { SettingsEnvironment } from "./environment.ts";
+import { instanceDefinitionFrom } from "./instance-definition.ts";
 import { SettingsDirectory } from "./settings-directory.ts";
-
-/** Names and IDs become parts of keys and URLs. */
-const NAME = /^\w[\w.:@-]*$/;
+import { parseStopSignal } from "./signals.ts";
 
 export const run: Command = {
   name: "run",
   usage: `
-Usage: rollcall run -name=NAME -port=PORT [options] -- COMMAND [ARG...]
+Usage: rollcall run -name=NAME [-port=PORT] [options] -- COMMAND [ARG...]
 
-  Runs an app as a service: registers it with the local agent, checks its health
-  every second, and drains it on SIGTERM or Ctrl-C. If the app exits, so does
-  this command, with the same exit code.
+  Runs an app as a service: registers it with the local agent, which checks its
+  health every second, and drains it on SIGTERM or Ctrl-C. If the app exits, so
+  does this command, with the same exit code. For a worker, leave out -port.
 
       $ rollcall run -name=web -port=8000 -- python3 -m http.server 8000
 
@@ -33,15 +35,36 @@ Usage: rollcall run -name=NAME -port=PORT [options] -- COMMAND [ARG...]
   "rollcall secure add-service" creates a token with the right permissions.`,
   flags: [
     ...clientFlags,
-    ...instanceFlags({ id: "NAME-PORT", check: "tcp" }),
+    ...instanceFlags({
+      id: "NAME-PORT, or NAME-ADDRESS-PORT with -address, or NAME-HOSTNAME without -port",
+      check: "tcp, unless -service has checks",
+      checkHost: "the node's address",
+    }),
     flag(
       "text",
-      "config",
-      "Key prefix for the app's settings. For example, the db/url key becomes DB_URL.",
-      {
-        value: "prefix",
-      },
+      "check-command",
+      "Shell command that must exit with 0 while the app is healthy, such as pg_isready. It gets the app's environment.",
+      { value: "command" },
     ),
+    flag(
+      "text",
+      "service",
+      "Service definition (HCL or JSON) with other checks, metadata or a sidecar. Flags override it.",
+      { value: "file" },
+    ),
+    flag(
+      "list",
+      "config",
+      "Key prefix for the app's settings. For example, the db/url key becomes DB_URL. May be repeated; later prefixes win.",
+      { value: "prefix" },
+    ),
+    flag(
+      "list",
+      "env",
+      "Variable that keys may set, such as JAVA_OPTS or DB_*. May be repeated. Default: all except those known to load code.",
+      { value: "pattern" },
+    ),
+    stateDirectoryFlag("the app's settings"),
     flag(
       "text",
       "config-dir",
@@ -60,10 +83,17 @@ Usage: rollcall run -name=NAME -port=PORT [options] -- COMMAND [ARG...]
       "settle",
       "How long the app must stay healthy with new settings. Default: 10s.",
     ),
+    flag("duration", "timeout", "How long the app may take to become healthy. Default: 30s."),
+    flag(
+      "text",
+      "stop-signal",
+      "Signal that stops the app gracefully, such as SIGQUIT for nginx. Default: SIGTERM.",
+      { value: "signal" },
+    ),
     flag(
       "duration",
-      "timeout",
-      "How long to wait for the agent to respond, for the app to become healthy, and for it to stop before it is killed. Default: 30s.",
+      "stop-timeout",
+      "How long the app may take to stop before it is killed. Default: 30s.",
     ),
   ],
   run: runApp,
@@ -71,33 +101,57 @@ Usage: rollcall run -name=NAME -port=PORT [options] -- COMMAND [ARG...]
 
 async function runApp(context: CommandContext): Promise<number> {
   const { args, flags, platform, stderr } = context;
+  const { host } = platform;
   const [program, ...rest] = args;
-  if (!program || flags.text("name") === "" || !flags.has("port")) {
+  if (!program) {
     throw new Failure(
-      "Error: pass -name, -port and the app's command, as in: rollcall run -name=web -port=8080 -- ./web",
+      "Error: pass the app's command, as in: rollcall run -name=web -port=8080 -- ./web",
     );
   }
-  const check = checkTargetFrom(flags);
-  const service = serviceFrom(flags);
-  const given = { platform, service, check, prefix: prefixFrom(flags), ...timingsFrom(flags) };
+  requireUsableFlags(context);
+  const stopSignal = parseStopSignal(flags.text("stop-signal") || "SIGTERM", host.os);
+  const timings = timingsFrom(flags);
+  const prefixes = flags.list("config").map(toPrefix);
+  const { service, probe, localHost } = await instanceDefinitionFrom(context);
+  const socketCount = activationSocketCount(host);
 
   const log = (line: string): void => stderr(`rollcall: ${printable(line)}\n`);
-  if (platform.host.pid === 1) {
+  if (host.pid === 1) {
     log("Warning: as PID 1, rollcall cannot reap orphans. Use an init, such as docker run --init");
   }
-  const path = flags.text("config-dir");
-  const directory =
-    path === "" ? undefined : new SettingsDirectory(platform, { path, instanceId: service.ID });
+
+  const stateDirectory = stateDirectoryFrom(flags, host);
+  if (stateDirectory === undefined) {
+    log(
+      "Warning: the user has no home directory, so the instance can't save its state. Set -state-dir",
+    );
+  }
 
   using api = await createApiClient(context);
-  using app = new ChildApp(context, { argv: [program, ...rest], directory, log });
-  using interruption = abortOnSignal(context);
+  using app = new ChildApp(context, {
+    argv: [program, ...rest],
+    delivery: flags.has("config-dir")
+      ? new SettingsDirectory(platform, { path: flags.text("config-dir"), instanceId: service.ID })
+      : new SettingsEnvironment(flags.list("env"), host.os),
+    checkCommand: flags.text("check-command") || undefined,
+    socketCount,
+    stopSignal,
+    stopTimeoutMs: timings.stopTimeoutMs,
+    log,
+  });
+  using interruption = abortOnSignal(context, stopSignal);
   // A log collector that restarts must not end the app.
   context.ignoreReader();
 
   const end = await runService({
-    ...given,
+    ...timings,
+    platform,
     app,
+    service,
+    probe,
+    localHost: socketCount > 0 ? undefined : localHost,
+    prefixes,
+    stateDirectory,
     log,
     send: (request) => api.send(request),
     readToken: () => api.readToken(),
@@ -105,31 +159,36 @@ async function runApp(context: CommandContext): Promise<number> {
   }).catch((error: unknown) => {
     throw error instanceof RunError ? new Failure(`Error: ${printable(error.message)}`) : error;
   });
-
-  if (end !== undefined && !interruption.signal.aborted) log(`The app exited: ${end.text}`);
   return end?.code ?? 0;
 }
 
-function serviceFrom(flags: CommandFlags) {
-  const [Name, Port] = [flags.text("name"), flags.int("port")];
-  const ID = flags.text("id") || `${Name}-${Port}`;
-  if (!NAME.test(Name) || !NAME.test(ID)) {
-    throw new Failure(
-      "Error: -name and -id must start with a letter or digit, and may also contain _ - . : @",
-    );
+/** Refuses flags that would have no effect. Other commands use the last of repeated values. */
+function requireUsableFlags({ argv, flags }: CommandContext): void {
+  const asLists = run.flags.map((one) => ({ ...one, kind: "list" as const }));
+  const given = parseCommandFlags(asLists, argv).flags;
+  const repeated = run.flags.find(
+    ({ kind, name }) => kind !== "list" && given.list(name).length > 1,
+  );
+  if (repeated !== undefined) throw new Failure(`Error: -${repeated.name} can only be given once`);
+
+  for (const name of ["check-command", "config-dir", "service"]) {
+    if (flags.has(name) && flags.text(name).trim() === "") {
+      throw new Failure(`Error: -${name} can't be empty`);
+    }
   }
-  const [Address, Tags] = [flags.text("address"), flags.list("tag")];
-  return { ID, Name, Port, Address, Tags, Weights: weightsFrom(flags) };
+  for (const name of ["config-dir", "env"]) {
+    if (flags.has(name) && !flags.has("config")) {
+      throw new Failure(`Error: -${name} requires -config`);
+    }
+  }
+  if (flags.has("env") && flags.has("config-dir")) {
+    throw new Failure("Error: -env has no effect with -config-dir, which sets no variables");
+  }
 }
 
 /** Adds a final slash, so that `config/shop` does not include `config/shopping/`. */
-function prefixFrom(flags: CommandFlags): string | undefined {
-  if (!flags.has("config")) {
-    if (flags.has("config-dir")) throw new Failure("Error: -config-dir requires -config");
-    return undefined;
-  }
-
-  const folder = flags.text("config").replaceAll(/^\/|\/$/g, "");
+function toPrefix(given: string): string {
+  const folder = given.replaceAll(/^\/|\/$/g, "");
   if (folder.split("/").some((part) => ["", ".", ".."].includes(part))) {
     throw new Failure("Error: -config must be a key prefix, such as config/orders/");
   }
@@ -143,9 +202,24 @@ function timingsFrom(flags: CommandFlags) {
     drainMs: read("drain", 5000),
     settleMs: read("settle", 10_000),
     timeoutMs: read("timeout", 30_000),
+    stopTimeoutMs: read("stop-timeout", 30_000),
   };
-  if (timings.drainMs < 0 || timings.settleMs < 0 || timings.timeoutMs <= 0) {
-    throw new Failure("Error: -timeout must be positive, and -drain and -settle can't be negative");
+  if (timings.timeoutMs <= 0 || timings.stopTimeoutMs <= 0) {
+    throw new Failure("Error: -timeout and -stop-timeout must be positive");
+  }
+  if (timings.drainMs < 0 || timings.settleMs < 0) {
+    throw new Failure("Error: -drain and -settle can't be negative");
   }
   return timings;
+}
+
+/**
+ * Returns how many listening sockets the supervisor has passed to this process.
+ *
+ * @see sd_listen_fds(3)
+ */
+function activationSocketCount(host: Host): number {
+  const isForThisProcess = [undefined, String(host.pid)].includes(host.env("LISTEN_PID"));
+  const count = host.env("LISTEN_FDS") ?? "";
+  return isForThisProcess && host.os !== "windows" && /^\d{1,4}$/.test(count) ? Number(count) : 0;
 }

@@ -3,19 +3,19 @@ import { describe, expect, test } from "vitest";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { settingsOf } from "../../status/index.ts";
 import { runScripted } from "../testkit.ts";
-import { toEnvironment, validateEnvironment } from "./environment.ts";
+import { SettingsEnvironment } from "./environment.ts";
 import { SettingsDirectory } from "./settings-directory.ts";
 
 const settings = (values: Record<string, string>) =>
-  settingsOf(
-    "",
-    Object.entries(values).map(([Key, text]) => ({ Key, Value: Buffer.from(text, "latin1") })),
-  );
+  settingsOf(Object.entries(values).map(([name, text]) => [name, Buffer.from(text, "latin1")]));
+
+const validateEnvironment = (given: ReturnType<typeof settings>, os: string) =>
+  new SettingsEnvironment([], os).validate(given);
 
 describe("environment variables", () => {
   test("are named after their keys, and lose one final newline", () => {
     const given = settings({ "db/url": "a\n", "log-level": "b\r\n", "motd.txt": "c\nd\n\n" });
-    expect(Object.fromEntries(toEnvironment(given))).toEqual({
+    expect(new SettingsEnvironment([], "linux").variablesOf(given)).toEqual({
       DB_URL: "a",
       LOG_LEVEL: "b",
       MOTD_TXT: "c\nd\n",
@@ -24,9 +24,8 @@ describe("environment variables", () => {
 
   test.each(
     `ld/preload DYLD_INSERT_LIBRARIES node-options JAVA_TOOL_OPTIONS _JAVA_OPTIONS JDK_JAVA_OPTIONS
-     bash_env path pythonpath perl5opt rubyopt dotnet/startup/hooks https_proxy consul/http/addr`.split(
-      /\s+/,
-    ),
+     bash_env path pythonpath perl5opt rubyopt dotnet/startup/hooks https_proxy consul/http/addr
+     ld/library/path ld/audit git/config git/config/key/0 git/ssh/command`.split(/\s+/),
   )("cannot come from the %s key", (name) => {
     expect(validateEnvironment(settings({ [name]: "x" }), "linux")).toContain("not allowed");
   });
@@ -39,9 +38,31 @@ describe("environment variables", () => {
     "home_page",
     "build_id",
     "pythonunbuffered",
+    "ld/sdk_key",
+    "consul/host",
+    "git/config_repo",
   ])("can come from the %s key", (name) =>
     expect(validateEnvironment(settings({ [name]: "x" }), "linux")).toBeUndefined(),
   );
+
+  test("are only those that -env names, even if they are on the blocklist", () => {
+    const environment = new SettingsEnvironment(["JAVA_OPTS", "DB_*"], "linux");
+    const others = { "gunicorn/cmd_args": "c", "ld/preload": "d", "my/db/url": "\0" };
+    const given = settings({ java_opts: "a", "db/url": "b", ...others });
+
+    expect(environment.validate(given)).toBeUndefined();
+    expect(environment.variablesOf(given)).toEqual({ JAVA_OPTS: "a", DB_URL: "b" });
+    expect(["db/url", "gunicorn/cmd_args"].map((name) => environment.whyIgnored(name))).toEqual([
+      undefined,
+      "-env doesn't allow GUNICORN_CMD_ARGS",
+    ]);
+  });
+
+  test.each(["数据库", "größe"])("don't come from the %s key, with a reason", (name) => {
+    const environment = new SettingsEnvironment([], "linux");
+    expect(environment.variablesOf(settings({ [name]: "x" }))).toEqual({});
+    expect(environment.whyIgnored(name)).toBe(`${name} isn't ASCII, so it can't name a variable`);
+  });
 
   test.each([
     ["is not text", { a: "x\0y" }, "linux"],
@@ -129,14 +150,29 @@ describe("a settings directory", () => {
 });
 
 test.each([
-  ["-name=a -port=1", "pass -name, -port and the app's command"],
-  ["-port=1 app", "pass -name, -port and the app's command"],
-  ["-name=a app", "pass -name, -port and the app's command"],
+  ["-name=a -port=1", "pass the app's command"],
+  ["-port=1 app", "pass -name"],
   ["-name=a/b -port=1 app", "-name and -id must"],
   ["-name=a -port=1 -config=./config app", "-config must be a key prefix"],
   ["-name=a -port=1 -config= app", "-config must be a key prefix"],
   ["-name=a -port=1 -config-dir=d app", "-config-dir requires -config"],
-  ["-name=a -port=1 -timeout=0s app", "-timeout must be positive"],
+  ["-name=a -port=1 -timeout=0s app", "must be positive"],
+  ["-name=a -stop-timeout=0s app", "must be positive"],
+  ["-name=a -port=1 -port=2 app", "-port can only be given once"],
+  ["-name=a -check-command a --check-command=b app", "-check-command can only be given once"],
+  ["-name=a -token=x -token=y app", "-token can only be given once"],
+  ["-name=a -port=0 app", "-port must be between 1 and 65535"],
+  ["-name=a -check=/health app", "-check requires -port"],
+  ["-name=a -check-command= app", "-check-command can't be empty"],
+  ["-name=a -stop-signal=KILL app", "-stop-signal must be one of"],
+  ["-name=a -env=A app", "-env requires -config"],
+  ["-name=a -config=a -env=db/url app", "-env must be a variable's name"],
+  ["-name=a -config=a -config-dir=d -env=A app", "-env has no effect with -config-dir"],
+  ["-name=a -port=1 -address=10.9.0.1 app", "10.9.0.1 is not an address of this machine"],
+  ["-name=a -port=1 -address=10.9.0.1 -check=tcp app", "is not an address of this machine"],
+  ["-name=a -port=1 -address={{Nothing}} app", "-address is not a valid template"],
+  ["-name=a -port=1 -address={{GetPublicIP}} app", "-address must select one address"],
+  ["-service=missing.hcl app", "missing.hcl"],
   ["-name=a -port=1 -drain=-1s app", "can't be negative"],
 ])("run %s is refused", async (line, error) => {
   const { exitCode, stderr, requests } = await runScripted({ args: ["run", ...line.split(" ")] });

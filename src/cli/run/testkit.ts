@@ -9,14 +9,14 @@ import "./run.ts";
 
 /**
  * The values of the `mode` setting. The app exits at once with `crash`, returns 503 with `sick`,
- * exits after a second with `late-crash`, ignores SIGTERM with `stubborn`, and cannot be spawned
- * with `huge`. Others are healthy.
+ * exits after a second with `late-crash`, ignores its stop signal with `stubborn`, and cannot be
+ * spawned with `huge`. Others are healthy.
  */
 type Mode = string;
 
 export interface SimApp {
   readonly env: ChildRequest["env"];
-  /** The signals that it has received while it ran, as in "SIGHUP to process". */
+  /** The signals that it has received while it ran, as in "SIGTERM to tree". */
   readonly signals: string[];
   isRunning: boolean;
   exit(end: ChildEnd): void;
@@ -26,10 +26,23 @@ export interface WrapperOptions {
   readonly machine: SimPlatform;
   /** The IP address of the machine, at which its agent listens. */
   readonly host: string;
+  /** The app's port, or 0 for a worker, which gets no `-port`, `-check` or `-address`. */
   readonly port: number;
-  /** They follow `-name=orders -check=/health`, and so override these. */
+  /**
+   * They override `-name=orders -check=/health -state-dir=/state`, `-address` and `-port`. Of
+   * repeated flags with one value, the last counts. An empty value, as in `-check=`, removes a
+   * flag.
+   */
   readonly flags: readonly string[];
+  /** Environment variables, in addition to the machine's. */
+  readonly env?: Readonly<Record<string, string>>;
   readonly pid?: number;
+}
+
+function withoutOverridden(flags: readonly string[]): readonly string[] {
+  const nameOf = (flag: string) => (/^-(config|env|tag)=/.test(flag) ? flag : flag.split("=")[0]);
+  const last = new Map(flags.map((flag) => [nameOf(flag), flag]));
+  return [...last.values()].filter((flag) => !flag.endsWith("="));
 }
 
 export class SimWrapper {
@@ -49,7 +62,7 @@ export class SimWrapper {
     const { machine, host, port, flags, pid = 2 } = options;
     this.options = options;
     const platform = processPlatform({ life: this.#life, machine, host });
-    const env = (name: string) => machine.host.env(name);
+    const env = (name: string) => options.env?.[name] ?? machine.host.env(name);
     const cli = createTestHost(machine, {
       platform: { ...platform, host: Object.assign(Object.create(machine.host), { pid, env }) },
       startChild: (request) => this.#startApp(request),
@@ -60,8 +73,9 @@ export class SimWrapper {
     });
     this.#output = cli.output;
 
-    const place = [`-http-addr=${host}:8500`, `-address=${host}`, `-port=${port}`];
-    const argv = ["run", "-name=orders", "-check=/health", ...place, ...flags, "--", "./orders"];
+    const place = port === 0 ? [] : ["-check=/health", `-address=${host}`, `-port=${port}`];
+    const defaults = ["-name=orders", "-state-dir=/state", `-http-addr=${host}:8500`, ...place];
+    const argv = ["run", ...withoutOverridden([...defaults, ...flags]), "--", "./orders"];
     void runCli(argv, cli.host).then((code) => (this.exitCode = code));
   }
 
@@ -121,7 +135,7 @@ export class SimWrapper {
     if (mode().endsWith("crash")) {
       clock.after(mode() === "crash" ? 10 : 1000, () => app.exit({ kind: "exit", code: 3 }));
     }
-    if (mode() !== "crash") {
+    if (mode() !== "crash" && port !== 0) {
       await network.listen({ host, port }, (stream) => {
         const status = mode() === "sick" ? 503 : 200;
         const response = `HTTP/1.1 ${status} X\r\nContent-Length: 6\r\n\r\nsecret`;
@@ -131,7 +145,7 @@ export class SimWrapper {
 
     const kill: Child["kill"] = (signal, target = "group") => {
       if (app.isRunning) app.signals.push(`${signal} to ${target}`);
-      const isFatal = signal === "SIGKILL" || (signal === "SIGTERM" && mode() !== "stubborn");
+      const isFatal = signal === "SIGKILL" || (target === "tree" && mode() !== "stubborn");
       if (isFatal) app.exit({ kind: "signal", signal });
     };
     return { pid: 100, kill, ended, write() {}, endInput() {}, unref() {} };

@@ -26,6 +26,7 @@ async function startCluster() {
     ...operator,
     asRoot,
     secret,
+    register: (service: object) => machines.send(SERVER, root, "agent/service/register", service),
     add: (...flags: string[]) => operator.secure("add-service", "orders", ...flags),
     send: async (path: string, body?: object) => machines.send(SERVER, await secret(), path, body),
     async mayList(Segment: string): Promise<boolean> {
@@ -50,9 +51,8 @@ test("the token registers its service, reads its settings and finds others", asy
     ["kv/config/orders/level", undefined, 404],
     ["kv/config/orders/level", {}, 403],
     ["kv/config/orders-admin/level", undefined, 403],
-    ["kv/config/orders/.run/orders/turn", {}, 200],
-    ["kv/config/orders/.run/orders/good", {}, 200],
-    ["kv/config/orders/.run/orders/more/.run/orders/good", {}, 403],
+    ["kv/config/orders/.run/orders/good", {}, 403],
+    ["agent/service/register", { Name: "orders", Port: 80, Connect: { SidecarService: {} } }, 200],
     ["session/create", {}, 403],
   ] as const) {
     expect((await cluster.send(path, body)).status, path).toBe(status);
@@ -82,6 +82,71 @@ test("-calls limits lookups, follows a query to its service, and keeps the rest"
   await cluster.add("-calls=");
   expect((await cluster.send("health/service/ledger")).body).toContain("10.0.0.9");
   expect(await cluster.secret()).toBe(first);
+});
+
+test("-calls finds a called service's sidecars, and the token gets its own certificate", async () => {
+  await using cluster = await startCluster();
+  const Connect = { SidecarService: {} };
+  for (const Name of ["api", "other"]) await cluster.register({ Name, Port: 80, Connect });
+  await cluster.add("-calls=api");
+
+  expect((await cluster.send("health/connect/api")).body).toContain("api-sidecar-proxy");
+  expect((await cluster.send("health/connect/other")).body).not.toContain("other-sidecar-proxy");
+  expect((await cluster.send("agent/connect/ca/leaf/orders")).status).toBe(200);
+});
+
+test("-config can be repeated, and replaces the earlier prefixes", async () => {
+  await using cluster = await startCluster();
+  const listable = async () => {
+    const found = [];
+    for (const prefix of ["a/", "b/", "c/"]) if (await cluster.mayList(prefix)) found.push(prefix);
+    return found;
+  };
+
+  await cluster.add("-config=b", "-config=a");
+  await cluster.add("-calls=pay");
+  expect(await listable()).toEqual(["a/", "b/"]);
+  await cluster.add("-config=c");
+  expect(await listable()).toEqual(["c/"]);
+  await cluster.add("-config=");
+  expect(await listable()).toEqual([]);
+});
+
+test("-lock allows a session and that lock, but no write to the settings", async () => {
+  await using cluster = await startCluster();
+  await cluster.add("-config=config/orders", "-lock=locks/orders");
+  await cluster.add("-calls=pay");
+
+  const { ID } = JSON.parse((await cluster.send("session/create", {})).body);
+  expect((await cluster.send(`kv/locks/orders/.lock?acquire=${ID}`, {})).body).toContain("true");
+  expect((await cluster.send("kv/locks/orders-admin/.lock", {})).status).toBe(403);
+  for (const prefix of ["config", "config/orders/lock"]) {
+    expect((await cluster.add(`-lock=${prefix}`)).stderr).toContain("overlaps -config");
+  }
+
+  await cluster.add("-lock=");
+  expect((await cluster.send("session/create", {})).status).toBe(403);
+});
+
+test.for([
+  'service_prefix "" { policy = "read" }\nquery_prefix "" { policy = "read" }',
+  'service "pay" { policy = "read" }\nquery "pay" { policy = "read" }',
+])("updates a policy of version 2.0.0 without any flag: %j", async (lookups) => {
+  await using cluster = await startCluster();
+  const Rules = `service "orders" { policy = "write" }
+node_prefix "" { policy = "read" }
+${lookups}
+key_prefix "a/" { policy = "list" }
+key "a/.run/orders/turn" { policy = "write" }
+key "a/.run/orders/good" { policy = "write" }
+`;
+  const Description = "Service orders, from rollcall secure add-service";
+  await cluster.asRoot("acl/policy", { Name: "service-orders", Description, Rules });
+
+  const { stdout } = await cluster.add();
+  expect(stdout).toContain(lookups.split("\n")[1]);
+  expect(stdout).not.toContain(".run");
+  expect(await cluster.mayList("a/")).toBe(true);
 });
 
 test("-calls takes the DNS names that the app looks up", async () => {
@@ -142,6 +207,7 @@ test.each([
   ["consul", "Invalid service name"],
   ["a -config=/", "must be a key prefix"],
   ['a -config=x"{}', "must be a key prefix"],
+  ["a -lock=/", "must be a key prefix"],
   ["a -calls=*", "exact names"],
   ["a -nope", "flag provided but not defined"],
 ])("refuses %s", async (line, message) => {

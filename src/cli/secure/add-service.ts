@@ -27,8 +27,9 @@ export const secureAddService: Command = {
 Usage: rollcall secure add-service NAME [options]
 
   Creates a policy and a token for a service, and writes the token's secret to
-  NAME.token. The token can register the service, read its settings, and look up
-  other services and prepared queries. Requires acl:write.
+  NAME.token. The token can register the service and its sidecar, read its
+  settings, and look up other services and prepared queries. It can't write keys
+  unless you pass -lock. Requires acl:write.
 
       $ rollcall secure add-service orders -config=config/orders/
 
@@ -44,9 +45,22 @@ Usage: rollcall secure add-service NAME [options]
       "Limit lookups to these services and prepared queries, separated by commas. An empty value removes the limit. Default: no limit.",
       { value: "names" },
     ),
-    flag("text", "config", "Key prefix for the service's settings, as passed to rollcall run.", {
-      value: "prefix",
-    }),
+    flag(
+      "list",
+      "config",
+      "Key prefix for the service's settings, as passed to rollcall run. Can be repeated.",
+      {
+        value: "prefix",
+      },
+    ),
+    flag(
+      "list",
+      "lock",
+      "Allow rollcall lock on this key prefix. This grants write access to the prefix and to all sessions. Can be repeated.",
+      {
+        value: "prefix",
+      },
+    ),
     flag("text", "output", "File to write the token's secret to. Default: NAME.token.", {
       value: "file",
     }),
@@ -110,13 +124,23 @@ function readAccess(flags: CommandFlags): Partial<ServiceAccess> {
     .list("calls")
     .flatMap((names) => names.match(/[^,\s]+/g) ?? [])
     .map((name) => parseQueryName(name)?.name ?? SERVICE_DNS_NAME.exec(name)?.[1] ?? name);
-  // Without the slash, `config/orders` would also cover another team's `config/orders-admin`.
-  const config = flags.text("config").replace(/[^/]$/, "$&/");
-  if (!LITERAL.test(config) || /^\/|\/\//.test(config)) {
-    throw new Failure("-config must be a key prefix, such as config/orders/");
-  }
   calls.forEach(requireLiteral);
-  return { ...(flags.has("config") && { config }), ...(flags.has("calls") && { calls }) };
+  return {
+    ...(flags.has("config") && { configs: readPrefixes(flags, "config") }),
+    ...(flags.has("lock") && { locks: readPrefixes(flags, "lock") }),
+    ...(flags.has("calls") && { calls }),
+  };
+}
+
+/** An empty value stands for no prefix, so it removes the earlier ones from the policy. */
+function readPrefixes(flags: CommandFlags, name: "config" | "lock"): readonly string[] {
+  const given = flags.list(name).filter((prefix) => prefix !== "");
+  // Without the slash, `config/orders` would also cover another team's `config/orders-admin`.
+  const prefixes = given.map((prefix) => prefix.replace(/[^/]$/, "$&/"));
+  if (prefixes.every((prefix) => LITERAL.test(prefix) && !/^\/|\/\//.test(prefix))) return prefixes;
+  throw new Failure(
+    `-${name} must be a key prefix, such as ${name === "lock" ? "locks" : "config"}/orders/`,
+  );
 }
 
 function requireLiteral(name: string): string {

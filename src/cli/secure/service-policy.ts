@@ -1,11 +1,14 @@
 /** The ACL policy that `rollcall secure add-service` gives a service. */
 import type { Policy } from "../acl/policy-kind.ts";
 import { Failure } from "../command.ts";
+import { overlaps } from "../kv/rollout-reader.ts";
 import type { AclConnection } from "./acl-connection.ts";
 
 export interface ServiceAccess {
-  /** The key prefix of the service's settings, with its final slash, or "" for none. */
-  readonly config: string;
+  /** The key prefixes of the service's settings, each with its final slash. */
+  readonly configs: readonly string[];
+  /** The prefixes on which the service may run `rollcall lock`, each with its final slash. */
+  readonly locks: readonly string[];
   /** The services and prepared queries that the service may look up. An empty list allows all. */
   readonly calls: readonly string[];
 }
@@ -14,33 +17,78 @@ export interface ServiceAccess {
 export const descriptionOf = (service: string): string =>
   `Service ${service}, from rollcall secure add-service`;
 
-function formatRules(service: string, { config, calls }: ServiceAccess): string {
-  const rule = (resource: string, name: string, access = "read"): string =>
-    `${resource} "${name}" { policy = "${access}" }\n`;
-  const lookups = [...new Set(calls)]
-    .toSorted()
-    .flatMap((name) => [name === service ? "" : rule("service", name), rule("query", name)]);
-  const settings = [
-    // This equals `read`, except with `acl.enable_key_list_policy`, where `read` can't list keys.
-    rule("key_prefix", config, "list"),
-    // A prefix rule would allow any number of keys that the history and the web UI don't show.
-    rule("key", `${config}.run/${service}/turn`, "write"),
-    rule("key", `${config}.run/${service}/good`, "write"),
-  ];
+const rule = (resource: string, name: string, access = "read"): string =>
+  `${resource} "${name}" { policy = "${access}" }\n`;
 
+/** A session belongs to a node, and the service can run on any node. */
+const SESSIONS = rule("session_prefix", "", "write");
+
+const sortedSet = (names: readonly string[]): string[] => [...new Set(names)].toSorted();
+
+/** @param namesOf returns the names under which a called service must be readable */
+function formatLookups(
+  service: string,
+  calls: readonly string[],
+  namesOf: (called: string) => readonly string[],
+): string[] {
+  const named = sortedSet(calls).flatMap((name) => [
+    ...(name === service ? [] : namesOf(name).map((one) => rule("service", one))),
+    rule("query", name),
+  ]);
   return [
-    rule("service", service, "write"),
     // A lookup omits every instance whose node the token may not read.
     rule("node_prefix", ""),
-    ...(calls.length === 0 ? [rule("service_prefix", ""), rule("query_prefix", "")] : lookups),
-    ...(config === "" ? [] : settings),
+    ...(calls.length === 0 ? [rule("service_prefix", ""), rule("query_prefix", "")] : named),
+  ];
+}
+
+function formatRules(service: string, { configs, calls, locks }: ServiceAccess): string {
+  const withSidecar = (name: string) => [name, `${name}-sidecar-proxy`];
+  const rules = [
+    ...withSidecar(service).map((name) => rule("service", name, "write")),
+    ...formatLookups(service, calls, withSidecar),
+    // This equals `read`, except with `acl.enable_key_list_policy`, where `read` can't list keys.
+    ...sortedSet(configs).map((prefix) => rule("key_prefix", prefix, "list")),
+    // A lock with several holders has a key for each of them.
+    ...sortedSet(locks).map((prefix) => rule("key_prefix", prefix, "write")),
+    locks.length === 0 ? "" : SESSIONS,
+  ];
+  return [...new Set(rules)].join("");
+}
+
+/** Returns the rules that version 2.0.0 wrote, which are no manual edit either. */
+function formatOldRules(service: string, { configs: [config], calls }: ServiceAccess): string {
+  const settings = (prefix: string) => [
+    rule("key_prefix", prefix, "list"),
+    ...["turn", "good"].map((name) => rule("key", `${prefix}.run/${service}/${name}`, "write")),
+  ];
+  return [
+    rule("service", service, "write"),
+    ...formatLookups(service, calls, (name) => [name]),
+    ...(config === undefined ? [] : settings(config)),
   ].join("");
 }
 
-const parseRules = (rules: string): ServiceAccess => ({
-  config: /^key_prefix "([^"]*)"/m.exec(rules)?.[1] ?? "",
-  calls: [...rules.matchAll(/^query "([^"]*)"/gm)].map(([, name = ""]) => name),
-});
+function parseRules(rules: string): ServiceAccess {
+  const find = (pattern: RegExp) => [...rules.matchAll(pattern)].map(([, name = ""]) => name);
+  return {
+    configs: find(/^key_prefix "([^"]*)" \{ policy = "list" \}$/gm),
+    locks: rules.includes(SESSIONS) ? find(/^key_prefix "([^"]*)" \{ policy = "write" \}$/gm) : [],
+    calls: find(/^query "([^"]*)"/gm),
+  };
+}
+
+/** @throws {Failure} if the service could write its own settings through the prefix of a lock */
+function requireSeparateLocks(access: ServiceAccess): ServiceAccess {
+  for (const lock of access.locks) {
+    const config = access.configs.find((prefix) => overlaps(prefix, lock));
+    if (config === undefined) continue;
+    throw new Failure(
+      `-lock=${lock} overlaps -config=${config}, so the service could change its own settings. Use a separate prefix for the lock, such as locks/NAME.`,
+    );
+  }
+  return access;
+}
 
 /**
  * Creates or updates the service's policy. The parts that `wanted` omits stay as they are, so a
@@ -54,7 +102,9 @@ export async function writeServicePolicy(
   wanted: Partial<ServiceAccess>,
 ): Promise<Policy> {
   const [Name, Description] = [`service-${service}`, descriptionOf(service)];
-  const initial = formatRules(service, { config: "", calls: [], ...wanted });
+  const formatWanted = (base: ServiceAccess): string =>
+    formatRules(service, requireSeparateLocks({ ...base, ...wanted }));
+  const initial = formatWanted({ configs: [], locks: [], calls: [] });
   const policy = await acl.findOrCreatePolicy({ Name, Description, Rules: initial });
   if (policy.Description !== Description) {
     throw new Failure(
@@ -64,12 +114,13 @@ export async function writeServicePolicy(
 
   const current = parseRules(policy.Rules);
   const unedited = formatRules(service, current);
-  const Rules = formatRules(service, { ...current, ...wanted });
-  if (Rules === unedited) return policy;
-  if (policy.Rules !== unedited) {
+  const Rules = formatWanted(current);
+  if (policy.Rules !== unedited && policy.Rules !== formatOldRules(service, current)) {
+    // Manual edits stay, unless the flags ask for a change.
+    if (Rules === unedited) return policy;
     throw new Failure(
       `The ${Name} policy was edited by hand, so nothing was changed. Use rollcall acl policy update to give it these rules:\n\n${Rules}`,
     );
   }
-  return await acl.updatePolicy({ ...policy, Rules });
+  return Rules === policy.Rules ? policy : await acl.updatePolicy({ ...policy, Rules });
 }

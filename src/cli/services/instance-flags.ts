@@ -9,14 +9,14 @@ const MAX_UINT16 = 65_535;
 
 /** Returns the flags. `defaults` describes the command's own defaults, for the help. */
 export function instanceFlags(
-  defaults: Readonly<{ id: string; check: string }>,
+  defaults: Readonly<{ id: string; check: string; checkHost: string }>,
 ): readonly CommandFlag[] {
   return [
     flag("text", "address", "Address of the service. Default: the node's address."),
     flag(
       "text",
       "check",
-      `Health check: an HTTP path that must return 2xx, such as /health, or "tcp" to test that the port accepts connections. The check connects to -address if set, or 127.0.0.1 otherwise. Default: ${defaults.check}.`,
+      `Health check: an HTTP path that must return 2xx, such as /health, or "tcp" to test that the port accepts connections. The check connects to -address if set, or ${defaults.checkHost} otherwise. Default: ${defaults.check}.`,
     ),
     flag("text", "id", `Service ID, which must be unique on the agent. Default: ${defaults.id}.`),
     flag(
@@ -49,24 +49,42 @@ export interface CheckTarget {
  * @throws {Failure} if `-check` is neither a path nor `tcp`, or the port or address is invalid
  */
 export function checkTargetFrom(flags: CommandFlags): CheckTarget {
-  const check = flags.has("check") ? flags.text("check") : "tcp";
-  if (check !== "tcp" && !/^\/[^\s\p{Cc}]*$/u.test(check)) {
-    throw new Failure(
-      `-check must be an HTTP path, such as /health, or "tcp", not ${JSON.stringify(check)}`,
-    );
-  }
-
+  const path = checkPathFrom(flags);
   const port = flags.int("port");
-  if (port < 1 || port > MAX_UINT16) {
+  if (!isPort(port)) {
     throw new Failure(`The health check requires a -port between 1 and ${MAX_UINT16}`);
   }
 
-  const host = flags.text("address") || "127.0.0.1";
-  const origin = `http://${hostPort({ host, port })}`;
-  if (!/^[\w.:-]+$/.test(host) || !URL.canParse(origin)) {
-    throw new Failure(`-address must be a hostname or an IP address, not ${JSON.stringify(host)}`);
-  }
-  return { host, port, url: check === "tcp" ? undefined : origin + check };
+  const host = requireHost(flags.text("address") || "127.0.0.1");
+  return { host, port, url: path && `http://${hostPort({ host, port })}${path}` };
+}
+
+/**
+ * Returns the HTTP path of `-check`, or undefined for a TCP check.
+ *
+ * @throws {Failure} if `-check` is neither a path nor `tcp`
+ */
+export function checkPathFrom(flags: CommandFlags): string | undefined {
+  const check = flags.has("check") ? flags.text("check") : "tcp";
+  if (check === "tcp") return undefined;
+  if (/^\/[^\s\p{Cc}]*$/u.test(check)) return check;
+  throw new Failure(
+    `-check must be an HTTP path, such as /health, or "tcp", not ${JSON.stringify(check)}`,
+  );
+}
+
+const isPort = (port: number): boolean => port >= 1 && port <= MAX_UINT16;
+
+/** @throws {Failure} unless the value of `-port` is in range */
+export function requirePort(port: number): number {
+  if (isPort(port)) return port;
+  throw new Failure(`-port must be between 1 and ${MAX_UINT16}`);
+}
+
+/** @throws {Failure} unless the value of `-address` can be the host of a URL */
+export function requireHost(host: string): string {
+  if (/^[\w.:-]+$/.test(host) && URL.canParse(`http://${hostPort({ host, port: 1 })}`)) return host;
+  throw new Failure(`-address must be a hostname or an IP address, not ${JSON.stringify(host)}`);
 }
 
 /**

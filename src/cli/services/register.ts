@@ -36,7 +36,7 @@ Usage: rollcall services register [options] [FILE...]
     ...clientFlags,
     ...serverFlags,
     ...scopeFlags,
-    ...instanceFlags({ id: "the name", check: "no check" }),
+    ...instanceFlags({ id: "the name", check: "no check", checkHost: "127.0.0.1" }),
     flag("text", "kind", "Kind of service, such as connect-proxy. Default: a regular service."),
     flag("pairs", "meta", "Metadata, as key=value. May be repeated."),
     flag(

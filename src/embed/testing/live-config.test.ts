@@ -50,16 +50,16 @@ test("parses YAML with the given parser, and keeps the last value after a syntax
 test.each([
   ["config/orders/", { level: "debug" }],
   ["config/", { orders: { level: "debug" } }],
-])("neither returns nor reports the rollout state below %s", async (prefix, expected) => {
+])("neither returns nor reports the retry key below %s", async (prefix, expected) => {
   await using cluster = await startCluster({ servers: 1 });
   const client = cluster.client();
   await client.kv.put("config/orders/level", "info");
-  await client.kv.put("config/orders/.run/orders/good", new Uint8Array([0xff]));
+  await client.kv.put("config/orders/.retry", new Uint8Array([0xff]));
   await using config = await client.liveConfig(prefix, z.unknown());
   const updates: unknown[] = [];
   config.subscribe((value) => updates.push(value));
 
-  await client.kv.put("config/orders/.run/orders/turn", "{}");
+  await client.kv.put("config/orders/.retry", "{}");
   await cluster.advance("1s");
   await client.kv.put("config/orders/level", "debug");
   await cluster.advance("1s");

@@ -12,7 +12,6 @@ import {
   type NodeInfo,
   type NodeService,
 } from "../catalog/catalog.ts";
-import { rolloutProblems } from "../rollouts.ts";
 import {
   bool,
   extension,
@@ -24,6 +23,7 @@ import {
   text,
   type Static,
 } from "../schema/schema.ts";
+import { crashReportOf, rolloutProblems } from "./run-reports.ts";
 import type { GoTime } from "../../encoding/msgpack/index.ts";
 
 /**
@@ -63,7 +63,9 @@ const ServiceState = struct("ServiceState", {
   Critical: instances(
     "The number of instances with a critical check, including node and sidecar proxy checks.",
   ),
-  Warning: instances("The number of instances whose worst check status is warning."),
+  Warning: instances(
+    "The number of instances whose worst check status is warning, or whose app is healthy between repeated crashes.",
+  ),
   ByNode: instances(
     "How many of the critical and warning instances fail only because of a node check.",
   ),
@@ -74,7 +76,15 @@ const ServiceState = struct("ServiceState", {
     omitEmpty(
       text({
         description:
-          "Why a settings rollout is rejected or stuck, from the `run-problem` metadata of an instance whose wrapper and agent are running.",
+          "Why a settings rollout has failed, is rejected or is blocked, from the `run-problem` metadata of an instance whose wrapper and agent are running.",
+      }),
+    ),
+  ),
+  Crashes: extension(
+    omitEmpty(
+      text({
+        description:
+          "How an app that keeps crashing under `rollcall run` last ended, from an instance's `run-crashes` metadata. It is also set while the app is healthy between crashes.",
       }),
     ),
   ),
@@ -196,14 +206,17 @@ export class CatalogSummarizer {
     yield* forEachInSteps(node.Services ?? [], (instance) => {
       const service = this.#stateOf(instance);
       service.RolloutProblem ||= rolloutProblemOf(instance);
+      const crashes = crashReportOf(instance);
       const sidecars = ofSidecars.get(instance.Service);
       const own = [
         statuses.get(instance.ID),
         sidecars?.get(instance.ID),
         sidecars?.get(""),
+        crashes === "" ? undefined : ("Warning" as const),
       ].reduce<InstanceStatus>((worst, one) => worseOf(worst, one ?? "Unchecked"), "Unchecked");
       const status = worseOf(nodeStatus, own);
       service[status] += 1;
+      if (status !== "Maintenance") service.Crashes ||= crashes;
       if (isFailing(status) && !isFailing(own)) service.ByNode += 1;
     });
     this.#nodes.push(nodeState(node, isUnreachable ? "unreachable" : NODE_STATUSES[nodeStatus]));
@@ -306,6 +319,7 @@ type MutableServiceState = Record<InstanceStatus | "ByNode", number> & {
   readonly ProxyFor: Set<string>;
   readonly ExternalSources: Set<string>;
   RolloutProblem: string;
+  Crashes: string;
 };
 const newService = (Name: string, Kind: string): MutableServiceState => ({
   Name,
@@ -320,6 +334,7 @@ const newService = (Name: string, Kind: string): MutableServiceState => ({
   Passing: 0,
   Unchecked: 0,
   RolloutProblem: "",
+  Crashes: "",
 });
 
 const nonEmpty = (texts: Iterable<string>): readonly string[] =>

@@ -23,6 +23,8 @@ export interface PipedOptions extends Pick<SpawnOptions, "detached" | "env" | "w
   readonly input: "pipe" | "ignore" | "inherit";
   /** Where both stdout and stderr of the child go. */
   readonly output: "pipe" | "inherit";
+  /** Descriptors of this process, which the child gets as 3, 4 and so on. */
+  readonly descriptors?: readonly number[];
   /** A signal that prevents the start. It has no effect on a running program. */
   readonly signal?: AbortSignal;
 }
@@ -44,7 +46,7 @@ export interface PipedChild {
  */
 export async function spawnPiped(
   command: CommandLine,
-  { input, output, signal, ...options }: PipedOptions,
+  { input, output, descriptors = [], signal, ...options }: PipedOptions,
 ): Promise<PipedChild> {
   const { argv, isVerbatim } = process.platform === "win32" ? resolveCommand(command) : command;
   const [program, ...args] = argv;
@@ -57,7 +59,7 @@ export async function spawnPiped(
     const child = spawn(program, args, {
       ...options,
       ...(isVerbatim === true && { windowsVerbatimArguments: true, argv0: `"${program}"` }),
-      stdio: [toChild?.childFd ?? input, outputFd, outputFd],
+      stdio: [toChild?.childFd ?? input, outputFd, outputFd, ...descriptors],
     });
     await once(child, "spawn");
     child.stdin?.on("error", () => {});

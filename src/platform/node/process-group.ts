@@ -1,11 +1,4 @@
-/**
- * A child process with all processes that it starts, and a watchdog that ends them if this process
- * is killed.
- */
-import { readdirSync, readFileSync } from "node:fs";
-import { setTimeout } from "node:timers/promises";
-
-const POLL_MS = 50;
+/** A process group, and a watchdog that ends it if this process is killed. */
 
 /**
  * Reads the argument for `kill`. If its input then ends, the parent has died: it sends SIGTERM, and
@@ -30,6 +23,8 @@ export interface Watchdog {
    * if this process dies before it calls `watch`.
    */
   readonly env: Readonly<Record<string, string>>;
+  /** A text that occurs only in `env`. */
+  readonly id: string;
   /** @param target a process ID, or the negative ID of a process group */
   watch(target: number): void;
   /** Ends the watchdog without an effect. */
@@ -52,6 +47,7 @@ export function startWatchdog(): Watchdog {
   shell.stdin.on("error", () => {});
   return {
     env: { ROLLCALL_WATCHDOG_ID: id },
+    id,
     watch: (target) => void shell.stdin.write(`${target}\n`),
     release: () => void shell.kill("SIGKILL"),
   };
@@ -68,27 +64,4 @@ export function signalGroup(id: number, signal: NodeJS.Signals | 0): boolean {
   } catch {
     return false;
   }
-}
-
-/** Resolves when no process of the group runs. */
-export async function waitForGroup(id: number): Promise<void> {
-  while (signalGroup(id, 0) && !hasOnlyZombies(id)) await setTimeout(POLL_MS);
-}
-
-/**
- * Whether all processes of a group have ended. In a container without an init process, orphans that
- * have ended stay in their group as zombies.
- */
-function hasOnlyZombies(id: number): boolean {
-  if (process.platform !== "linux") return false;
-  // proc(5): the name in parentheses, the state, the parent and the group.
-  const running = new RegExp(`\\) [^Z] \\d+ ${id} `);
-  return !readdirSync("/proc").some((name) => {
-    try {
-      return /^\d+$/.test(name) && running.test(readFileSync(`/proc/${name}/stat`, "latin1"));
-    } catch {
-      // The process has ended.
-      return false;
-    }
-  });
 }

@@ -6,7 +6,6 @@ import { goQuote, startsWith } from "../../encoding/go/index.ts";
 import { LIMITS, nameTooLong } from "../../limits/index.ts";
 import {
   isKvWrite,
-  isRolloutKey,
   keyCutter,
   keyMatcher,
   validateUuidPrefix,
@@ -287,9 +286,6 @@ export function replicatedKeyFault(
   key: string,
 ): string | undefined {
   if (readOnlyPrefixes.length === 0 || !isKvWrite(verb)) return undefined;
-  // Each datacenter has its own rollouts. A recursive delete could also match copied keys.
-  if (isRolloutKey(key) && verb !== "delete-tree") return undefined;
-
   const found = readOnlyPrefixes.find(({ prefix }) => {
     return startsWith(key, prefix) || (verb === "delete-tree" && startsWith(prefix, key));
   });

@@ -12,7 +12,7 @@
 import { filterInSteps, forEachInSteps, type Steps } from "../../collections/index.ts";
 import { timeAt } from "../../encoding/go/index.ts";
 import {
-  isRolloutKey,
+  isProcessCheck,
   type ChangeKind,
   type HealthCheck,
   type Session,
@@ -251,6 +251,10 @@ export class History implements PreparingObserver, AsyncDisposable {
       const checks = yield* filterInSteps(described, ({ Kind }) => Kind === "check");
       additions.push(() => checks.forEach((check) => this.#noteStatus(check, wallMs)));
     }
+    if (kinds.has("service") && wallMs > 0) {
+      const starting = yield* findStartingApps(tables, changes);
+      additions.push(() => starting.forEach((key) => this.#failingSince.set(key, wallMs)));
+    }
     return additions;
   }
 
@@ -281,8 +285,6 @@ export class History implements PreparingObserver, AsyncDisposable {
    * nor shown.
    */
   isExcluded(key: string): boolean {
-    // A rollout's keys would bury the change that started it, and hold copies of excluded keys.
-    if (isRolloutKey(key)) return true;
     return this.options.excludePrefixes.some((prefix) => key.startsWith(prefix));
   }
 
@@ -465,4 +467,21 @@ export class History implements PreparingObserver, AsyncDisposable {
     if (Status === "" || Status === "passing" || wallMs === 0) this.#failingSince.delete(key);
     else this.#failingSince.set(key, wallMs);
   }
+}
+
+/**
+ * Returns the keys in `#failingSince` of the critical process checks that a command has created.
+ * The history omits the first result of a new instance, but `rollcall status` needs its time to
+ * tell an app that is starting from one that is stuck.
+ */
+function* findStartingApps(tables: Tables, changes: readonly RecordChange[]): Steps<string[]> {
+  const keys: string[] = [];
+  yield* forEachInSteps(changes, ({ table, previous, next }) => {
+    if (table !== tables.checks || previous !== undefined || next === undefined) return;
+    const check = next as HealthCheck;
+    if (check.Status === "critical" && isProcessCheck(check)) {
+      keys.push(`${check.Node}\0${check.CheckID}`);
+    }
+  });
+  return keys;
 }

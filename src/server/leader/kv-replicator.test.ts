@@ -288,37 +288,3 @@ test("a full copy receives deletions, and then the keys that it has refused", as
   await clock.run(120_000);
   expect(contentOf(target)).toBe("config/b=1\nconfig/c=1");
 });
-
-const [TURN, GOOD] = ["config/.run/web/turn", "config/.run/web/good"];
-
-test("neither copies nor deletes rollout keys, and still notices each deletion", async () => {
-  const { source, target, clock, wan, start, contentOf, set } = setup();
-  target.apply(kvs("set", GOOD, { Value: Buffer.from("own") }));
-  for (const key of ["config/a", "config/b", TURN]) set(key, "1");
-  using _replicator = start();
-  await clock.run(2000);
-  expect(contentOf(target)).toBe(`${GOOD}=own\nconfig/a=1\nconfig/b=1`);
-
-  // The source's number of keys stays the same.
-  set(GOOD, "1");
-  source.apply(kvs("delete", "config/b"));
-  await clock.run(2000);
-  expect(contentOf(target)).toBe(`${GOOD}=own\nconfig/a=1`);
-
-  source.apply(kvs("delete", TURN));
-  await clock.run(2000);
-  const { callCount } = wan;
-  await clock.run(60_000);
-  expect(wan.callCount - callCount).toBeLessThanOrEqual(6);
-});
-
-test("keeps the copy if the source has only rollout keys at first contact", async () => {
-  const { target, clock, start, contentOf, set } = setup();
-  target.apply(kvs("set", "config/a", { Value: Buffer.from("1") }));
-  set(GOOD, "1");
-  using replicator = start();
-  await clock.run(2000);
-
-  expect(contentOf(target)).toBe("config/a=1");
-  expect(replicator.state.LastError).toContain("dc1 has no keys");
-});

@@ -3,11 +3,9 @@
  *
  * It queries the source for changes since the last response, with a blocking query, and writes new
  * and different keys in transactions of bounded size. Deleted keys are found by counting: with all
- * changes written, extra keys here mean that some were deleted there. So the main state is the
+ * changes written, extra keys here mean that some were deleted there. So the only state is the
  * index up to which everything was written. A new leader starts without it and compares all keys
  * once; unchanged keys are not written.
- *
- * Each datacenter rolls out settings by itself, so rollout keys are neither copied nor deleted.
  *
  * A Consul server cannot send changes only: it returns all keys whenever one has changed.
  */
@@ -21,7 +19,6 @@ import {
 import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 import { goQuote, MILLISECOND } from "../../encoding/go/index.ts";
 import {
-  isRolloutKey,
   sameBytes,
   ZERO_KV_ENTRY,
   type Command,
@@ -80,8 +77,6 @@ export class KvReplicator implements Disposable {
   readonly #stopping = new AbortController();
   /** Index of the source up to which everything was written; 0 causes a full comparison. */
   #index = 0;
-  /** The source's rollout keys, which its count includes. Some may have been deleted since. */
-  readonly #skippedKeys = new Set<string>();
   #sendsChangesOnly = true;
   /**
    * Whether the source has answered every call since the copy was last complete. Then deletions are
@@ -176,9 +171,7 @@ export class KvReplicator implements Disposable {
     const { Entries, Count = 0 } = value;
     if (since > 0) this.#sendsChangesOnly = Count > 0 || Entries.length === 0;
     try {
-      const needsWrite = (entry: DirEntry) =>
-        !this.#skipRolloutKey(entry.Key) && this.#differs(entry);
-      const changed = await this.#run(filterInSteps(Entries, needsWrite));
+      const changed = await this.#run(filterInSteps(Entries, (entry) => this.#differs(entry)));
       await this.#write(writesOf(changed), signal);
     } catch (error) {
       // Only deletions at the source can make room in a full copy, so apply them before giving up.
@@ -230,24 +223,15 @@ export class KvReplicator implements Disposable {
     throw refused(detail);
   }
 
-  /** Returns whether a key of the source is a rollout key, and if so records it as skipped. */
-  #skipRolloutKey(key: string): boolean {
-    if (!isRolloutKey(key)) return false;
-    this.#skippedKeys.add(key);
-    return true;
-  }
-
   #differs({ Key, Flags, Value }: DirEntry): boolean {
     const known = this.#options.store.tables.kv.get(Key);
     return known?.Flags !== Flags || !sameBytes(known.Value ?? NO_BYTES, Value ?? NO_BYTES);
   }
 
-  /** Returns the keys that this datacenter now has under the prefix, except for rollout keys. */
+  /** Returns the keys that this datacenter has under the prefix at the time of the call. */
   async #ownKeys(): Promise<readonly string[]> {
     const { store, rule } = this.#options;
-    const rows = store.snapshot().kv.rows.entries(rule.prefix);
-    const keys = await this.#run(mapInSteps(rows, ([key]) => key));
-    return this.#run(filterInSteps(keys, (key) => !isRolloutKey(key)));
+    return this.#run(mapInSteps(store.snapshot().kv.rows.entries(rule.prefix), ([key]) => key));
   }
 
   async #run<T>(steps: Steps<T>): Promise<T> {
@@ -264,7 +248,7 @@ export class KvReplicator implements Disposable {
    * @param sourceCount the source's number of keys at the last response
    */
   async #deletionsByCount(sourceCount: number, signal: AbortSignal): Promise<Iterable<TxnOp>> {
-    if ((await this.#ownKeys()).length + this.#skippedKeys.size === sourceCount) return [];
+    if ((await this.#ownKeys()).length === sourceCount) return [];
     return this.#deletionsByKeys(signal);
   }
 
@@ -289,10 +273,7 @@ export class KvReplicator implements Disposable {
     signal: AbortSignal,
   ): Promise<Iterable<TxnOp>> {
     const kept = new Set<string>();
-    this.#skippedKeys.clear();
-    await this.#run(
-      forEachInSteps(sourceKeys, (key) => this.#skipRolloutKey(key) || kept.add(key)),
-    );
+    await this.#run(forEachInSteps(sourceKeys, (key) => kept.add(key)));
     const missing = await this.#run(filterInSteps(await this.#ownKeys(), (key) => !kept.has(key)));
     if (kept.size === 0 && missing.length > 0) this.#refuseEmptySource();
 

@@ -18,6 +18,7 @@ import {
 import { runsConsul } from "../feature-gates.ts";
 import { CoordinateBatches } from "../leader/coordinate-batches.ts";
 import type { ServerNotifications } from "../monitoring/notifications.ts";
+import { LeftoverKeys } from "../monitoring/leftover-keys.ts";
 import { reportServers } from "../monitoring/report-servers.ts";
 import type { ServerUsage } from "../usage/index.ts";
 import type { Verifier } from "../verify/index.ts";
@@ -152,11 +153,12 @@ function createReports(setup: ServerSetup, options: EndpointOptions): Reports {
     notifications,
   } = options;
   const { clock } = setup.platform;
+  const leftoverKeys = new LeftoverKeys(setup.platform, store);
   return {
     backups: () => backups?.status ?? NO_BACKUPS,
     storage: () => quota.usage,
     servers: (args) =>
-      reportServers({ ...setup, store, consensus, rpc, usage, notifications }, args),
+      reportServers({ ...setup, store, consensus, rpc, usage, notifications, leftoverKeys }, args),
     testReceivers: (args) => notifications.test(args),
     top: async (query, signal, caller) => {
       const { recordServers } = await onThreads(clock, import("../monitoring/record-servers.ts"));

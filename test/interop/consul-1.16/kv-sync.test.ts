@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { expect, test } from "vitest";
-import { RUN_META, runCheckId, settingsOf } from "../../../src/status/index.ts";
+import { revisionOf, RUN_META, runCheckId } from "../../../src/status/index.ts";
 import { createDirectory, ROLLCALL, run, tagsOf } from "../harness/index.ts";
 import { startAgentWithAcls } from "../programs/tool-policies.ts";
 
@@ -125,14 +125,19 @@ for (const implementation of ["rollcall", "consul-1.16"] as const) {
 
 for (const implementation of ["rollcall", "consul-1.16"] as const) {
   test(
-    `-wait finds the readers of a prefix in ${implementation}, and notices a hidden one`,
+    `-wait finds the readers of a prefix in ${implementation}, also among several prefixes`,
     { tags: tagsOf(implementation) },
     async () => {
       await using agent = await startAgentWithAcls({ implementation });
       const put = (path: string, body: object) =>
         agent.request(`/v1/${path}`, { method: "PUT", body: JSON.stringify(body) });
-      const { version } = settingsOf("", [{ Key: "db/host", Value: Buffer.from("a") }]);
-      const Meta = { [RUN_META.prefix]: "app/my-web/", [RUN_META.version]: version };
+      const prefix = "app/my-web/";
+      await agent.request(`/v1/kv/${prefix}db/host`, { method: "PUT", body: "a" });
+      const entries = JSON.parse((await agent.request(`/v1/kv/${prefix}?recurse`)).body);
+      const Meta = {
+        [RUN_META.prefixes]: `shared//${prefix}`,
+        [RUN_META.result]: `${revisionOf([{ prefix, entries }])} applied`,
+      };
       const register = (Service: string) =>
         put("catalog/register", {
           Node: "n",
@@ -142,7 +147,7 @@ for (const implementation of ["rollcall", "consul-1.16"] as const) {
         });
       await register("web");
 
-      const reads = ['node_prefix ""', 'service "web"', 'service "retired"'];
+      const reads = ['key_prefix "shared/"', 'node_prefix ""', 'service "web"'];
       const Rules = [WRITE, ...reads.map((rule) => `${rule} { policy = "read" }`)].join("\n");
       await put("acl/policy", { Name: "ci", Rules });
       const { body } = await put("acl/token", { Policies: [{ Name: "ci" }] });
@@ -153,7 +158,6 @@ for (const implementation of ["rollcall", "consul-1.16"] as const) {
       const directory = createDirectory();
       mkdirSync(join(directory, "my-web/db"), { recursive: true });
       writeFileSync(join(directory, "my-web/db/host"), "a");
-      await put("kv/app/.run/retired/good", {});
       for (const folder of ["my-web/db", "my-web", ""]) {
         expect(await sync(join(directory, folder), `app/${folder}`)).toMatchObject({
           code: 0,
@@ -162,9 +166,9 @@ for (const implementation of ["rollcall", "consul-1.16"] as const) {
         });
       }
 
-      await register("hidden");
-      await put("kv/app/my-web/.run/hidden/good", {});
-      expect((await sync(directory, "app")).stderr).toContain("needs service:read on hidden");
+      expect((await sync("-retry", "-timeout=1s", directory, "app")).stdout).toMatch(
+        /fresh trial of the settings under app\/my-web\/\nweb: applied by 0 of 1/,
+      );
     },
   );
 }

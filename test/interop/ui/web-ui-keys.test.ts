@@ -4,16 +4,15 @@
  * @module-tag chromium
  */
 import { readFileSync } from "node:fs";
-import type { UsageReport } from "@rollcall/client";
+import type { KvEntry, UsageReport } from "@rollcall/client";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { RUN_META, runCheckId, runKeyOf, settingsOf } from "../../../src/status/index.ts";
+import { revisionOf, RUN_META, runCheckId, settingsOf } from "../../../src/status/index.ts";
 import { eventually } from "../harness/index.ts";
 import { openBrowser } from "./browser.ts";
 import { faultsOfLooks, LargeCluster } from "./large-cluster.ts";
 
-const TARGET = { prefix: "config/payments/", service: "payments" };
-const { prefix: FOLDER } = TARGET;
+const FOLDER = "config/payments/";
 const limits = (size: number): string => `{\n  "max_amount": 5000,\n  "pool_size": ${size}\n}`;
 const SETTINGS = {
   api_key: "hunter2",
@@ -31,15 +30,16 @@ let deploy = "";
 
 function versionWith(poolSize: number): string {
   const pairs = Object.entries({ ...SETTINGS, "limits.json": limits(poolSize) });
-  return settingsOf(
-    "",
-    pairs.map(([Key, text]) => ({ Key, Value: Buffer.from(text) })),
-  ).version;
+  return settingsOf(pairs.map(([name, text]) => [name, Buffer.from(text)] as const)).version;
 }
 
-function register(number: number, poolSize: number, Status = "passing") {
+function register(number: number, poolSize: number, result = "", Status = "passing") {
   const ID = `payments-${number}`;
-  const Meta = { [RUN_META.prefix]: FOLDER, [RUN_META.version]: versionWith(poolSize) };
+  const Meta = {
+    [RUN_META.prefixes]: FOLDER,
+    [RUN_META.version]: versionWith(poolSize),
+    [RUN_META.result]: result,
+  };
   return cluster.send("PUT catalog/register", {
     Node: `web-${number}`,
     Address: `10.0.0.${number}`,
@@ -48,13 +48,17 @@ function register(number: number, poolSize: number, Status = "passing") {
   });
 }
 
+async function readRevision(): Promise<string> {
+  const entries = await cluster.send<KvEntry[]>(`GET kv/${FOLDER}?recurse`);
+  return revisionOf([{ prefix: FOLDER, entries }]);
+}
+
 beforeAll(async () => {
   browser = await openBrowser();
   cluster = await LargeCluster.start(browser);
   deploy = await cluster.createToken("deploy", 'key_prefix "" { policy = "write" }');
 
   await cluster.writeKeys(["config/checkout/limit", "jobs/leader", "shop/discount"]);
-  await Promise.all([register(1, 0), register(2, 0), register(3, 20)]);
   for (const [name, value] of [
     ["api_key", "hunter1"],
     ...Object.entries(SETTINGS),
@@ -62,7 +66,8 @@ beforeAll(async () => {
   ]) {
     await cluster.send(`PUT kv/${FOLDER}${name}`, value, deploy);
   }
-  await cluster.send(`PUT kv/${runKeyOf(TARGET, "good")}`, "{}");
+  const applied = `${await readRevision()} applied`;
+  await Promise.all([register(1, 0, applied), register(2, 0, applied), register(3, 20)]);
 });
 afterAll(() => Promise.all([browser?.close(), cluster?.[Symbol.asyncDispose]()]));
 
@@ -83,7 +88,6 @@ test("lists values with their times and authors, and expands a row with the keyb
   const versions = page.getByRole("region", { name: "History" }).getByRole("listitem");
   await versions.first().getByText("On 2 instances").waitFor();
   await versions.last().getByText("On 1 instance").waitFor();
-  expect(await page.getByRole("main").innerText()).not.toContain(".run");
   expect(await faultsOfLooks(opened, "keys")).toEqual([]);
 
   await page.keyboard.press("e");
@@ -92,22 +96,15 @@ test("lists values with their times and authors, and expands a row with the keyb
   expect(await faultsOfLooks(opened, "key-editor")).toEqual([]);
 });
 
-test("shows a rejected rollout in its folder, but not as a change", async () => {
+test("shows a rejected rollout in its folder", async () => {
   await using opened = await cluster.visit(`kv/${FOLDER}`);
   const { page } = opened;
-  const turn = { Node: "web-3", Instance: "payments-3", Nonce: "a", LimitMs: 1 };
-  await cluster.send(`PUT kv/${runKeyOf(TARGET, "turn")}`, {
-    ...turn,
-    Version: versionWith(0),
-    Reason: "exit status 3",
-  });
-  await register(3, 20, "critical");
+  await register(3, 20, `${await readRevision()} rejected exit status 3`, "critical");
   await page.getByText("Rejected by payments-3 on web-3: exit status 3").waitFor();
   expect(await faultsOfLooks(opened, "keys-rejected")).toEqual([]);
 
   await page.goto(cluster.urlOf("changes"));
   await row(page, /limits.json 20 → 0 deploy/).waitFor();
-  expect(await page.getByRole("main").innerText()).not.toContain(".run");
   // A check result has no author.
   expect(await row(page, /App: passing/).innerText()).toMatch(/passing → critical\s*$/);
   expect(await faultsOfLooks(opened, "changes-incident")).toEqual([]);
@@ -150,7 +147,6 @@ test("tells a weak token what it cannot see, and does not count its visit as a u
   );
   const { page } = opened;
   await page.getByText("You need write access to this key to see earlier values").waitFor();
-  // The deny rule also covers the folder in which the rollout keeps a copy of the key.
   await page.getByText(UNKNOWN_READERS).waitFor();
   await click(page, "Export");
   await page.getByText("Not exported: your token can't read all keys").waitFor();
@@ -168,7 +164,7 @@ test("tells a weak token what it cannot see, and does not count its visit as a u
 });
 
 test("shows a team its rollout, but no verdict on instances that it cannot see", async () => {
-  const rules = `key_prefix "${FOLDER}" { policy = "read" } service "payments" { policy = "read" }`;
+  const rules = `key_prefix "${FOLDER}" { policy = "read" } service "payments" { policy = "read" } node "web-1" { policy = "read" }`;
   await using opened = await cluster.visit(
     `kv/${FOLDER}?open=currency`,
     await cluster.createToken("team", rules),
@@ -348,7 +344,7 @@ test("warns that an export without a login can be incomplete", async () => {
   expect(await page.getByText(/^Exported/).innerText()).toContain("visible without logging in");
 });
 
-test("lets you delete a rollout's key in a replicated folder", async () => {
+test("names the source of a key in a replicated folder", async () => {
   await using opened = await cluster.visit("kv/");
   const { page } = opened;
   const json = [
@@ -358,23 +354,4 @@ test("lets you delete a rollout's key in a replicated folder", async () => {
 
   await page.goto(cluster.urlOf(`kv/${FOLDER}currency/edit`));
   await page.getByText("Copied from dc2").waitFor();
-
-  await page.goto(cluster.urlOf(`kv/${runKeyOf(TARGET, "good")}/edit`));
-  await page.getByText("reads its settings from").waitFor();
-  await click(page, "Key actions");
-  expect(await page.getByRole("button", { name: "Delete key…" }).count()).toBe(1);
-});
-
-test("finds a rollout's keys only in a search for .run", async () => {
-  await using opened = await cluster.visit("kv/");
-  const { page } = opened;
-  const keys = page.getByRole("group", { name: "Keys" });
-
-  await page.keyboard.press("Control+k");
-  await page.keyboard.insertText(FOLDER);
-  await keys.getByText("currency").waitFor();
-  expect(await keys.innerText()).not.toContain(".run");
-
-  await page.keyboard.insertText(".run");
-  await keys.getByText(runKeyOf(TARGET, "good")).waitFor();
 });

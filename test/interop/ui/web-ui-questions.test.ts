@@ -11,7 +11,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { startDemo, type Demo } from "../../../src/demo/index.ts";
 import { DisposableScope } from "../../../src/platform/index.ts";
 import { nodePlatform } from "../../../src/platform/node/index.ts";
-import { rolloutKeysOf, rolloutOf } from "../../../src/status/index.ts";
+import { revisionOf, rolloutOf } from "../../../src/status/index.ts";
 import { eventually } from "../harness/index.ts";
 import { openBrowser, openPage, screenshot } from "./browser.ts";
 
@@ -53,10 +53,10 @@ async function rollOutDelay(): Promise<void> {
   await eventually(
     "payments has applied the delay",
     async () => {
-      const keys = rolloutKeysOf({ prefix, service }, await kv.list(prefix));
-      return { ...keys, ...rolloutOf(prefix, await health.service(service), keys) };
+      const revision = revisionOf([{ prefix, entries: await kv.list(prefix) }]);
+      return rolloutOf([prefix], await health.service(service), revision);
     },
-    ({ state, turn }) => state === "applied" && turn === undefined,
+    ({ state }) => state === "applied",
   );
 }
 

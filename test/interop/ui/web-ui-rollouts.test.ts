@@ -1,14 +1,20 @@
 /**
- * A stopped rollout, and the change that the UI offers to undo.
+ * Apps under `rollcall run`: a stopped rollout, the change that the UI offers to undo, and crashes.
  *
  * @module-tag chromium
  */
 import { Client } from "@rollcall/client";
 import type { Browser } from "playwright-core";
-import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
-import { RUN_META, runKeyOf, settingsOf } from "../../../src/status/index.ts";
+import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from "vitest";
+import {
+  formatCrash,
+  PLANNED_OUTPUTS,
+  revisionOf,
+  RUN_META,
+  runCheckId,
+} from "../../../src/status/index.ts";
 import { startDevAgent } from "../harness/index.ts";
-import { openBrowser, openPage } from "./browser.ts";
+import { openBrowser, openPage, screenshot } from "./browser.ts";
 
 const PREFIX = "config/orders/";
 /** Disables polling, so that a page shows only what it reads in response to a change. */
@@ -28,35 +34,34 @@ beforeAll(async () => {
 });
 afterAll(() => browser?.close());
 
-const readVersion = async () => settingsOf(PREFIX, await api.kv.list(PREFIX)).version;
+const readRevision = async () =>
+  revisionOf([{ prefix: PREFIX, entries: await api.kv.list(PREFIX) }]);
 
-function register(version: string, problem = "") {
+/** Registers an instance whose `result`, such as "applied", is for the current revision. */
+async function register(result: string, more: Record<string, string> = {}, ID = "orders") {
   const Meta = {
-    [RUN_META.prefix]: PREFIX,
-    [RUN_META.version]: version,
-    ...(problem && { [RUN_META.problem]: problem }),
+    [RUN_META.prefixes]: PREFIX,
+    [RUN_META.version]: "0123456789ab",
+    [RUN_META.result]: `${await readRevision()} ${result}`,
+    ...more,
   };
-  return api.agent.register({ Name: "orders", Meta, Check: { TTL: "1h", Status: "passing" } });
+  const Check = { CheckID: runCheckId(ID), Name: "Process", TTL: "1h", Status: "passing" };
+  await api.agent.register({ ID, Name: "orders", Meta, Check });
 }
 
 beforeEach(async () => {
   await api.kv.put(`${PREFIX}currency`, "USD");
   await api.kv.delete(`${PREFIX}limit`);
   await api.kv.put(`${PREFIX}limit`, "5");
-  await register(await readVersion());
+  await register("applied");
 });
 
 async function rejectAnEdit(): Promise<void> {
-  const good = await readVersion();
   await api.kv.put(`${PREFIX}currency`, "EURO");
   await api.kv.put(`${PREFIX}.note`, "Not a setting");
 
-  const turn = { Node: "s1", Instance: "orders", Nonce: "", LimitMs: 1, Reason: "exit status 3" };
-  await api.kv.put(
-    runKeyOf({ prefix: PREFIX, service: "orders" }, "turn"),
-    JSON.stringify({ ...turn, Version: await readVersion() }),
-  );
-  await register(good, "rejected by orders on s1: exit status 3");
+  const problem = "rejected by orders on s1: exit status 3";
+  await register("rejected exit status 3", { [RUN_META.problem]: problem });
 }
 
 async function visit(path: string) {
@@ -92,10 +97,56 @@ test("shows a rejection and its edit on Overview without waiting for a poll", as
 });
 
 test("calls no instance outdated if the settings cannot be read", async () => {
-  await register(await readVersion(), "stuck at orders on s2: it is unhealthy");
+  await register("applied", { [RUN_META.problem]: "blocked by orders on s2: it is unhealthy" });
   await using opened = await visit("services");
   await opened.page.route(/v1\/kv\//, (route) => route.fulfill({ status: 403 }));
   await opened.page.goto(`${origin}/ui/dc1/services/orders`);
-  await opened.page.getByText("Rollout stuck").waitFor();
+  await opened.page.getByText("Rollout blocked").waitFor();
   expect(await opened.card("Instances").innerText()).not.toContain("Outdated");
+});
+
+/** Makes the process check of a second instance critical. */
+async function addFailingInstance(Output: string, meta: Record<string, string> = {}) {
+  await register("applied", meta, "orders-2");
+  onTestFinished(() => api.agent.deregister("orders-2"));
+  const body = JSON.stringify({ Status: "critical", Output });
+  await fetch(`${origin}/v1/agent/check/update/${runCheckId("orders-2")}`, { method: "PUT", body });
+}
+
+test("shows a crash loop with its exit code, also while the app is healthy", async () => {
+  const crashes = formatCrash("exited with status 37", 4);
+  await register("applied", { [RUN_META.crashes]: crashes });
+  await addFailingInstance(formatCrash("exited with status 37", 1));
+
+  await using opened = await visit("services/orders");
+  const row = (name: RegExp) => opened.page.getByRole("row", { name });
+  await row(/^orders-2.*status 37 \(once/).waitFor();
+  await row(/^orders\b.*status 37 \(4 times.*Keeps crashing/).waitFor();
+  await screenshot(opened.page, "crash-loop");
+
+  await register("applied", {}, "orders-2");
+  await opened.page.goto(`${origin}/ui/dc1/overview`);
+  await opened.card("Problems").getByText("exited with status 37").waitFor();
+  await screenshot(opened.page, "crash-loop-overview");
+});
+
+test("shows a failed trial and ignored keys, but no problem for a planned restart", async () => {
+  const note = `${PREFIX}limit doesn't reach the app, because -env doesn't list LIMIT`;
+  await register(`applied ${note}`);
+  await addFailingInstance(PLANNED_OUTPUTS.restarting);
+  await using opened = await visit("overview");
+  await opened.card("Cluster").getByText("1 of 1 node alive").waitFor();
+  expect(await opened.card("Problems").innerText()).not.toContain("orders is degraded");
+  await screenshot(opened.page, "planned-restart");
+
+  await register("failed the app exited with status 3", {}, "orders-2");
+  await opened.page.goto(`${origin}/ui/dc1/services/orders`);
+  await opened.page.getByText("Rollout failed").waitFor();
+  await opened.card("Settings").getByText("Failed at orders-2 on s1").waitFor();
+  await opened.card("Settings").getByText(note).waitFor();
+  await screenshot(opened.page, "failed-trial");
+
+  await opened.page.goto(`${origin}/ui/dc1/kv/${PREFIX}`);
+  await opened.card("Readers").getByText(note).waitFor();
+  await screenshot(opened.page, "failed-trial-folder");
 });

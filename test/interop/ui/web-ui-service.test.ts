@@ -6,7 +6,7 @@
 import { Client } from "@rollcall/client";
 import type { Browser, Locator, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
-import { RUN_META, runKeyOf, settingsOf } from "../../../src/status/index.ts";
+import { revisionOf, RUN_META } from "../../../src/status/index.ts";
 import { eventually, nextAddress, startDevAgent } from "../harness/index.ts";
 import { startMeshAgent } from "../mesh/mesh-agent.ts";
 import { openBrowser, openPage, type CheckedPage } from "./browser.ts";
@@ -353,10 +353,17 @@ test("stops calling a service healthy when its datacenter stops responding", asy
 test("shows which local instances run the new setting, and undoes it", async () => {
   const token = await createToken("deploy", `key_prefix "${PREFIX}" { policy = "write" }`);
   const Key = `${PREFIX}limits.json`;
+  const report = async (version: string, result: string) => {
+    const revision = revisionOf([{ prefix: PREFIX, entries: await dc1.kv.list(PREFIX) }]);
+    return {
+      [RUN_META.prefixes]: PREFIX,
+      [RUN_META.version]: version,
+      [RUN_META.result]: `${revision} ${result}`,
+    };
+  };
   const publish = async (text: string) => {
     await new Client({ address: ORIGIN, token }).kv.put(Key, text);
-    const { version } = settingsOf(PREFIX, [{ Key, Value: Buffer.from(text) }]);
-    return { [RUN_META.prefix]: PREFIX, [RUN_META.version]: version };
+    return await report(text, "applied");
   };
   const [old, latest] = [await publish("20"), await publish("0")];
   await register(dc1, "payments-1", latest);
@@ -379,22 +386,14 @@ test("shows which local instances run the new setting, and undoes it", async () 
     );
   await expect.poll(truncated).toEqual([]);
 
-  const turn = {
-    Node: "s1",
-    Instance: "payments-2",
-    Nonce: "",
-    LimitMs: 1,
-    Reason: "exit status 3",
-  };
-  await dc1.kv.put(
-    runKeyOf({ prefix: PREFIX, service: "payments" }, "turn"),
-    JSON.stringify({ ...turn, Version: latest[RUN_META.version] }),
-  );
+  await register(dc1, "payments-2", await report("20", "rejected exit status 3"));
   await shows("Rejected by payments-2 on s1");
   await shows("exit status 3");
   await shows("Rollout rejected");
   await button(`Undo the change to ${Key}`).click();
   await page.getByRole("dialog").getByRole("button", { name: "Undo" }).click();
+  await expect.poll(async () => (await dc1.kv.get(Key))?.text()).toBe("20");
+  await register(dc1, "payments-2", await report("20", "applied"));
   await page.getByRole("row", { name: /^payments-2.*Latest/ }).waitFor();
 
   await visit("services/payments", await createToken("no-keys", READ));

@@ -311,8 +311,8 @@ describe("web UI", () => {
     expect(result).toContain("1 key stayed in to/");
   });
 
-  test("restores a deleted folder without its rollout state", async () => {
-    for (const name of ["a", ".run/web/turn"]) await cluster.put(`/v1/kv/rolled/${name}`, "1");
+  test("restores a deleted folder, including its dot keys", async () => {
+    for (const name of ["a", ".note"]) await cluster.put(`/v1/kv/rolled/${name}`, "1");
     await using opened = await visit("dc1/kv/rolled/");
     const { page } = opened;
     await page.getByRole("button", { name: "Folder actions" }).click();
@@ -320,7 +320,7 @@ describe("web UI", () => {
     await page.getByRole("button", { name: "Delete 2 keys" }).click();
     await page.locator(".message").getByRole("button", { name: "Undo", exact: true }).click();
     await page.getByText(/^Undone:/).waitFor();
-    expect(JSON.parse(await cluster.read("kv/rolled/?keys"))).toEqual(["rolled/a"]);
+    expect(JSON.parse(await cluster.read("kv/rolled/?keys"))).toEqual(["rolled/.note", "rolled/a"]);
   });
 
   test("allows and denies connections with intentions, with undo", async () => {

@@ -13,7 +13,9 @@ import {
 } from "./orders-cluster.ts";
 
 const statuses = async (cluster: OrdersCluster) =>
-  (await cluster.instances()).map(({ Checks }) => Checks?.find((one) => one.ServiceID)?.Status);
+  (await cluster.instances()).map(({ Checks }) =>
+    Checks?.some(({ Status }) => Status !== "passing") ? "critical" : "passing",
+  );
 
 async function startOne(cluster: OrdersCluster, ...options: Parameters<OrdersCluster["start"]>) {
   const wrapper = cluster.start(...options);
@@ -29,7 +31,7 @@ describe("a running instance", () => {
       { Service: { ID: "first", Port: 8001, Tags: ["blue"], Weights: { Passing: 5 } } },
     ]);
     expect(await statuses(cluster)).toEqual(["passing"]);
-    expect(wrapper.log).toBe("rollcall: first on c1 is healthy\n");
+    expect(wrapper.log).toBe("rollcall: first is healthy\n");
 
     wrapper.interpret = () => "sick";
     await cluster.clock.run(1200);
@@ -63,33 +65,76 @@ describe("a running instance", () => {
     wrapper.interpret = () => "sick";
     await cluster.clock.run(6000);
     expect(await statuses(cluster)).toEqual(["critical"]);
-    expect(wrapper.log).toContain("the app is not healthy after 3s");
+    expect(wrapper.log).toContain(
+      "orders-8001 is failing: HTTP GET http://10.0.0.2:8001/health: 503",
+    );
 
     wrapper.interpret = (mode) => mode;
-    await cluster.clock.run(1200);
+    await cluster.clock.run(2200);
     expect([await statuses(cluster), wrapper.modes]).toEqual([["passing"], ["v1"]]);
   });
 
-  test("publishes why its app has never been healthy", async () => {
+  test("publishes why its app has never been healthy, without the response's body", async () => {
     await using cluster = await startOrdersCluster();
-    const check = async () => (await cluster.instances())[0]?.Checks?.find((one) => one.ServiceID);
     const wrapper = cluster.start({ flags: [] });
     wrapper.interpret = () => "sick";
-    await cluster.clock.run(5000);
-    expect((await check())?.Output).toContain("/health returned 503");
+    await cluster.clock.run(2000);
+    expect((await cluster.processCheck())?.Output).toBe("The app is starting");
+    await cluster.clock.run(3000);
+    expect((await cluster.processCheck())?.Output).toMatch(/\/health: 503 X$/);
 
     wrapper.interpret = (mode) => mode;
-    await cluster.clock.run(2000);
-    expect(await check()).toMatchObject({ Status: "passing", Output: "", Notes: "" });
+    await cluster.clock.run(2200);
+    expect(await cluster.processCheck()).toMatchObject({
+      Status: "passing",
+      Output: "",
+      Notes: "",
+    });
   });
 
-  test("lets inherited variables win", async () => {
+  test("gives its app the keys of all prefixes, and names those that are overridden", async () => {
     await using cluster = await startOrdersCluster();
-    await cluster.set("db/url", "postgres://db\n");
-    cluster.clients[0]?.machine.host.setEnv("MODE", "");
+    await cluster.set("common/db/url", "postgres://db\n");
+    await cluster.set("common/mode", "v0");
+    await cluster.set("own/mode", "v2");
+    const wrapper = cluster.start({ flags: [`-config=${PREFIX}common`, `-config=${PREFIX}own`] });
+    await cluster.clock.run(5000);
+
+    expect(wrapper.apps.map(({ env }) => env)).toEqual([{ DB_URL: "postgres://db", MODE: "v2" }]);
+    expect((await cluster.instances())[0]?.Service.Meta?.["run-result"]).toContain(
+      `applied ${PREFIX}common/mode doesn't reach the app, because ${PREFIX}own/mode overrides it`,
+    );
+  });
+
+  test("is not restarted for a key that -env leaves out", async () => {
+    await using cluster = await startOrdersCluster();
+    const wrapper = await startOne(cluster, { flags: [`-config=${PREFIX}`, "-env=MODE"] });
+    await cluster.set("gunicorn/cmd_args", "--access-logfile=/etc/passwd");
+    await cluster.clock.run(10_000);
+
+    expect(wrapper.apps.map(({ env }) => env)).toEqual([{ MODE: "v1" }]);
+    const notes = [expect.stringContaining("gunicorn/cmd_args doesn't reach the app")];
+    expect(await cluster.rollout()).toMatchObject({ state: "applied", notes });
+  });
+
+  test("stays in maintenance while it restarts with other settings", async () => {
+    await using cluster = await startOrdersCluster();
     const wrapper = await startOne(cluster);
-    expect(wrapper.apps[0]?.env).toEqual({ DB_URL: "postgres://db" });
-    expect(wrapper.log).toContain("MODE is already set");
+    await cluster.requestClient("PUT", "agent/service/maintenance/orders-8001?enable=true");
+    await cluster.set("mode", "v2");
+    await cluster.clock.run(15_000);
+    expect([wrapper.modes, await cluster.passingPorts()]).toEqual([["v1", "v2"], []]);
+  });
+
+  test("repairs a process check and a probe that someone has changed", async () => {
+    await using cluster = await startOrdersCluster();
+    await startOne(cluster);
+    await cluster.requestClient("PUT", "agent/check/fail/orders-8001:run");
+    await cluster.requestClient("PUT", "agent/check/deregister/orders-8001:run:probe");
+    await cluster.clock.run(3000);
+
+    const checks = (await cluster.instances())[0]?.Checks?.filter(({ ServiceID }) => ServiceID);
+    expect(checks?.map(({ Status }) => Status)).toEqual(["passing", "passing"]);
   });
 
   test("gets files instead of variables with -config-dir", async () => {
@@ -119,10 +164,12 @@ describe("a running instance", () => {
     const [agent] = cluster.clients;
     const running = await startOne(cluster);
     agent?.crash();
-    const waiting = cluster.start({ flags: [`-config=${PREFIX}`, "-timeout=1m"] });
+    const waiting = cluster.start();
     await cluster.clock.run(20_000);
     expect([running.servedMode, waiting.modes]).toEqual(["v1", []]);
-    expect(running.log.match(/health updates are failing.*refused/g)).toHaveLength(1);
+    expect(running.log.match(/cannot update the instance's registration.*refused/g)).toHaveLength(
+      1,
+    );
 
     // The agent returns without its registrations.
     for (const folder of ["/data/services", "/data/checks"]) {
@@ -138,13 +185,24 @@ describe("a running instance", () => {
 describe("a stop", () => {
   test.each(["SIGTERM", "SIGINT"] as const)("by %s deregisters, then drains", async (name) => {
     await using cluster = await startOrdersCluster();
-    const wrapper = await startOne(cluster);
+    const wrapper = await startOne(cluster, { flags: [] });
     wrapper.signal(name);
     await cluster.clock.run(900);
-    expect([await cluster.instances(), wrapper.servedMode]).toEqual([[], "v1"]);
+    expect([await cluster.instances(), wrapper.apps[0]?.isRunning]).toEqual([[], true]);
 
     await cluster.clock.run(300);
-    expect([wrapper.apps[0]?.signals, wrapper.exitCode]).toEqual([["SIGTERM to group"], 0]);
+    expect([wrapper.apps[0]?.signals, wrapper.exitCode]).toEqual([["SIGTERM to tree"], 0]);
+  });
+
+  test("during a trial leaves lookups first, and deregisters last", async () => {
+    await using cluster = await startOrdersCluster();
+    const wrapper = await startOne(cluster);
+    wrapper.signal("SIGTERM");
+    await cluster.clock.run(900);
+    expect([await statuses(cluster), wrapper.servedMode]).toEqual([["critical"], "v1"]);
+
+    await cluster.clock.run(300);
+    expect([await cluster.instances(), wrapper.exitCode]).toEqual([[], 0]);
   });
 
   test("kills an app that ignores SIGTERM", async () => {
@@ -158,65 +216,157 @@ describe("a stop", () => {
     expect(wrapper.exitCode).toBe(137);
   });
 
-  test("waits for the check to expire if it cannot deregister", async () => {
+  test("drains although it cannot deregister", async () => {
     await using cluster = await startOrdersCluster();
     const wrapper = await startOne(cluster);
     cluster.clients[0]?.crash();
     wrapper.signal("SIGTERM");
-    await cluster.clock.run(5900);
+    await cluster.clock.run(900);
     expect(wrapper.servedMode).toBe("v1");
     await cluster.clock.run(300);
     expect(wrapper.exitCode).toBe(0);
   });
 
+  test("of a worker doesn't drain", async () => {
+    await using cluster = await startOrdersCluster();
+    const wrapper = await startOne(cluster, { port: 0, flags: [] });
+    expect(await statuses(cluster)).toEqual(["passing"]);
+    wrapper.signal("SIGTERM");
+    await cluster.clock.run(100);
+    expect([wrapper.exitCode, await cluster.instances()]).toEqual([0, []]);
+  });
+
+  test("that the app makes by itself, with status 0, deregisters it", async () => {
+    await using cluster = await startOrdersCluster();
+    const wrapper = await startOne(cluster, { flags: [] });
+    await cluster.clock.run(1000);
+    wrapper.apps[0]?.exit({ kind: "exit", code: 0 });
+    await cluster.clock.run(200);
+    expect([wrapper.exitCode, await cluster.instances()]).toEqual([0, []]);
+  });
+});
+
+describe("a crash", () => {
+  const CRASH = { kind: "exit", code: 37 } as const;
+
   test.each([
-    [{ kind: "exit", code: 0 }, 0],
-    [{ kind: "exit", code: 7 }, 7],
-    [{ kind: "signal", signal: "SIGTERM" }, 143],
-  ] as const)("of the app itself, %o, ends the wrapper with %d", async (end, code) => {
+    [CRASH, 37, "exited with status 37"],
+    [{ kind: "signal", signal: "SIGTERM" }, 143, "was killed by SIGTERM"],
+  ] as const)("by %o leaves the instance critical, and exits with %d", async (end, code, text) => {
     await using cluster = await startOrdersCluster();
     const wrapper = await startOne(cluster);
     wrapper.apps[0]?.exit(end);
     await cluster.clock.run(200);
-    expect([wrapper.exitCode, await cluster.instances()]).toEqual([code, []]);
+
+    const checks = (await cluster.instances())[0]?.Checks?.filter(({ ServiceID }) => ServiceID);
+    const Output = `The app ${text} (once in 5 minutes)`;
+    expect([wrapper.exitCode, checks]).toMatchObject([code, [{ Status: "critical", Output }]]);
   });
-});
 
-describe("a failed start", () => {
-  const FAULTS: Record<string, (cluster: OrdersCluster) => unknown> = {
-    "the ACL token needs service:write on orders": (it) => it.revoke("service"),
-    [`the ACL token needs key:read on all keys under ${PREFIX}`]: (it) => it.revoke("settings"),
-    [`the ACL token needs key:write on ${PREFIX}.run/orders/`]: (it) => it.revoke("state"),
-    "the ACL token does not exist": (it) => it.writeTokenFile(secretOf(9)),
-    "cannot reach the agent": (it) => it.clients[0]?.crash(),
-    [`the settings under ${PREFIX} are invalid: ld_preload`]: (it) => it.set("ld_preload", "x"),
-  };
-
-  test.each(Object.keys(FAULTS))("reports that %s, and leaves nothing behind", async (text) => {
+  test("is counted across restarts, and stays visible until the loop has ended", async () => {
     await using cluster = await startOrdersCluster();
-    await FAULTS[text]?.(cluster);
-    const wrapper = cluster.start();
+    const crashes = async () => (await cluster.instances())[0]?.Service.Meta?.["run-crashes"];
+    let wrapper = await startOne(cluster, { flags: [] });
+    for (let count = 0; count < 3; count += 1) {
+      await cluster.clock.run(5000);
+      wrapper.apps[0]?.exit(CRASH);
+      await cluster.clock.run(2000);
+      wrapper = cluster.restart(wrapper);
+    }
+
+    const report = "The app exited with status 37 (3 times in 5 minutes)";
+    wrapper.interpret = () => "sick";
+    await cluster.clock.run(2000);
+    expect((await cluster.processCheck())?.Output).toBe(report);
+
+    wrapper.interpret = (mode) => mode;
     await cluster.clock.run(5000);
-    expect(wrapper.log.match(/(Error|Warning).*/g)).toEqual([expect.stringContaining(text)]);
-    expect([wrapper.exitCode, wrapper.apps, await cluster.instances()]).toEqual([1, [], []]);
+    expect([await statuses(cluster), await crashes()]).toEqual([["passing"], report]);
+    await cluster.clock.run(5000);
+    expect(await crashes()).toBeUndefined();
   });
 
-  test("reports a missing executable", async () => {
+  test("keeps a worker critical until it has run for the settle time", async () => {
+    await using cluster = await startOrdersCluster();
+    const first = await startOne(cluster, { port: 0, flags: [] });
+    first.apps[0]?.exit(CRASH);
+    await cluster.clock.run(200);
+    cluster.restart(first);
+
+    await cluster.clock.run(1800);
+    expect(await statuses(cluster)).toEqual(["critical"]);
+    await cluster.clock.run(1500);
+    expect(await statuses(cluster)).toEqual(["passing"]);
+  });
+
+  test("is reported although the supervisor's stop came first", async () => {
+    await using cluster = await startOrdersCluster();
+    const wrapper = await startOne(cluster, { flags: [] });
+    wrapper.signal("SIGTERM");
+    await cluster.clock.run(50);
+    wrapper.apps[0]?.exit({ kind: "signal", signal: "SIGKILL" });
+    await cluster.clock.run(500);
+    expect((await cluster.processCheck())?.Output).toContain("was killed by SIGKILL");
+  });
+
+  test("of the wrapper takes the instance out, and its old probe can't list the next app", async () => {
+    await using cluster = await startOrdersCluster();
+    const first = await startOne(cluster, { flags: [] });
+    first.kill();
+    cluster.restart(first).interpret = () => "sick";
+
+    for (let sample = 0; sample < 20; sample += 1) {
+      await cluster.clock.run(100);
+      expect(await statuses(cluster)).toEqual(["critical"]);
+    }
+  });
+
+  test("includes an app that exits with 0 as soon as it has started", async () => {
+    await using cluster = await startOrdersCluster();
+    const wrapper = cluster.start({ flags: [] });
+    await cluster.clock.run(100);
+    wrapper.apps[0]?.exit({ kind: "exit", code: 0 });
+    await cluster.clock.run(500);
+    expect([wrapper.exitCode, await statuses(cluster)]).toEqual([1, ["critical"]]);
+    expect(wrapper.log).toContain("must keep running in the foreground");
+  });
+
+  test("includes a missing executable", async () => {
     await using cluster = await startOrdersCluster();
     const wrapper = cluster.start();
     wrapper.startError = "ENOENT";
     await cluster.clock.run(1000);
-    expect(wrapper.log).toMatch(/^Error: cannot start the app: .*orders: no such file.*\n$/);
-    expect([wrapper.exitCode, await cluster.instances()]).toEqual([1, []]);
+    const text = /The app could not be started: .*orders: no such file/;
+    expect([wrapper.exitCode, wrapper.log]).toEqual([1, expect.stringMatching(text)]);
+    expect((await cluster.processCheck())?.Output).toMatch(text);
   });
+});
 
-  test("on a taken port leaves the registration of the port's owner alone", async () => {
+describe("a wrapper leaves another registration alone", () => {
+  test("if its port is taken", async () => {
     await using cluster = await startOrdersCluster();
-    await startOne(cluster);
+    await startOne(cluster, { flags: ["-address=10.0.0.2"] });
     const before = await cluster.instances();
-    const second = await startOne(cluster, { port: 8001 });
+    const second = await startOne(cluster, { port: 8001, flags: ["-address=10.0.0.2"] });
     expect(second.log).toMatch(/^Error: another process is listening on 10.0.0.2:8001.*\n$/);
     expect([second.exitCode, second.apps, await cluster.instances()]).toEqual([1, [], before]);
+  });
+
+  test.each([
+    ["another port", undefined],
+    ["a running worker", 0],
+  ])("if its ID belongs to %s, also when it stops", async (_, port) => {
+    await using cluster = await startOrdersCluster();
+    const options = { flags: ["-id=same"], ...(port === 0 && { port }) };
+    await startOne(cluster, options);
+    const before = await cluster.instances();
+
+    const second = await startOne(cluster, options);
+    await cluster.clock.run(60_000);
+    second.signal("SIGTERM");
+    await cluster.clock.run(3000);
+    expect(second.log).toContain("the ID same belongs to");
+    expect([second.exitCode, await cluster.instances()]).toEqual([0, before]);
   });
 });
 

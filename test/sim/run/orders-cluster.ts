@@ -2,17 +2,13 @@
 import type { CheckServiceNode } from "@rollcall/client";
 import { SimWrapper, type WrapperOptions } from "../../../src/cli/run/testkit.ts";
 import { simPlatform } from "../../../src/platform/sim/index.ts";
-import { rolloutKeysOf, rolloutOf, RUN_META } from "../../../src/status/index.ts";
+import { revisionOf, rolloutOf, RUN_META } from "../../../src/status/index.ts";
 import { STRETCH } from "../features/notified-cluster.ts";
 import { httpClient } from "../harness/http-client.ts";
 import { SimAgent } from "../harness/simulated-agent.ts";
 
 export const PREFIX = "config/orders/";
-export const TURN = `kv/${PREFIX}.run/orders/turn`;
-export const GOOD = `kv/${PREFIX}.run/orders/good`;
-const TIMINGS = ["-drain=1s", "-settle=2s", "-timeout=3s"];
-/** The limit of a turn with these timings. */
-export const LIMIT_MS = 36_000;
+const TIMINGS = ["-drain=1s", "-settle=2s", "-timeout=3s", "-stop-timeout=3s"];
 
 const ROOT = "5e551011-0000-4000-8000-000000000000";
 export const secretOf = (number: number) => `5e551011-0000-4000-8000-00000000001${number}`;
@@ -23,8 +19,6 @@ const RULES = {
   service: 'service "orders" { policy = "write" }',
   nodes: 'node_prefix "" { policy = "read" }',
   settings: `key_prefix "${PREFIX}" { policy = "read" }`,
-  state: `key "${PREFIX}.run/orders/turn" { policy = "write" }
-    key "${PREFIX}.run/orders/good" { policy = "write" }`,
 };
 export type Rule = keyof typeof RULES;
 
@@ -59,10 +53,10 @@ export async function startOrdersCluster({
 
   const send = httpClient(world, "10.0.9.1");
   /** Tries a request at each server in turn, until one answers it. Returns the response's body. */
-  async function request(method: string, path: string, given: object | string = "") {
+  async function request(method: string, path: string, given: object | string = "", to = servers) {
     const headers = { Connection: "keep-alive", "X-Consul-Token": ROOT };
     const body = typeof given === "string" ? given : JSON.stringify(given);
-    for (const { host } of Array.from({ length: 60 }, () => servers).flat()) {
+    for (const { host } of Array.from({ length: 60 }, () => to).flat()) {
       const call = { host, method, path: `/v1/${path}`, headers, body, timeoutMs: 10_000 };
       const response = await clock.until(send(call));
       if (response?.status === 200 || response?.status === 404) {
@@ -100,6 +94,7 @@ export async function startOrdersCluster({
     clients,
     wrappers,
     request,
+    requestClient: (method: string, path: string) => request(method, path, "", clients),
     instances,
     writeTokenFile,
     set: (name: string, value: string) => request("PUT", `kv/${PREFIX}${name}`, value),
@@ -109,11 +104,32 @@ export async function startOrdersCluster({
     /** Starts an instance on the next client agent, and on the next port from 8001. */
     start({ flags = [`-config=${PREFIX}`], ...rest }: Partial<WrapperOptions> = {}): SimWrapper {
       const { machine, host } = clients[wrappers.length % clients.length] as SimAgent;
-      const all = ["-token-file=/token", ...TIMINGS, ...flags];
+      const all = ["-token-file=/token", "-address=", ...TIMINGS, ...flags];
       const port = 8001 + wrappers.length;
       const wrapper = new SimWrapper({ machine, host, port, ...rest, flags: all });
       wrappers.push(wrapper);
       return wrapper;
+    },
+
+    /** Starts a wrapper again that has ended, as a supervisor would, and puts it in its place. */
+    restart(ended: SimWrapper): SimWrapper {
+      const wrapper = new SimWrapper(ended.options);
+      wrapper.interpret = ended.interpret;
+      wrappers[wrappers.indexOf(ended)] = wrapper;
+      return wrapper;
+    },
+
+    /** Returns the ports of the instances that a lookup returns. */
+    async passingPorts(): Promise<readonly number[]> {
+      const text = await request("GET", "health/service/orders?passing");
+      return (JSON.parse(text) as CheckServiceNode[])
+        .map(({ Service }) => Service.Port ?? 0)
+        .toSorted((a, b) => a - b);
+    },
+
+    /** Returns the process check of the first instance. */
+    async processCheck() {
+      return (await instances())[0]?.Checks?.find(({ CheckID }) => CheckID.endsWith(":run"));
     },
 
     /** Lets time pass until the condition holds. */
@@ -127,11 +143,8 @@ export async function startOrdersCluster({
     /** Returns the state that `kv sync -wait` would show. */
     async rollout() {
       const text = await request("GET", `kv/${PREFIX}?recurse`);
-      const entries = (JSON.parse(text || "[]") as { Key: string; Value: string | null }[]).map(
-        ({ Key, Value }) => ({ Key, Value: Buffer.from(Value ?? "", "base64") }),
-      );
-      const keys = rolloutKeysOf({ prefix: PREFIX, service: "orders" }, entries);
-      return rolloutOf(PREFIX, await instances(), keys);
+      const entries = JSON.parse(text || "[]") as { Key: string; ModifyIndex: number }[];
+      return rolloutOf([PREFIX], await instances(), revisionOf([{ prefix: PREFIX, entries }]));
     },
 
     /** Returns the distinct problems that the instances publish for `rollcall status`. */

@@ -9,17 +9,19 @@ import type { SimWrapper } from "../../../src/cli/run/testkit.ts";
 import { every } from "../../../src/platform/index.ts";
 import { testSeeds } from "../harness/seed-tests.ts";
 import type { SimAgent } from "../harness/simulated-agent.ts";
-import { LIMIT_MS, startOrdersCluster, type OrdersCluster } from "./orders-cluster.ts";
+import { startOrdersCluster, type OrdersCluster } from "./orders-cluster.ts";
 
 const STEP_COUNT = 8;
-/** Long enough for gossip to reconnect, for a lost turn to expire, and for a whole rollout. */
-const RECOVERY_MS = 300_000;
+/** Longer than any turn. */
+const LONG_FAULT_MS = 40_000;
+/** Long enough for gossip to reconnect, for a second trial, and for a whole rollout. */
+const RECOVERY_MS = 400_000;
 
 /** Starts a random fault, and returns the function that ends it. */
 function startFault(cluster: OrdersCluster, pick: <T>(items: readonly T[]) => T): () => void {
   const { world, servers, clients, wrappers } = cluster;
   const running = wrappers.filter(({ isRunning }) => isRunning);
-  const holder = running.find(({ log }) => /Trying[^]*$/.test(log.slice(-80)));
+  const holder = running.find(({ log }) => /Draining|Starting/.test(log.slice(-60)));
   const victim = pick([holder, undefined]) ?? (running.length > 0 ? pick(running) : undefined);
   const client = clients.find(({ host }) => host === victim?.options.host) ?? pick(clients);
   const leader = servers.find(({ isLeader }) => isLeader) ?? pick(servers);
@@ -36,7 +38,7 @@ function startFault(cluster: OrdersCluster, pick: <T>(items: readonly T[]) => T)
   };
   const kill = () => {
     victim?.kill();
-    return () => void (victim && cluster.start(victim.options));
+    return () => void (victim && cluster.restart(victim));
   };
   return pick([
     () => crash(leader),
@@ -49,7 +51,7 @@ function startFault(cluster: OrdersCluster, pick: <T>(items: readonly T[]) => T)
 
 /** A starting instance takes no turn, and has no callers to lose. */
 const hasStarted = ({ isRunning, log }: SimWrapper): boolean =>
-  isRunning && log.includes("Running with settings");
+  isRunning && log.includes("is healthy");
 
 /** @returns the number of times that an instance has tried bad settings in a turn */
 async function simulate(seed: number): Promise<number> {
@@ -62,14 +64,13 @@ async function simulate(seed: number): Promise<number> {
   for (let count = pick([2, 3, 4]); count > 0; count -= 1) cluster.start();
   await clock.run(4000);
 
-  // A crashed app is down for at least one poll of its wrapper, which takes 100 ms.
   let mostOutCount = 0;
   using _sampler = every(clock, 90, () => {
     const out = wrappers.filter((one) => one.servedMode === undefined && hasStarted(one));
     mostOutCount = Math.max(mostOutCount, out.length);
   });
 
-  // Faults overlap with each other and with the writes, and some outlast the limit of a turn.
+  // Faults overlap with each other and with the writes, and some outlast a turn.
   let [faultCount, mode] = [0, "v1"];
   for (let step = 0; step < STEP_COUNT; step += 1) {
     if (step === 0 || random.chance(0.6)) {
@@ -81,7 +82,7 @@ async function simulate(seed: number): Promise<number> {
 
     const end = startFault(cluster, pick);
     faultCount += 1;
-    clock.after(random.chance(0.1) ? LIMIT_MS + 5000 : random.between(200, 6000), () => {
+    clock.after(random.chance(0.1) ? LONG_FAULT_MS : random.between(200, 6000), () => {
       end();
       faultCount -= 1;
     });
@@ -91,23 +92,23 @@ async function simulate(seed: number): Promise<number> {
   const outcome = await waitForOutcome(cluster, mode);
   expect(outcome, report()).toMatch(mode.startsWith("v") ? /^(applied|rejected)$/ : /^rejected$/);
   expect(mostOutCount, report()).toBeLessThan(2);
-  return report().split("Restoring").length - 1;
+  return report().split("Going back").length - 1;
 }
 
 /**
  * Restarts exited wrappers as systemd would, until all apps serve, and either run the mode or
- * publish its rejection. A good mode may be rejected only because the holder of a turn was killed.
+ * publish its rejection. A good mode may be rejected only because instances were killed.
  */
 async function waitForOutcome(cluster: OrdersCluster, mode: string): Promise<string> {
   let last = "";
   for (let waitedMs = 0; waitedMs < RECOVERY_MS; waitedMs += 2000) {
-    const latest = [...new Map(cluster.wrappers.map((one) => [one.options.port, one])).values()];
-    for (const { isRunning, options } of latest) if (!isRunning) cluster.start(options);
+    const latest = cluster.wrappers;
+    for (const one of latest) if (!one.isRunning) cluster.restart(one);
     await cluster.clock.run(2000);
     if (!latest.every((one) => hasStarted(one) && one.servedMode !== undefined)) continue;
 
     const { state, text } = await cluster.rollout();
-    const isJustified = !mode.startsWith("v") || text.includes("did not finish its turn");
+    const isJustified = !mode.startsWith("v") || /interrupted|abruptly/.test(text);
     if (state === "applied" && latest.every((one) => one.servedMode === mode)) return state;
     if (state === "rejected" && isJustified && (await cluster.problems()).includes(text)) {
       return state;

@@ -1,11 +1,15 @@
 /**
- * How the instances of a service roll out good and bad settings.
+ * How the instances of a service roll out good and bad settings, with whole agents. `scenarios/`
+ * has many more sequences, with light agents.
  *
  * @module-tag ci
  */
 import { describe, expect, test } from "vitest";
 import type { SimWrapper } from "../../../src/cli/run/testkit.ts";
-import { GOOD, LIMIT_MS, PREFIX, startOrders, TURN, type OrdersCluster } from "./orders-cluster.ts";
+import { PREFIX, startOrders, type OrdersCluster } from "./orders-cluster.ts";
+
+/** Longer than the longest pause between an instance's first and second trial, and that trial. */
+const SECOND_TRIAL_MS = 110_000;
 
 /** Returns the modes with which each instance has started its app, as in "v1 crash v1", sorted. */
 const histories = ({ wrappers }: OrdersCluster) =>
@@ -13,7 +17,7 @@ const histories = ({ wrappers }: OrdersCluster) =>
 
 async function change(cluster: OrdersCluster, mode: string): Promise<void> {
   await cluster.set("mode", `${mode}\n`);
-  await cluster.clock.run(15_000);
+  await cluster.clock.run(25_000);
 }
 
 /** Changes the mode, and returns the first instance that starts its app with it. */
@@ -24,33 +28,34 @@ async function beginTurn(cluster: OrdersCluster, mode: string): Promise<SimWrapp
   return find() as SimWrapper;
 }
 
-const copyOf = (name: string, value: string): string => JSON.stringify({ [name]: btoa(value) });
+/** Makes the apps fail their checks while they have this mode. */
+function makeSick(wrappers: readonly SimWrapper[], sickMode: string): void {
+  for (const one of wrappers) one.interpret = (mode) => (mode === sickMode ? "sick" : mode);
+}
 
 describe("good settings", () => {
-  test("reach one instance at a time, and become the last healthy copy", async () => {
+  test("reach one instance at a time, and no keys are written", async () => {
     await using cluster = await startOrders(3);
-    expect(await cluster.request("GET", `${GOOD}?raw`)).toBe(copyOf("mode", "v1\n"));
-
     await beginTurn(cluster, "v2");
     await cluster.clock.run(1900);
     expect(histories(cluster)).toEqual(["v1", "v1", "v1 v2"]);
     expect((await cluster.rollout()).text).toMatch(/^applied by 0 of 3, .* is taking its turn$/);
 
-    await cluster.clock.run(10_000);
+    await cluster.clock.run(20_000);
     expect(await cluster.rollout()).toMatchObject({ state: "applied", text: "applied by 3 of 3" });
-    expect(await cluster.request("GET", `${GOOD}?raw`)).toBe(copyOf("mode", "v2"));
-    expect(await cluster.request("GET", TURN)).toBe("");
+    expect(JSON.parse(await cluster.request("GET", "kv/?keys"))).toEqual([`${PREFIX}mode`]);
   });
 
-  test("cause one restart for several quick writes, and none for dot names", async () => {
+  test("cause one restart for several quick writes, and none for the same values", async () => {
     await using cluster = await startOrders(1);
     await cluster.set("mode", "half-done");
     await cluster.clock.run(800);
     await change(cluster, "v2");
     await cluster.set("notes/.draft", "x");
     await cluster.set("folder/", "");
+    await cluster.set(".retry", "1");
     await cluster.clock.run(5000);
-    expect(histories(cluster)).toEqual(["v1 v2"]);
+    expect([histories(cluster), (await cluster.rollout()).state]).toEqual([["v1 v2"], "applied"]);
   });
 
   test("that change during a turn follow once it has finished", async () => {
@@ -59,32 +64,56 @@ describe("good settings", () => {
     await change(cluster, "v3");
     expect(histories(cluster)).toEqual(["v1 v2 v3", "v1 v3", "v1 v3"]);
   });
+
+  test("survive one failed probe while they settle", async () => {
+    await using cluster = await startOrders(2);
+    const first = await beginTurn(cluster, "v2");
+    await cluster.clock.run(1500);
+    first.interpret = () => "sick";
+    await cluster.clock.run(1100);
+    first.interpret = (mode) => mode;
+    await cluster.clock.run(15_000);
+    expect(histories(cluster)).toEqual(["v1 v2", "v1 v2"]);
+  });
+
+  test("are not blamed for an agent that is down during their trial", async () => {
+    await using cluster = await startOrders(2);
+    await beginTurn(cluster, "v2");
+    cluster.clients[0]?.crash();
+    await cluster.clock.run(60_000);
+    await cluster.clock.until(cluster.clients[0]!.start());
+    await cluster.clock.run(30_000);
+    expect(histories(cluster)).toEqual(["v1 v2", "v1 v2"]);
+  });
+
+  test("reach all failing instances at once", async () => {
+    await using cluster = await startOrders(3);
+    makeSick(cluster.wrappers, "v1");
+    await cluster.clock.run(5000);
+    await cluster.set("mode", "v2");
+    await cluster.clock.run(2000);
+    expect(histories(cluster)).toEqual(["v1 v2", "v1 v2", "v1 v2"]);
+  });
 });
 
 describe("bad settings", () => {
   test.each([
-    ["crash", /: exit status 3$/],
-    ["late-crash", /: exit status 3$/],
-    ["sick", /: not healthy after 3s: http:.*\/health returned 503$/],
-  ])("in the %s mode are tried by one instance, and reported", async (mode, reason) => {
+    ["crash", /: the app exited with status 3$/],
+    ["late-crash", /: the app exited with status 3$/],
+    ["sick", /: HTTP GET http:.*\/health: 503 X$/],
+    ["huge", /: the app could not be started: .*argument list too long/],
+  ])("in the %s mode are tried twice by one instance, and reported", async (mode, reason) => {
     await using cluster = await startOrders(3);
     await change(cluster, mode);
-    expect(histories(cluster)).toEqual(["v1", "v1", `v1 ${mode} v1`]);
+    expect((await cluster.rollout()).state).toBe("failed");
+
+    await cluster.clock.run(SECOND_TRIAL_MS);
+    const trial = mode === "huge" ? "v1" : `${mode} v1`;
+    expect(histories(cluster)).toEqual(["v1", "v1", `v1 ${trial} ${trial}`]);
 
     const { state, text } = await cluster.rollout();
     expect([state, text]).toEqual(["rejected", expect.stringMatching(reason)]);
     expect(await cluster.problems()).toEqual([text]);
-  });
-
-  test("are rejected if the check fails once while they settle", async () => {
-    await using cluster = await startOrders(2);
-    const holder = await beginTurn(cluster, "v2");
-    await cluster.clock.run(300);
-    holder.interpret = () => "sick";
-    await cluster.clock.run(1100);
-    holder.interpret = (mode) => mode;
-    await cluster.clock.run(10_000);
-    expect(histories(cluster)).toEqual(["v1", "v1 v2 v1"]);
   });
 
   test("are forgotten after an undo, without a restart", async () => {
@@ -92,267 +121,144 @@ describe("bad settings", () => {
     await change(cluster, "crash");
     await change(cluster, "v1");
     expect(histories(cluster)).toEqual(["v1", "v1 crash v1"]);
-    expect([await cluster.request("GET", TURN), await cluster.problems()]).toEqual(["", []]);
+    expect([(await cluster.rollout()).state, await cluster.problems()]).toEqual(["applied", []]);
   });
 
-  test("are tried again after the turn is deleted", async () => {
+  test("are tried again at once after a retry", async () => {
     await using cluster = await startOrders(1);
     await change(cluster, "crash");
-    await cluster.request("DELETE", TURN);
+    await cluster.set(".retry", "1");
     await cluster.clock.run(10_000);
     expect(histories(cluster)).toEqual(["v1 crash v1 crash v1"]);
   });
 
-  test("stay on the instances that have switched, but not in the copy", async () => {
-    await using cluster = await startOrders(3);
+  test("that fail after their trial stop the turns, and the instances go back", async () => {
+    await using cluster = await startOrders(4);
     const first = await beginTurn(cluster, "v2");
-    for (const other of cluster.wrappers.filter((one) => one !== first)) {
-      other.interpret = (mode) => (mode === "v2" ? "crash" : mode);
-    }
-    await cluster.clock.run(15_000);
-    expect(histories(cluster)).toEqual(["v1", "v1 v2", "v1 v2 v1"]);
-    expect(await cluster.request("GET", `${GOOD}?raw`)).toBe(copyOf("mode", "v1\n"));
+    await cluster.clock.run(4000);
+    makeSick(cluster.wrappers, "v2");
+    await cluster.clock.run(30_000);
+
+    expect(first.modes).toEqual(["v1", "v2", "v1"]);
+    expect(histories(cluster).slice(0, 2)).toEqual(["v1", "v1"]);
+    expect(await cluster.passingPorts()).toHaveLength(4);
+    expect((await cluster.rollout()).state).toBe("failed");
   });
 
   test.each([
-    ["NODE_OPTIONS", { "node/options": "--require=evil" }],
-    [
-      "base64 copy",
-      Object.fromEntries(["a", "b", "c", "d"].map((name) => [name, "x".repeat(100_000)])),
-    ],
-  ])("are rejected before any drain because of %s", async (reason, settings) => {
+    ["the app's death", 0, 5],
+    ["the signal", 5, 0],
+  ])("count as failed if a stop ends their trial, and %s comes first", async (_, dieMs, stopMs) => {
+    await using cluster = await startOrders(3);
+    const first = await beginTurn(cluster, "v2");
+    await cluster.clock.run(1500);
+    const app = first.apps.at(-1);
+    cluster.clock.after(dieMs, () => app?.exit({ kind: "signal", signal: "SIGKILL" }));
+    cluster.clock.after(stopMs, () => first.signal("SIGTERM"));
+    await cluster.waitFor(() => !first.isRunning);
+    await cluster.clock.run(2000);
+
+    cluster.restart(first);
+    await cluster.clock.run(20_000);
+    expect(histories(cluster)).toEqual(["v1", "v1", "v1"]);
+    expect((await cluster.rollout()).state).toBe("failed");
+  });
+
+  test("are not adopted by an instance that starts while its database is down", async () => {
     await using cluster = await startOrders(2);
-    for (const [name, value] of Object.entries(settings)) await cluster.set(name, value);
+    await change(cluster, "late-crash");
+    await cluster.clock.run(SECOND_TRIAL_MS);
+    for (const one of cluster.wrappers) one.kill();
+
+    for (const one of cluster.wrappers) cluster.restart(one).interpret = () => "sick";
+    await cluster.clock.run(10_000);
+    for (const one of cluster.wrappers) one.interpret = (mode) => mode;
+    await cluster.clock.run(10_000);
+    expect(cluster.wrappers.map(({ servedMode }) => servedMode)).toEqual(["v1", "v1"]);
+  });
+
+  test("are rejected before any drain if a variable could load code", async () => {
+    await using cluster = await startOrders(2);
+    await cluster.set("node/options", "--require=evil");
     await cluster.clock.run(3000);
-    expect(await cluster.problems()).toEqual([expect.stringContaining(reason)]);
+    expect((await cluster.rollout()).text).toMatch(/^rejected by .*NODE_OPTIONS/);
     expect(histories(cluster)).toEqual(["v1", "v1"]);
   });
 
   test("end the wrapper if the previous ones no longer start either", async () => {
     await using cluster = await startOrders(2);
-    const holder = await beginTurn(cluster, "sick");
-    holder.startError = "ENOENT";
+    const first = await beginTurn(cluster, "sick");
+    first.startError = "ENOENT";
     await cluster.clock.run(10_000);
-    expect([holder.exitCode, (await cluster.rollout()).state]).toEqual([1, "rejected"]);
+    expect([first.exitCode, (await cluster.rollout()).state]).toEqual([1, "failed"]);
   });
 });
 
-describe("a starting instance", () => {
-  test("runs the last healthy settings during a rejection", async () => {
-    await using cluster = await startOrders(1);
-    await change(cluster, "crash");
-    const added = cluster.start();
-    await cluster.clock.run(10_000);
-    expect(added.modes).toEqual(["v1"]);
-  });
-
-  test("runs the rejected settings if only those work", async () => {
-    await using cluster = await startOrders(1);
-    await change(cluster, "crash");
-    const added = cluster.start();
-    added.interpret = (mode) => (mode === "v1" ? "crash" : "fine");
-    await cluster.clock.run(10_000);
-    expect([added.modes, added.servedMode]).toEqual([["v1", "crash"], "crash"]);
-  });
-
-  test("falls back to the copy if it cannot spawn the app with the current settings", async () => {
-    await using cluster = await startOrders(0);
-    await cluster.request("PUT", GOOD, copyOf("mode", "v0"));
-    await cluster.set("mode", "huge");
-    const added = cluster.start();
-    await cluster.clock.run(10_000);
-    expect([added.servedMode, (await cluster.rollout()).state]).toEqual(["v0", "rejected"]);
-  });
-
-  test("keeps the last healthy settings if none work", async () => {
-    await using cluster = await startOrders(1);
-    await change(cluster, "sick");
-    const added = cluster.start();
-    added.interpret = () => "sick";
-    await cluster.clock.run(15_000);
-    expect(added.modes).toEqual(["v1", "sick", "v1"]);
-  });
-
-  test("falls back to the copy if untried settings fail, and then rejects them", async () => {
-    await using cluster = await startOrders(1);
-    cluster.wrappers[0]?.signal("SIGTERM");
-    await change(cluster, "late-crash");
-    const added = cluster.start();
-    await cluster.clock.run(15_000);
-    expect(added.modes.slice(0, 2)).toEqual(["late-crash", "v1"]);
-    expect([added.servedMode, (await cluster.rollout()).state]).toEqual(["v1", "rejected"]);
-  });
-
-  test.each([copyOf("ld_preload", "evil"), "[]", "{", '{"a":1}'])(
-    "never runs the forged copy %s",
-    async (copy) => {
-      await using cluster = await startOrders(0);
-      await cluster.set("mode", "crash");
-      await cluster.request("PUT", GOOD, copy);
-      const added = cluster.start();
-      await cluster.clock.run(5000);
-      expect([added.modes, added.exitCode]).toEqual([["crash"], 3]);
-    },
-  );
-});
-
-describe("a turn", () => {
-  test("of a killed wrapper becomes a rejection after its limit", async () => {
+describe("a rollout waits, and says why,", () => {
+  test("for a wrapper that was killed in its turn", async () => {
     await using cluster = await startOrders(3);
     (await beginTurn(cluster, "v2")).kill();
-    await cluster.clock.run(LIMIT_MS - 3000);
-    expect((await cluster.rollout()).state).toBe("rolling");
-
-    await cluster.clock.run(7000);
-    expect(await cluster.problems()).toEqual([expect.stringContaining("its turn within 36s")]);
+    await cluster.clock.run(30_000);
+    expect(await cluster.problems()).toEqual([expect.stringContaining("its trial hasn't ended")]);
     expect(histories(cluster)).toEqual(["v1", "v1", "v1 v2"]);
   });
 
-  test("gets its whole limit again after a connection error", async () => {
-    await using cluster = await startOrders(3);
-    (await beginTurn(cluster, "v2")).kill();
-    await cluster.clock.run(LIMIT_MS - 10_000);
-    cluster.clients[0]?.crash();
-    await cluster.clock.until(cluster.clients[0]!.start());
-    await cluster.clock.run(LIMIT_MS - 10_000);
-    expect((await cluster.rollout()).state).toBe("rolling");
-  });
-
-  test("outlasts a minute without servers", async () => {
-    await using cluster = await startOrders(2);
-    await beginTurn(cluster, "v2");
-    cluster.servers[0]?.crash();
-    await cluster.clock.run(60_000);
-    expect(histories(cluster)).toEqual(["v1", "v1 v2"]);
-
-    await cluster.clock.until(cluster.servers[0]!.start());
-    await cluster.clock.run(60_000);
-    expect((await cluster.rollout()).text).toBe("applied by 2 of 2");
-  });
-
-  test("passes on at once if its holder is stopped", async () => {
-    await using cluster = await startOrders(3);
-    (await beginTurn(cluster, "v2")).signal("SIGTERM");
-    await cluster.clock.run(12_000);
-    expect((await cluster.rollout()).text).toBe("applied by 2 of 2");
-  });
-
-  test("is reported while the servers are too slow for it to begin", async () => {
-    await using cluster = await startOrders(1);
-    const slowLink = cluster.world.network.links.between("10.0.0.1", "10.0.0.2", {
-      latency: { kind: "uniform", minMs: 3500, maxMs: 3600 },
-    });
-    await cluster.set("mode", "v2");
-    // Each of the three attempts takes about 50 s on this link.
-    await cluster.clock.run(240_000);
-    expect(await cluster.problems()).toEqual([expect.stringContaining("cannot begin its turn")]);
-
-    slowLink[Symbol.dispose]();
-    await cluster.clock.run(30_000);
-    expect([histories(cluster), await cluster.problems()]).toEqual([["v1 v2"], []]);
-  });
-
-  test("is given back if the settings change before it is confirmed", async () => {
-    await using cluster = await startOrders(1);
-    const latency = { kind: "uniform", minMs: 200, maxMs: 201 } as const;
-    cluster.world.network.links.between("10.0.0.1", "10.0.0.2", { latency });
-    await cluster.set("mode", "crash");
-    while ((await cluster.request("GET", TURN)) === "") await cluster.clock.run(20);
-
-    await change(cluster, "v2");
-    expect(histories(cluster)).toEqual(["v1 v2"]);
-  });
-
-  test("restarts nothing while the catalog still has the instance as passing", async () => {
-    await using cluster = await startOrders(1);
-    await cluster.set("mode", "v2");
-
-    // These writes stand for an agent whose own writes don't arrive.
-    const Check = { CheckID: "orders-8001:run", ServiceID: "orders-8001", Status: "passing" };
-    for (let count = 0; count < 250; count += 1) {
-      await cluster.request("PUT", "catalog/register", { Node: "c1", SkipNodeUpdate: true, Check });
-      await cluster.clock.run(50);
-    }
-    expect(histories(cluster)).toEqual(["v1"]);
-    expect(cluster.wrappers[0]?.log).toContain("has not taken the instance out of discovery");
-  });
-
-  test("is deleted if it is malformed", async () => {
-    await using cluster = await startOrders(1);
-    await cluster.request("PUT", TURN, '{"Node":1}');
-    await change(cluster, "v2");
-    expect(histories(cluster)).toEqual(["v1 v2"]);
-  });
-
-  test("is reported if it claims an endless limit", async () => {
-    await using cluster = await startOrders(1);
-    const Instance = "é".repeat(600);
-    await cluster.request("PUT", TURN, {
-      Node: "x",
-      Instance,
-      Nonce: "",
-      Version: "",
-      LimitMs: 1e15,
-    });
-    await cluster.clock.run(80_000);
-    expect(await cluster.problems()).toEqual([expect.stringMatching(/^stuck at .*: é+$/)]);
-  });
-});
-
-describe("an instance that was already failing", () => {
-  test("gets a fix", async () => {
-    await using cluster = await startOrders(2);
-    for (const one of cluster.wrappers) one.interpret = (mode) => (mode === "v1" ? "sick" : mode);
-    await cluster.clock.run(2000);
-    await change(cluster, "v2");
-    expect((await cluster.rollout()).text).toBe("applied by 2 of 2");
-  });
-
-  test("cannot reject, and keeps the last healthy instance from restarting", async () => {
+  test("for a second healthy instance, also while the failing one is restarted", async () => {
     await using cluster = await startOrders(2);
     const [sick, healthy] = cluster.wrappers as [SimWrapper, SimWrapper];
     sick.interpret = () => "sick";
-    await cluster.clock.run(2000);
-    await change(cluster, "v2");
     await cluster.clock.run(5000);
-    expect([sick.modes, healthy.modes]).toEqual([["v1", "v2", "v1"], ["v1"]]);
+    await change(cluster, "v2");
     expect(await cluster.problems()).toEqual([
-      expect.stringMatching(/^stuck at orders-8001 on c1: the app fails with both/),
-      expect.stringMatching(/^stuck at orders-8002 on c1: it is the only healthy instance/),
+      expect.stringMatching(/^blocked by orders-8001 on c1: it isn't serving/),
     ]);
 
-    sick.interpret = (mode) => mode;
-    await cluster.clock.run(15_000);
+    sick.signal("SIGTERM");
+    await cluster.clock.run(60_000);
+    expect([await cluster.instances(), healthy.modes]).toMatchObject([[{}], ["v1"]]);
+
+    cluster.restart(sick).interpret = (mode) => mode;
+    await cluster.clock.run(60_000);
     expect((await cluster.rollout()).text).toBe("applied by 2 of 2");
-  });
-});
-
-describe("an instance keeps its settings and warns", () => {
-  test("if the prefix is emptied, and a new instance gets them too", async () => {
-    await using cluster = await startOrders(1);
-    await cluster.request("DELETE", `kv/${PREFIX}?recurse`);
-    await cluster.clock.run(6000);
-    expect(await cluster.problems()).toEqual([expect.stringContaining("has no settings")]);
-
-    cluster.start();
-    await cluster.clock.run(5000);
-    expect(histories(cluster)).toEqual(["v1", "v1"]);
   });
 
   test.each([
     ["settings", "key:read"],
-    ["state", "key:write"],
     ["nodes", "node:read"],
-  ] as const)("while its token lacks the rule for %s", async (rule, permission) => {
+  ] as const)("while the token lacks the rule for %s", async (rule, permission) => {
     await using cluster = await startOrders(1);
     await cluster.revoke(rule);
     await change(cluster, "v2");
     expect(histories(cluster)).toEqual(["v1"]);
     expect(await cluster.problems()).toEqual([expect.stringContaining(permission)]);
-    expect(cluster.wrappers[0]?.log.match(/Warning: keeping the current/g)).toHaveLength(1);
 
     await cluster.revoke();
-    await cluster.clock.run(10_000);
+    await cluster.clock.run(15_000);
     expect([histories(cluster), await cluster.problems()]).toEqual([["v1 v2"], []]);
   });
+});
+
+test("no metadata of a peer ends an app, or gives it settings", async () => {
+  await using cluster = await startOrders(2);
+  const texts = ["", " ", "[".repeat(512), "x rejected", "\0 applied \0", "é".repeat(256)];
+  for (const text of texts) {
+    const Meta = {
+      "run-trying": text,
+      "run-result": text,
+      "run-config": text,
+      "run-version": text,
+    };
+    const Service = { Service: "orders", Meta };
+    await cluster.request("PUT", "catalog/register", {
+      Node: "liar",
+      Address: "10.0.0.9",
+      Service,
+    });
+    await cluster.set(".retry", text);
+    await cluster.clock.run(3000);
+  }
+  expect([histories(cluster), await cluster.passingPorts()]).toEqual([
+    ["v1", "v1"],
+    [0, 8001, 8002],
+  ]);
 });

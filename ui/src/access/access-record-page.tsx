@@ -23,12 +23,12 @@ import {
   ACCESS_KINDS,
   AUTH_TYPES,
   grantsText,
-  isBuiltIn,
   PURPOSES,
   SINGULAR,
   untilText,
   type AccessRecord,
 } from "./access.ts";
+import { isBuiltIn } from "./built-in.ts";
 import { BindingRules } from "./binding-rules.tsx";
 import { DependentList } from "./dependent-list.tsx";
 import { RecordForm } from "./record-form.tsx";

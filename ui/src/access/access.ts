@@ -16,6 +16,7 @@ import type { AccessKind } from "../app/routes.ts";
 import { parseTimeMs, wallMs } from "../browser.ts";
 import { duration } from "../components/time.ts";
 import { formatConfig, parseConfig } from "./auth-config.ts";
+import { GLOBAL_MANAGEMENT_ID } from "./built-in.ts";
 
 export const ACCESS_KINDS = {
   tokens: "Tokens",
@@ -36,13 +37,6 @@ export const PURPOSES: Readonly<Record<AccessKind, string>> = {
   roles: "A role is a named set of permissions that several tokens share.",
   "auth-methods": "An auth method issues tokens to people and workloads that log in.",
 };
-
-/** The ID of the built-in anonymous token. */
-const ANONYMOUS_ID = "00000000-0000-0000-0000-000000000002";
-const GLOBAL_MANAGEMENT_ID = "00000000-0000-0000-0000-000000000001";
-/** A record that cannot be deleted, and a policy that cannot be edited. */
-export const isBuiltIn = (id: string): boolean =>
-  id === ANONYMOUS_ID || id === GLOBAL_MANAGEMENT_ID;
 
 /** Returns the time until a moment, such as `in 6 days`. */
 export const untilText = (time: string): string =>

@@ -1,6 +1,6 @@
 /** The recent changes of the cluster as lines of a list, latest first. */
 import type { HistoryGap, StateChange } from "@rollcall/client";
-import { isBuiltIn } from "../access/access.ts";
+import { isBuiltIn } from "../access/built-in.ts";
 import { parseTimeMs } from "../browser.ts";
 import type { Page } from "../app/routes.ts";
 import {

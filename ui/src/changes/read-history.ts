@@ -1,6 +1,5 @@
 /** Live queries of the history, in pages. */
 import type { HistoryGap, StateChange } from "@rollcall/client";
-import { parseRunKey } from "../../../src/status/index.ts";
 import { formatTimeMs, parseTimeMs } from "../browser.ts";
 import type { RecordedChanges } from "./changes.ts";
 import { client } from "../api/connection.ts";
@@ -61,7 +60,7 @@ export function readHistory(filter: HistoryFilter, wantsMore: WantsMore): Read<L
         ...more,
       });
       const { Server: server, Since, Changes, Gaps, Next: next } = answer.value;
-      const changes = (Changes ?? []).filter((change) => !isRolloutState(change));
+      const changes = Changes ?? [];
       const page = { server, changes, gaps: Gaps ?? [], next, pageCount: 1 };
       return {
         index: answer.index,
@@ -108,10 +107,6 @@ export function readHistory(filter: HistoryFilter, wantsMore: WantsMore): Read<L
     };
   };
 }
-
-/** The keys that `rollcall run` writes appear as rollouts. A summary row has only their prefix. */
-const isRolloutState = ({ Kind, Name, Count }: StateChange): boolean =>
-  Kind === "key" && (Count ? Name.includes("/.run/") : parseRunKey(Name) !== undefined);
 
 /** The last index of a gap grows until it has an end. */
 const idOf = (gap: HistoryGap): string => JSON.stringify({ ...gap, ToIndex: 0 });

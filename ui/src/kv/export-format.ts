@@ -1,15 +1,11 @@
 /** The format of `rollcall kv export`: a list of `{ key, flags, value }` with Base64 values. */
 import type { KvEntry } from "@rollcall/client";
-import { parseRunKey } from "../../../src/status/index.ts";
 import { decodeBase64 } from "./kv-value.ts";
 
 export type ExportedKey = Pick<KvEntry, "Key" | "Value" | "exactFlags">;
 
-/** A copy of a rollout's state would block or mislead the instances at the destination. */
-const isSetting = ({ Key }: ExportedKey): boolean => parseRunKey(Key) === undefined;
-
 export function formatExport(entries: readonly ExportedKey[]): string {
-  const items = entries.filter(isSetting).map(({ Key, Value, exactFlags }) => {
+  const items = entries.map(({ Key, Value, exactFlags }) => {
     const value = btoa(Array.from(Value, (byte) => String.fromCharCode(byte)).join(""));
     return `\t{ "key": ${JSON.stringify(Key)}, "flags": ${exactFlags}, "value": "${value}" }`;
   });
@@ -28,9 +24,7 @@ export function parseExport(text: string): readonly ExportedKey[] {
       string,
       unknown
     >[];
-    return [...new Map(items.map(parseItem).map((one) => [one.Key, one])).values()].filter(
-      isSetting,
-    );
+    return [...new Map(items.map(parseItem).map((one) => [one.Key, one])).values()];
   } catch (cause) {
     throw new Error(
       "This file is not an export. Create one with Export or with rollcall kv export.",

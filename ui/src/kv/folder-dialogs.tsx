@@ -1,6 +1,5 @@
 /** The dialogs that copy, move and delete a folder of keys. */
 import { useState } from "preact/hooks";
-import { parseRunKey } from "../../../src/status/index.ts";
 import { asArguments, commandLine } from "../components/command-line.ts";
 import { client } from "../api/connection.ts";
 import { copyFolder, createKeys, deleteKeys, type KeyRecord } from "./kv-changes.ts";
@@ -59,9 +58,8 @@ export function DeleteFolder({
         return;
       }
       await api.kv.deleteTree(folder);
-      const restorable = before.filter(({ Key }) => parseRunKey(Key) === undefined);
       sayChanged(`Deleted ${folder} with ${countOf(before.length, "key")}`, () =>
-        createKeys(api, restorable),
+        createKeys(api, before),
       );
       close();
     } catch (failure) {

@@ -5,6 +5,7 @@ import { Fragment } from "preact";
 import { catalog } from "../api/catalog.ts";
 import { datacenter } from "../api/connection.ts";
 import { hrefOf } from "../app/location.ts";
+import { countOf } from "../components/count-of.ts";
 import { Icon } from "../components/icon.tsx";
 import { useUsage } from "../usage/read-usage.ts";
 import type { FolderRollout, useRollouts } from "./read-folder.ts";
@@ -19,6 +20,7 @@ const watcherOf = ({ TokenDescription, Node }: Use): string =>
 export function FolderReaders({
   folder,
   rollouts,
+  omittedCount,
   isUnknown,
   error,
 }: ReturnType<typeof useRollouts> & { readonly folder: string }) {
@@ -34,11 +36,20 @@ export function FolderReaders({
   return (
     <section class="card folder-readers" aria-label="Readers">
       {rollouts.map((rollout) => (
-        <RolloutLine key={rollout.prefix + rollout.service} folder={folder} rollout={rollout} />
+        <RolloutLine
+          key={[rollout.service, ...rollout.prefixes].join()}
+          folder={folder}
+          rollout={rollout}
+        />
       ))}
-      {isUnknown && rollouts.length === 0 && (
+      {isUnknown && (
         <div class="detail">
           Your token can't see whether a service reads its settings from here.
+        </div>
+      )}
+      {omittedCount > 0 && (
+        <div class="detail">
+          These settings are also used by {countOf(omittedCount, "other service")}.
         </div>
       )}
       {error !== undefined && <div class="warning">Can't load the rollout: {error.message}</div>}
@@ -75,12 +86,13 @@ const TONES = {
   applied: "",
   rolling: "",
   rejected: "critical",
-  stuck: "warning",
+  failed: "warning",
+  blocked: "warning",
   unknown: "detail",
 };
 
 function RolloutLine({ folder, rollout }: Readonly<{ folder: string; rollout: FolderRollout }>) {
-  const { service, prefix, state, text, instances } = rollout;
+  const { service, prefixes, state, text, notes, instances } = rollout;
   const [summary = "", next] = state === "rolling" ? text.split(/, (.*)/s) : [text];
   const length = Math.min(instances.length, METER_MAX);
   const filled = Math.floor(
@@ -92,7 +104,7 @@ function RolloutLine({ folder, rollout }: Readonly<{ folder: string; rollout: Fo
       <Icon of={Radio} />
       <p>
         <Reader name={service} /> reads its settings from{" "}
-        {prefix === folder ? "this folder" : prefix}.
+        {prefixes.map((prefix) => (prefix === folder ? "this folder" : prefix)).join(" and ")}.
       </p>
       <span class="rollout-state">
         {state !== "unknown" && (
@@ -104,19 +116,12 @@ function RolloutLine({ folder, rollout }: Readonly<{ folder: string; rollout: Fo
         )}
         <b class={TONES[state]}>{summary.charAt(0).toUpperCase() + summary.slice(1)}</b>
         {next && <small class="warning">{next}</small>}
+        {notes.map((note) => (
+          <small key={note} class="warning">
+            {note}
+          </small>
+        ))}
       </span>
     </div>
-  );
-}
-
-/** Explains the keys under `.run/` to a user who has opened them by their address. */
-export function RunStateNote({ path }: { readonly path: string }) {
-  const prefix = /^(.*?\/)\.run\//s.exec(path)?.[1];
-  if (prefix === undefined) return null;
-  return (
-    <p class="finding">
-      <code>rollcall run</code> stores its rollout state here. The settings are in{" "}
-      <a href={hrefOf({ name: "kv", dc: datacenter.value, path: prefix })}>{prefix}</a>.
-    </p>
   );
 }

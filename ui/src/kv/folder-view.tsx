@@ -22,7 +22,7 @@ import { useUsage } from "../usage/read-usage.ts";
 import { matchesUnused, UnknownNote, UnusedFilter, unusedPeriod } from "../usage/unused-filter.tsx";
 import { DEFAULT_PERIOD, keyVerdicts, unknown } from "../usage/usage.ts";
 import { UsedBy } from "../usage/used-by.tsx";
-import { FolderReaders, RunStateNote } from "./folder-readers.tsx";
+import { FolderReaders } from "./folder-readers.tsx";
 import { exportFolder, ImportDialog } from "./import-dialog.tsx";
 import { DialogButton, FolderActions } from "./key-actions.tsx";
 import { agoText } from "./key-history.tsx";
@@ -97,7 +97,6 @@ function Folder({ dc, folder, names, index, exists, isPartial }: ListedProps) {
         </>
       ) : (
         <>
-          <RunStateNote path={folder} />
           <FolderReaders
             folder={folder}
             {...readers}

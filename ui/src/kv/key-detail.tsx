@@ -2,7 +2,7 @@
 import type { KvEntry, KvVersion, StateChange } from "@rollcall/client";
 import { Pencil } from "lucide-static";
 import { useMemo, useState } from "preact/hooks";
-import { settingsOf } from "../../../src/status/index.ts";
+import { unfilteredVersionOf } from "../../../src/status/index.ts";
 import { writeObstacle } from "../api/connection.ts";
 import { useAllowed } from "../api/permission.ts";
 import { draftOf, setDraft } from "../app/drafts.ts";
@@ -113,21 +113,29 @@ export function KeyDetail({ dc, entry, writes, rollouts }: KeyDetailProps) {
 
 /**
  * Returns how many instances run each version of a key. Instances report only a hash of all their
- * settings, so there are no counts while one of them differs in another key.
+ * settings, so there are no counts while one of them differs in another key, or
+ * leaves keys out with `-env`.
  */
 function countInstances(
   name: string,
   versions: readonly KvVersion[],
   rollouts: readonly FolderRollout[],
 ): readonly number[] {
-  const places = rollouts.flatMap(({ prefix, entries, instances, state }) => {
-    if (state === "unknown") return [-1];
-    const others = entries.filter(({ Key }) => Key !== name);
-    const hashes = versions
-      .slice(0, VERSIONS_MAX)
-      .map(({ entry }) => settingsOf(prefix, entry ? [...others, entry] : others).version);
+  const places = rollouts.flatMap(({ folders, instances, state }) => {
+    if (state === "unknown" || folders.length === 0) return [-1];
+    const hashWith = (entry: KvEntry | undefined): string =>
+      unfilteredVersionOf(
+        folders.map(({ prefix, entries }) => {
+          const others = entries.filter(({ Key }) => Key !== name);
+          return {
+            prefix,
+            entries: entry && name.startsWith(prefix) ? [...others, entry] : others,
+          };
+        }),
+      );
+    const hashes = versions.slice(0, VERSIONS_MAX).map(({ entry }) => hashWith(entry));
     // Instances ignore some keys, such as those whose names start with a dot.
-    if (hashes[0] === settingsOf(prefix, others).version) return [];
+    if (hashes[0] === hashWith(undefined)) return [];
     return instances.map(({ version }) => hashes.indexOf(version));
   });
   if (places.includes(-1)) return [];

@@ -1,7 +1,6 @@
 /** The folder tree, which loads one level at a time, and the search for a key in all folders. */
 import { ChevronDown, ChevronRight, FileText, Folder, FolderOpen } from "lucide-static";
 import { useEffect, useState } from "preact/hooks";
-import { parseRunKey } from "../../../src/status/index.ts";
 import { client, consistency } from "../api/connection.ts";
 import { polled, useLive, useLoaded } from "../api/live-query.ts";
 import { hrefOf } from "../app/location.ts";
@@ -124,12 +123,11 @@ function Matches({ dc, path, search }: TreeProps & { readonly search: string }) 
     return ((await client.peek().call("GET /v1/kv/:key", request)).value ??
       []) as readonly string[];
   }, search);
-  const shown = keys?.filter((key) => parseRunKey(key) === undefined);
 
   return (
     <>
       <ul class="key-matches">
-        {shown?.map((key) => (
+        {keys?.map((key) => (
           <li key={key} class="tree-item">
             <a
               href={hrefOf({ name: "kv", dc, path: key })}
@@ -144,7 +142,7 @@ function Matches({ dc, path, search }: TreeProps & { readonly search: string }) 
         {error !== undefined && `The search failed: ${error.message}`}
         {keys?.length === SHOWN_MAX
           ? "Keep typing to narrow the search."
-          : shown?.length === 0 && "No visible keys match."}
+          : keys?.length === 0 && "No visible keys match."}
       </p>
     </>
   );

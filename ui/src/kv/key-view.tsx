@@ -16,7 +16,7 @@ import { say, sayChanged } from "../components/messages.tsx";
 import { PageHeader } from "../components/page-header.tsx";
 import { Failure, Loading } from "../components/states.tsx";
 import { LazyTextEditor } from "../editor/text-view.tsx";
-import { FolderReaders, RunStateNote } from "./folder-readers.tsx";
+import { FolderReaders } from "./folder-readers.tsx";
 import { KeyActions } from "./key-actions.tsx";
 import { agoText, HiddenVersions, KeyHistory, useVersions } from "./key-history.tsx";
 import { createKeys, deleteKey, deleteKeys, restoreValue, saveKey } from "./kv-changes.ts";
@@ -172,7 +172,6 @@ function Entry({ dc, name, entry, isDeleted }: EntryProps) {
         </p>
       )}
       {source !== undefined && <Copied dc={dc} name={name} source={source} />}
-      <RunStateNote path={name} />
       <FolderReaders folder={folder} {...readers} />
       {draft === undefined ? (
         <Card title="Value" note={isWritable ? "" : "Read only"}>

@@ -3,7 +3,6 @@
  * reversal.
  */
 import type { Client, KvEntry } from "@rollcall/client";
-import { parseRunKey } from "../../../src/status/index.ts";
 
 /** The number of operations in each transaction. An agent accepts up to 128. */
 const BATCH_MAX = 64;
@@ -92,8 +91,8 @@ export const deleteKeys = (
 ): Promise<readonly KeyRecord[]> => writeKeys(api, entries, "delete", deleted);
 
 /**
- * Copies all keys of a folder to another one, but no locks and no state of rollouts. Keys that
- * exist there are kept. Both names end with a slash.
+ * Copies all keys of a folder to another one, but no locks. Keys that exist there are kept.
+ * Both names end with a slash.
  *
  * @param copies collects the new keys, as in `putKeys`
  */
@@ -103,7 +102,7 @@ export async function copyFolder(
   to: string,
   copies: KeyRecord[],
 ): Promise<FolderCopy> {
-  const originals = (await api.kv.list(from)).filter(({ Key }) => parseRunKey(Key) === undefined);
+  const originals = await api.kv.list(from);
   const target = (key: string): string => to + key.slice(from.length);
   await putKeys(
     api,

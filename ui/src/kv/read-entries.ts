@@ -1,7 +1,9 @@
 /** Reads the names in a folder, and the values of selected keys. */
 import { ApiError, KvEntry, type CallOptions, type DirEntry } from "@rollcall/client";
+import type { Folder, Prefixes } from "../../../src/status/index.ts";
 import { client } from "../api/connection.ts";
 import type { ReadOptions } from "../api/live-query.ts";
+import { isAllowed } from "../api/permission.ts";
 
 /** Older Consul agents accept no more operations in one transaction. */
 const BATCH_MAX = 64;
@@ -48,14 +50,14 @@ export const folderOf = (path: string): string => path.slice(0, path.lastIndexOf
 export const foldersOf = (path: string): readonly string[] =>
   [...path.matchAll(/\//g)].map(({ index }) => path.slice(0, index + 1));
 
-/** Lists one level of a folder: subfolders first, and without the state of rollouts. */
+/** Lists one level of a folder: subfolders first. */
 export async function readNames(folder: string, options: ReadOptions) {
   const request = { ...options, path: folder, keys: true, separator: "/" };
   const answer = await client.peek().call("GET /v1/kv/:key", request);
   const all = (answer.value ?? []) as readonly string[];
 
   const names = all
-    .filter((name) => name !== folder && !name.endsWith("/.run/"))
+    .filter((name) => name !== folder)
     .toSorted((a, b) => Number(isFolder(b)) - Number(isFolder(a)) || (a < b ? -1 : 1));
   return { ...answer, value: { names, exists: all.length > 0, index: answer.index } };
 }
@@ -70,3 +72,23 @@ export async function readTree(prefix: string, options: CallOptions = {}) {
 
 export const sizeOf = (entries: Iterable<KvEntry>): number =>
   [...entries].reduce((sum, { Value }) => sum + Value.length, 0);
+
+/** Returns undefined if the token cannot read every key, because a revision covers them all. */
+export async function readFolders(
+  prefixes: Prefixes,
+  options: CallOptions,
+): Promise<Folder<KvEntry>[] | undefined> {
+  const folders: Folder<KvEntry>[] = [];
+  for (const prefix of prefixes) {
+    // An agent does not tell an anonymous caller that a list is filtered.
+    if (!(await isAllowed({ Resource: "key", Segment: prefix, Access: "read" }))) return undefined;
+
+    const tree = await readTree(prefix, options).catch((error: unknown) => {
+      if (error instanceof ApiError && error.status === 403) return undefined;
+      throw error;
+    });
+    if (tree === undefined || tree.isPartial) return undefined;
+    folders.push({ prefix, entries: tree.entries });
+  }
+  return folders;
+}

@@ -8,17 +8,20 @@ import type {
 } from "@rollcall/client";
 import { useEffect, useMemo, useState } from "preact/hooks";
 import {
-  parseRunKey,
-  rolloutKeysOf,
+  readersFilter,
+  revisionOf,
   rolloutOf,
+  settingsPrefixesOf,
+  type Folder,
+  type Prefixes,
   type Rollout,
-  type RolloutTarget,
 } from "../../../src/status/index.ts";
 import { client, consistency } from "../api/connection.ts";
 import { useLive, useLoaded, withoutIndex } from "../api/live-query.ts";
+import { useAllowed } from "../api/permission.ts";
 import { after, wallMs } from "../browser.ts";
 import { readHistory } from "../changes/read-history.ts";
-import { foldersOf, readEntries, readNames, readTree, sizeOf } from "./read-entries.ts";
+import { readEntries, readFolders, sizeOf } from "./read-entries.ts";
 
 const PAUSE_MIN_MS = 300;
 const RETRY_MS = 5000;
@@ -74,67 +77,72 @@ export function useWrites(prefix: string, index: string): readonly StateChange[]
   return value?.changes ?? [];
 }
 
-export interface FolderRollout extends RolloutTarget, Rollout {
-  /** All keys under the prefix. */
-  readonly entries: readonly KvEntry[];
+export interface FolderRollout extends Rollout {
+  readonly service: string;
+  readonly prefixes: Prefixes;
+  /** All keys under the prefixes; empty if the token may not read them all. */
+  readonly folders: readonly Folder<KvEntry>[];
 }
 
+/** Each service costs several requests, and all services may read a shared folder. */
+const SERVICES_MAX = 10;
+
 /**
- * Returns the rollouts of the services that take their settings from a folder or a parent.
- * `isUnknown` means that the token can't read the folder's own `.run/`, which may not even exist.
+ * Returns the rollouts of the visible services that take settings from a folder or a parent.
+ * `isUnknown` means that the token sees none, but may not see all instances.
  */
 export function useRollouts(folder: string, index: string) {
   const found = useLive(folder, async (options) => {
-    const reads = foldersOf(folder).map((prefix) => readTargets(prefix, withoutIndex(options)));
-    return { value: await Promise.all(reads), index: "", text: "", isPartial: false };
+    const filter = readersFilter(folder, { includesBelow: false });
+    const request = { ...withoutIndex(options), filter };
+    const answer = folder && (await client.peek().call("GET /v1/catalog/services", request));
+    const value = Object.keys((answer && answer.value) || {}).toSorted();
+    return { value, index: "", text: "", isPartial: false };
   });
-  const lists = found.value ?? [];
+  const services = found.value ?? [];
 
   const { value, error } = useRefreshed(`${index} ${found.loadedMs}`, async (options) => {
-    const targets = lists.flatMap((list) => list.targets);
-    const rollouts = await Promise.all(targets.map((target) => readRollout(target, options)));
-    return { rollouts, sizeBytes: sizeOf(rollouts.flatMap(({ entries }) => entries)) };
+    const reads = services.slice(0, SERVICES_MAX).map((one) => readRollouts(one, folder, options));
+    const rollouts = (await Promise.all(reads)).flat();
+    const entries = rollouts.flatMap(({ folders }) => folders.flatMap((one) => one.entries));
+    return { rollouts, sizeBytes: sizeOf(entries) };
   });
-  const isUnknown = lists.some(({ prefix, isPartial }) => prefix === folder && isPartial);
-  return { rollouts: value?.rollouts ?? [], isUnknown, error };
+  const omittedCount = Math.max(0, services.length - SERVICES_MAX);
+  // The list of services doesn't say whether it is filtered.
+  const seesAll = [useAllowed("service", "", "read"), useAllowed("node", "", "read")].every(
+    Boolean,
+  );
+  const isUnknown = !seesAll && folder !== "" && found.value?.length === 0;
+  return { rollouts: value?.rollouts ?? [], omittedCount, isUnknown, error: error ?? found.error };
 }
 
-async function readTargets(prefix: string, options: CallOptions) {
-  const state = `${prefix}.run/`;
-  // A token may be allowed to list a folder but not its parents.
-  const answer = await readNames(state, options).catch(() => undefined);
-  const targets = (answer?.value.names ?? [])
-    .filter((name) => name.endsWith("/"))
-    .map((name): RolloutTarget => ({ prefix, service: name.slice(state.length, -1) }));
-  return { prefix, targets, isPartial: answer?.isPartial === true };
-}
+async function readRollouts(
+  service: string,
+  folder: string,
+  options: CallOptions,
+): Promise<FolderRollout[]> {
+  const request = { ...options, path: service };
+  const health = await client.peek().call("GET /v1/health/service/:service", request);
+  const records = (health.value ?? []) as readonly CheckServiceNode[];
+  const lists = settingsPrefixesOf(records).filter((prefixes) =>
+    prefixes.some((prefix) => folder.startsWith(prefix)),
+  );
 
-async function readRollout(target: RolloutTarget, options: CallOptions): Promise<FolderRollout> {
-  const [{ entries, isPartial }, health] = await Promise.all([
-    readTree(target.prefix, options),
-    client.peek().call("GET /v1/health/service/:service", { ...options, path: target.service }),
-  ]);
-  const keys = isPartial ? undefined : rolloutKeysOf(target, entries);
-  const rollout = {
-    ...target,
-    entries,
-    ...rolloutOf(target.prefix, (health.value ?? []) as readonly CheckServiceNode[], keys),
-  };
-  if (rollout.state === "rejected" || (rollout.instances.length > 0 && !health.isPartial)) {
-    return rollout;
+  const rollouts: FolderRollout[] = [];
+  for (const prefixes of lists) {
+    const folders = await readFolders(prefixes, options);
+    const found = rolloutOf(prefixes, records, folders && revisionOf(folders));
+    const rollout = { ...found, service, prefixes, folders: folders ?? [] };
+    const text = "unknown: your token needs service:read and node:read";
+    const isUnknown = health.isPartial && rollout.state !== "rejected";
+    rollouts.push(isUnknown ? { ...rollout, state: "unknown", text } : rollout);
   }
-
-  const text = health.isPartial
-    ? "unknown: your token needs service:read and node:read"
-    : "no instances are visible";
-  return { ...rollout, state: "unknown", text };
+  return rollouts;
 }
 
 /** Returns the replication that owns a key. Without `operator:read`, it is never known. */
 export function useReplication(name: string): KvReplicationState | undefined {
   const { value } = useLoaded(() => client.peek().operator.replication(), name);
-  // Each datacenter has its own rollouts, so their keys are never replicated.
-  if (parseRunKey(name) !== undefined) return undefined;
   return value?.find(
     ({ Type, Prefix, Writable }) => Type === "keys" && !Writable && name.startsWith(Prefix),
   );

@@ -8,7 +8,6 @@ test.each([
   ["app/dbpassword", "a"],
   ["secrets/stripe", "a"],
   ["ci/github-token", "a"],
-  ["app/.run/web/good", "a"],
   ["web/tls.key", "a"],
   ["app/db.json", '{ "user": "a", "password": "b" }'],
   ["app/data", "db:\n  clientSecret: b"],

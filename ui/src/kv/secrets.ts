@@ -2,7 +2,6 @@
  * Decides which values stay masked until a click. Masking protects a shared screen, not the value:
  * the token may read it anyway.
  */
-import { parseRunKey } from "../../../src/status/index.ts";
 import { preferences } from "../app/preferences.ts";
 
 export const MASK = "••••••••••••";
@@ -32,6 +31,4 @@ const containsSecret = (text: string): boolean =>
 export const isMasked = (key: string, ...texts: readonly (string | undefined)[]): boolean =>
   preferences.value.hidesValues ||
   isSecretName(key) ||
-  // The `good` key of a rollout is an encoded copy of all settings.
-  parseRunKey(key)?.name === "good" ||
   texts.some((text) => containsSecret(text ?? ""));

@@ -63,6 +63,7 @@ function Content({ dc, health, calls }: Readonly<{ dc: string; health: Overview;
         services: Services ?? [],
         checks: FailingChecks ?? [],
         topics: topics ?? [],
+        nowMs: wallMs(),
       }),
     [health, topics],
   );

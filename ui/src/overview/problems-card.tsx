@@ -1,7 +1,6 @@
 /** The open problems, each with the change that came just before it, and the resolved ones. */
 import { History } from "lucide-static";
 import { useState } from "preact/hooks";
-import { parseRunKey } from "../../../src/status/index.ts";
 import { datacenter } from "../api/connection.ts";
 import { usePolled } from "../api/use-polled.ts";
 import { hrefOf } from "../app/location.ts";
@@ -125,7 +124,7 @@ function EarlierChange({ service, sinceMs }: Readonly<{ service: string; sinceMs
       };
       const request = { ...options, ...period, kind: "key", limit: 1000 };
       const { Changes } = (await api.call("GET /v1/history", request)).value;
-      const changes = (Changes ?? []).filter(({ Name, Time }) => Time && !parseRunKey(Name));
+      const changes = (Changes ?? []).filter(({ Time }) => Time);
       const keys = changes.map(({ Name }) => Name);
       const read = await keysReadBy(api, { service, keys }, options);
       return changes.find(({ Name }) => read.has(Name));

@@ -38,6 +38,7 @@ test("lists each problem once, the worst first, and causes before their effects"
 
   const problems = problemsOf({
     dc: "dc1",
+    nowMs: 0,
     overview,
     impaired,
     nodes,
@@ -64,7 +65,16 @@ function listProblems(services: ServiceState[], Problems: Problem[], faults = NO
   const topics = [
     { Name: "", Status: "warning", IsUnknown: false, Summary: "", Problems } as const,
   ];
-  return problemsOf({ dc: "dc1", overview, impaired, nodes: [], services, checks: [], topics });
+  return problemsOf({
+    dc: "dc1",
+    overview,
+    impaired,
+    nodes: [],
+    services,
+    checks: [],
+    topics,
+    nowMs: 0,
+  });
 }
 
 test("names a denied token once, also for a service that fails or could not register", () => {

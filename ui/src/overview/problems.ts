@@ -7,6 +7,7 @@ import {
   compareStatus,
   effectText,
   isMaintenanceCheck,
+  isRestarting,
   reasonOf,
   rolloutProblemsOf,
   sinceMsOf,
@@ -43,6 +44,7 @@ export interface ProblemSources {
   readonly services: readonly ServiceSummary[];
   readonly checks: readonly FailingCheck[];
   readonly topics: readonly Topic[];
+  readonly nowMs: number;
 }
 
 /** Advice on the setup can stay open for months, so it must not hide a new failure. */
@@ -54,6 +56,7 @@ export function problemsOf(sources: ProblemSources): readonly OpenProblem[] {
   const nodes = overview.nodes.flatMap((node) => nodeProblem(node, dc));
   const explained = new Set(overview.onFailingNodes);
   const services = impaired
+    .filter((health) => !isRestarting(health, sources.nowMs))
     .filter((health) => !explained.has(health) || stateOf(health) === "down")
     .flatMap((health) => serviceProblem(health, sources));
 

@@ -141,9 +141,7 @@ function useKeys(text: string): readonly string[] {
     };
   }, [text]);
   // Until the response arrives, the keys are those of an earlier text.
-  const matches = keys.filter((key) => key.toLowerCase().includes(text.toLowerCase()));
-  // A rollout's keys contain its service's name, and would crowd out the service's settings.
-  return text.includes(".run") ? matches : matches.filter((key) => !key.includes("/.run/"));
+  return keys.filter((key) => key.toLowerCase().includes(text.toLowerCase()));
 }
 
 const UUID = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;

@@ -3,10 +3,10 @@ import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import {
   instanceKey,
-  RUN_META,
   STATUS_WORDS,
   worstOf,
   type Instance,
+  type RolloutInstance,
 } from "../../../src/status/index.ts";
 import { catalog, faults } from "../api/catalog.ts";
 import { hrefOf } from "../app/location.ts";
@@ -32,7 +32,7 @@ interface TableProps {
 
 export function InstanceTable(props: TableProps) {
   const { view, rows } = props;
-  const hasSettings = view.rollouts.size > 0;
+  const hasSettings = view.rollouts.length > 0;
   const widths = columnWidths(rows, {
     name: ({ id }) => id,
     node: ({ node }) => node,
@@ -125,7 +125,7 @@ function InstanceRow({
             {isStale ? words : [source, describeSince(sinceMs)].filter(Boolean).join(", ")}
           </small>
         </span>
-        {view.rollouts.size > 0 && (
+        {view.rollouts.length > 0 && (
           <span role="cell" class="version">
             {isLocal && <Version view={view} instance={instance} />}
           </span>
@@ -146,8 +146,9 @@ function InstanceRow({
 }
 
 function Version({ view, instance }: Readonly<{ view: ServiceView; instance: Instance }>) {
-  const rollout = view.rollouts.get(instance.record.Service.Meta?.[RUN_META.prefix] ?? "");
-  const own = rollout?.instances.find(({ node, id }) => instanceKey(node, id) === instance.key);
+  const isOwn = ({ node, id }: RolloutInstance) => instanceKey(node, id) === instance.key;
+  const rollout = view.rollouts.find(({ instances }) => instances.some(isOwn));
+  const own = rollout?.instances.find(isOwn);
   if (rollout === undefined || own === undefined) return <small>Not reported</small>;
   if (own.version === "") return <small>Starting</small>;
 
@@ -155,7 +156,7 @@ function Version({ view, instance }: Readonly<{ view: ServiceView; instance: Ins
     <>
       <code>{own.version}</code>
       {own.isCurrent && <small>Latest</small>}
-      {!own.isCurrent && rollout.version !== undefined && <small class="warning">Outdated</small>}
+      {!own.isCurrent && rollout.revision !== undefined && <small class="warning">Outdated</small>}
     </>
   );
 }

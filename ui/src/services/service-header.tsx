@@ -9,7 +9,7 @@ import {
   Wrench,
 } from "lucide-static";
 import { useState } from "preact/hooks";
-import { describeInstances } from "../../../src/status/index.ts";
+import { describeInstances, isHalted } from "../../../src/status/index.ts";
 import { agentSettings, dashboardUrlOf } from "../api/agent-settings.ts";
 import { catalog, faults, overview } from "../api/catalog.ts";
 import { hrefOf, setQueryValue, urlOf } from "../app/location.ts";
@@ -89,9 +89,7 @@ export function ServiceHeader({
 function Pills({ service, dc, instances, rollouts, failover: { value: failover } }: ServiceView) {
   // The summary decides, so that the service has the same state here as in every list.
   const state = stateOf(overview.value?.all.get(service) ?? healthOfInstances(instances));
-  const halted = [...rollouts.values()].find(
-    (one) => one.state === "rejected" || one.state === "stuck",
-  );
+  const halted = rollouts.find(isHalted);
   const labels = {
     down: `Down in ${dc}`,
     degraded: "Degraded",

@@ -66,7 +66,7 @@ export function ServicePage({ page }: PageProps) {
   });
   const endpoints = useMeshEndpoints(service, dc);
   const failover = useFailover(service);
-  const rollouts = useRollouts(service, records ?? []);
+  const rollouts = useRollouts(records ?? []);
   const mayRead = useAllowed("service", service, "read");
   const lastReader = useRef<unknown>(undefined);
 

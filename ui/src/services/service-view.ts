@@ -1,13 +1,16 @@
 /** The data that the parts of a service's page share, and the words for its health. */
 import type { FailingCheck, HealthCheck } from "@rollcall/client";
 import {
+  byExplanation,
   isUnreachable,
   NO_FAULTS,
   outputLine,
   ownChecks,
+  runMetadataOf,
   sinceMsOf,
   statusOfCheck,
   type Instance,
+  type Prefixes,
   type Rollout,
 } from "../../../src/status/index.ts";
 import { wallMs } from "../browser.ts";
@@ -15,8 +18,11 @@ import { dayOf, timeOfDay } from "../components/time.ts";
 import type { Failover } from "../map/failover.ts";
 import { healthOfInstances } from "../map/service-state.ts";
 
-/** A rollout with the latest version of its settings, which is absent if they cannot be read. */
-export type VersionedRollout = Rollout & { readonly version?: string | undefined };
+export interface ServiceRollout extends Rollout {
+  readonly prefixes: Prefixes;
+  /** The current revision of the keys; absent if they cannot be read. */
+  readonly revision?: string | undefined;
+}
 
 export interface ServiceView {
   readonly service: string;
@@ -25,8 +31,7 @@ export interface ServiceView {
   readonly instances: readonly Instance[];
   readonly proxies: readonly Instance[];
   readonly failover: Readonly<{ value: Failover | undefined; isLoading: boolean; doubt: string }>;
-  /** The rollouts of the instances' settings, by key prefix. */
-  readonly rollouts: ReadonlyMap<string, VersionedRollout>;
+  readonly rollouts: readonly ServiceRollout[];
 }
 
 /** Returns a text that changes whenever an instance comes, goes or changes its status. */
@@ -75,8 +80,11 @@ export function describeInstance(
 ): InstanceHealth {
   const { status, record, sidecars = [] } = instance;
   const checks = [...(record.Checks ?? []), ...sidecars.flatMap(ownChecks)];
-  const causes = checks.filter((check) => statusOfCheck(check) === status);
+  const causes = byExplanation(checks).filter((check) => statusOfCheck(check) === status);
   const cause = causes.find(isUnreachable) ?? causes[0];
+  const { crashes } = runMetadataOf(record.Service.Meta);
+  if (status === "warning" && crashes)
+    return { result: crashes, source: "Keeps crashing", sinceMs: 0 };
   if (cause === undefined) return { result: "No checks", source: "Always returned", sinceMs: 0 };
   if (status === "passing") {
     const source = `${checks.length} ${checks.length === 1 ? "check" : "checks"} passing`;

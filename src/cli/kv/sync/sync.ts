@@ -24,8 +24,9 @@ import {
 import { formatCount, parseFolderPrefix, readFolder, refusal } from "./key-folder.ts";
 import { describeChangedKeys, findChangedKeys } from "./other-writers.ts";
 import { readFiles, requireValidSyntax, type Files } from "./read-files.ts";
+import { retryRollouts } from "./retry-rollouts.ts";
 import { formatPlan, planSync, validatePlan, type SyncPlan } from "./sync-plan.ts";
-import { announceRollouts, waitForRollouts } from "./wait-for-rollouts.ts";
+import { announceRollouts, waitForRollouts, type Synced } from "./wait-for-rollouts.ts";
 
 /** The exit code of `-dry-run` if there are differences, as that of `kv diff`. */
 const DIFFERENT = 2;
@@ -57,8 +58,11 @@ Usage: rollcall kv sync [options] DIRECTORY PREFIX
   With -wait, the command then follows the rollout to services that read these
   keys through "rollcall run", even if no key changed. It exits with code 1 if
   an instance rejects the settings, another client changes them, the timeout
-  expires or no instance is visible. This also requires service:read and
-  node:read.
+  expires or no instance is visible. It exits with code 2 if the apps ignore or
+  override a changed key. This also requires service:read and node:read.
+
+  If a rollout stopped for a reason other than the settings, fix that cause and
+  add -retry to try the same settings again.
 
   To create the directory from existing keys, use "rollcall kv export -dir".`,
   flags: [
@@ -78,12 +82,21 @@ Usage: rollcall kv sync [options] DIRECTORY PREFIX
     flag("bool", "no-check", "Skip the syntax check for all files."),
     flag("bool", "prune", "Delete the keys under PREFIX that have no matching file."),
     flag(
+      "bool",
+      "retry",
+      "Start a failed, rejected or blocked rollout again, even if no key changed.",
+    ),
+    flag(
       "list",
       "skip-check",
       "Skip the syntax check for files matching this pattern, such as appsettings*.json or templates/*. Can be repeated.",
       { value: "pattern" },
     ),
-    flag("duration", "timeout", "Time limit for -wait. Default: 10m."),
+    flag(
+      "duration",
+      "timeout",
+      "How long -wait waits for the next instance to apply the settings. Default: 10m.",
+    ),
     flag("bool", "values", "Print a diff of each value even when the output isn't a terminal."),
     flag("bool", "wait", "Wait until every running instance is healthy with these settings."),
     flag("list", "yaml", "Also check files with this name as YAML. Can be repeated.", {
@@ -114,9 +127,10 @@ async function runSync(context: CommandContext): Promise<number> {
     const skipped = skippedCount === 1 ? "1 file or folder" : `${skippedCount} files or folders`;
     stdout(`Skipping ${skipped} starting with a dot.\n`);
   }
+  const writtenKeys = plan.changes.filter(({ value }) => value !== undefined).map(({ key }) => key);
   if (plan.changes.length === 0) {
-    if (flags.bool("wait")) await waitForRollouts(context, api, { prefix, entries });
-    return 0;
+    if (!flags.bool("wait") && !flags.bool("retry")) return 0;
+    return await followRollouts(context, api, { prefix, entries, writtenKeys });
   }
 
   // A dry run makes the same checks, so that a pull request fails before it is merged.
@@ -145,8 +159,19 @@ async function runSync(context: CommandContext): Promise<number> {
   }
 
   const written = await apply(context, api, target, { batches, unchanged: plan.unchanged });
-  const follow = flags.bool("wait") ? waitForRollouts : announceRollouts;
-  await follow(context, api, { prefix, entries: written });
+  return await followRollouts(context, api, { prefix, entries: written, writtenKeys });
+}
+
+/** Returns the exit code. */
+async function followRollouts(
+  context: CommandContext,
+  api: ApiClient,
+  synced: Synced,
+): Promise<number> {
+  if (context.flags.bool("retry")) await retryRollouts(context, api, synced.prefix);
+  if (context.flags.bool("wait")) return await waitForRollouts(context, api, synced);
+
+  await announceRollouts(context, api, synced);
   return 0;
 }
 
@@ -165,8 +190,9 @@ function parseArguments({ args, flags }: CommandContext) {
   if (flags.list("yaml").some((name) => /[/*]/.test(name))) {
     throw refusal(["-yaml takes a filename with no directory or wildcard, as in -yaml=data"]);
   }
-  if (flags.bool("wait") && flags.bool("dry-run")) {
-    throw refusal(["-dry-run doesn't start a rollout, so it can't be combined with -wait"]);
+  const following = ["wait", "retry"].find((name) => flags.bool(name));
+  if (following !== undefined && flags.bool("dry-run")) {
+    throw refusal([`-dry-run doesn't start a rollout, so it can't be combined with -${following}`]);
   }
   if (flags.has("timeout") && !(flags.bool("wait") && flags.durationMs("timeout") > 0)) {
     throw refusal(["-timeout requires -wait and a positive duration, as in -wait -timeout=5m"]);

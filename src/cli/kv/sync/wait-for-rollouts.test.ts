@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from "vitest";
-import { RUN_META, runCheckId, settingsOf } from "../../../status/index.ts";
+import { revisionOf, RUN_META, runCheckId } from "../../../status/index.ts";
 import { SimWrapper } from "../../run/testkit.ts";
 import { runScripted } from "../../testkit.ts";
 import { ACLS, startSyncLab } from "./testkit.ts";
@@ -8,10 +8,11 @@ const PREFIX = "config/orders/";
 const KEYS = 'key_prefix "config/" { policy = "write" }';
 const SERVICE = 'service "orders" { policy = "read" }';
 const NODES = 'node_prefix "" { policy = "read" }';
+const CRASH = { kind: "exit", code: 1 } as const;
 const COMPLETE = "Success! The rollout is complete.\n";
 
 /** Starts an agent with ACLs, and two settled instances of `orders` with `mode=one`. */
-async function startOrders() {
+async function startOrders(flags: readonly string[] = []) {
   const lab = await startSyncLab({ keys: { [`${PREFIX}mode`]: "one" }, hcl: ACLS });
   const { clock, disk } = lab.platform;
   const wrappers: SimWrapper[] = [];
@@ -21,13 +22,19 @@ async function startOrders() {
   });
 
   const addInstance = (...more: string[]): SimWrapper => {
-    const flags = ["-token=root", `-config=${PREFIX}`, "-drain=1s", "-settle=5s", ...more];
+    const given = ["-token=root", `-config=${PREFIX}`, "-drain=1s", "-settle=5s", ...more];
     const port = 9001 + wrappers.length;
-    const wrapper = new SimWrapper({ machine: lab.platform, host: "127.0.0.1", port, flags });
+    given.push(`-id=orders-${port}`);
+    const wrapper = new SimWrapper({
+      machine: lab.platform,
+      host: "127.0.0.1",
+      port,
+      flags: given,
+    });
     wrappers.push(wrapper);
     return wrapper;
   };
-  const [first, second] = [addInstance(), addInstance()];
+  const [first, second] = [addInstance(...flags), addInstance(...flags)];
   const token = await lab.createToken(`${KEYS} ${SERVICE} ${NODES}`);
   await clock.run(10_000);
 
@@ -38,7 +45,7 @@ async function startOrders() {
   };
   const sync = (...args: Parameters<typeof startSync>) => clock.until(startSync(...args));
   const served = () => wrappers.map(({ servedMode }) => servedMode);
-  return { lab, clock, first, second, addInstance, startSync, sync, served };
+  return { lab, clock, wrappers, first, second, addInstance, startSync, sync, served };
 }
 
 const result = (exitCode: number, text: string | RegExp) => ({
@@ -57,13 +64,55 @@ test("prints progress, and succeeds only once all instances have the settings", 
 
 test("fails on a rejection, again with an empty plan, and succeeds after a fix", async () => {
   const { sync } = await startOrders();
-  const rejection = result(1, /Error! orders: rejected by orders-900\d on \S+: exit status 3/);
+  const rejection = result(1, /Error! orders: rejected by orders-900\d on \S+: .*status 3/);
 
   const rejected = await sync("crash");
   expect(rejected).toEqual(rejection);
+  expect(rejected.output).toMatch(/^orders: failed at orders-900\d on \S+: .*status 3/m);
   expect(rejected.output).not.toContain("Success");
   expect(await sync("crash")).toEqual(rejection);
   expect(await sync("one")).toEqual(result(0, COMPLETE));
+});
+
+test("-retry gives rejected settings a fresh trial, also from a parent folder", async () => {
+  const { first, second, sync, served } = await startOrders();
+  expect(await sync("crash")).toEqual(result(1, "add -retry"));
+
+  for (const wrapper of [first, second]) wrapper.interpret = () => "repaired";
+  expect(await sync("crash", "-wait -retry", "/repo config")).toEqual(result(0, COMPLETE));
+  expect(served()).toEqual(["crash", "crash"]);
+});
+
+test("counts its time limit from the last progress", async () => {
+  const { clock, addInstance, sync } = await startOrders();
+  for (let count = 0; count < 4; count += 1) addInstance();
+  await clock.run(10_000);
+
+  const startedAt = clock.now();
+  expect(await sync("two", "-wait -timeout=20s")).toEqual(result(0, COMPLETE));
+  expect(clock.now() - startedAt).toBeGreaterThan(40_000);
+});
+
+test("names a changed key that doesn't reach an app, and exits with 2 if it reaches none", async () => {
+  const { lab, clock, addInstance, sync } = await startOrders(["-env=MODE"]);
+  await lab.call("PUT", "kv/config/own/mode", 1);
+  addInstance("-name=worker", "-config=config/own/");
+  await clock.run(10_000);
+
+  const overridden = await sync("two", "-wait -token=root");
+  expect(overridden).toEqual(
+    result(0, `worker: ${PREFIX}mode doesn't reach the app, because config/own/mode overrides it`),
+  );
+  expect(overridden.output).not.toMatch(/Success|orders: config/);
+
+  await lab.platform.disk.replace("/repo/orders/user", Buffer.from("a"));
+  expect(await sync("two")).toEqual(result(2, `orders: ${PREFIX}user doesn't reach the app`));
+  expect(await sync("three")).toEqual(result(0, COMPLETE));
+
+  // The wrappers' reports are cut off before they name the last key.
+  for (const name of "abcdefghijkl") await lab.call("PUT", `kv/${PREFIX}${name}`, 1);
+  await lab.platform.disk.replace("/repo/orders/user", Buffer.from("b"));
+  expect(await sync("three")).toEqual(result(0, `${PREFIX}user may not reach the app`));
 });
 
 test("fails if another client changes the settings", async () => {
@@ -81,7 +130,10 @@ test("times out while an instance with the settings fails its check", async () =
   await clock.run(5000);
 
   expect(await sync("one", "-wait -timeout=5s")).toEqual(
-    result(1, "after 5s. orders: applied by 2 of 2, but the check is failing for orders-9002"),
+    result(
+      1,
+      "after 5s without progress. orders: applied by 2 of 2, but the check is failing for orders-9002",
+    ),
   );
 });
 
@@ -91,31 +143,35 @@ test("waits for an instance that is still trying reverted settings", async () =>
   await clock.run(5000);
   expect(served()).toContain("two");
 
-  expect(await sync("one")).toEqual(result(0, "is finishing its turn"));
+  expect(await sync("one")).toEqual(result(0, "is taking its turn"));
   expect(served()).toEqual(["one", "one"]);
 });
 
-test("lists a killed wrapper instead of waiting, but needs one running instance", async () => {
-  const { clock, first, second, sync } = await startOrders();
-  second.kill();
+test("lists a crashed instance instead of waiting, but needs one running instance", async () => {
+  const { clock, wrappers, second, addInstance, sync } = await startOrders();
+  addInstance();
+  await clock.run(10_000);
+  second.apps[0]?.exit(CRASH);
   await clock.run(7000);
-  expect(await sync("one")).toEqual(result(0, "applied by 1 of 1, not counting orders-9002"));
+  expect(await sync("two")).toEqual(result(0, "applied by 2 of 2, not counting orders-9002"));
 
-  first.kill();
-  await clock.run(7000);
-  expect(await sync("one", "-wait -timeout=2s")).toEqual(result(1, "no instance is running"));
+  // The first crash only takes each instance back to its earlier settings.
+  for (let count = 0; count < 2; count += 1) {
+    for (const { apps } of wrappers) apps.at(-1)?.exit(CRASH);
+    await clock.run(7000);
+  }
+  expect(await sync("three", "-wait -timeout=2s")).toEqual(result(1, "no instance is running"));
 });
 
-test("follows each service under the prefix, and skips a retired one", async () => {
-  const { lab, clock, addInstance, sync, served } = await startOrders();
-  await lab.call("PUT", "kv/config/old/.run/old/good", {});
-  // It has not settled, so only the catalog knows it.
+test("follows each service under the prefix", async () => {
+  const { clock, addInstance, sync, served } = await startOrders();
   addInstance("-name=worker", "-settle=20s");
   await clock.run(2000);
 
   const { exitCode, output } = await sync("two", "-wait -token=root", "/repo config");
   expect([exitCode, ...served()], output).toEqual([0, "two", "two", "two"]);
-  expect(output).toMatch(/old: skipped.*orders: applied by 2 of 2.*worker: applied by 1 of 1/s);
+  expect(output).toMatch(/orders: applied by 2 of 2\n/);
+  expect(output).toMatch(/worker: applied by 1 of 1\n/);
 });
 
 test("follows an app whose prefix is above that of the sync", async () => {
@@ -138,7 +194,7 @@ test.for([
   const token = await lab.createToken(`${rules} ${KEYS}`);
 
   expect(await sync("two", `-wait -token=${token}`)).toEqual(
-    result(1, new RegExp(`To follow orders, the token needs .*${permission}`)),
+    result(1, new RegExp(`No visible instance .* the token needs .*${permission}`)),
   );
 });
 
@@ -152,20 +208,23 @@ test("mentions -wait only if an app reads the keys, and can't wait otherwise", a
   expect(await sync("two", "-wait", elsewhere)).toEqual(result(1, "No visible instance reads"));
 });
 
-test("a rollout's writes are no conflict, and are not pruned", async () => {
-  const [turn, good] = ["app/.run/web/turn", "app/.run/web/good"];
-  await using lab = await startSyncLab({ keys: { [good]: "1" }, files: { a: "1" } });
-  lab.writeBefore("/v1/txn", good);
-  const readLine = () => lab.send("PUT", `kv/${turn}`, 1).then(() => "y");
+test("dot keys are no conflict, and are not pruned", async () => {
+  const [retry, note] = ["app/.retry", "app/.notes/a"];
+  await using lab = await startSyncLab({ keys: { [note]: "1" }, files: { a: "1" } });
+  lab.writeBefore("/v1/txn", note);
+  const readLine = () => lab.send("PUT", `kv/${retry}`, 1).then(() => "y");
 
   expect(await lab.run("kv sync -prune /repo app", { readLine })).toEqual(result(0, "Success!"));
-  expect(await lab.readKeys()).toEqual({ "app/a": "1", [turn]: "1", [good]: "7" });
+  expect(await lab.readKeys()).toEqual({ "app/a": "1", [retry]: "1", [note]: "7" });
 });
 
-test.for(["-wait -dry-run", "-timeout=1s", "-wait -timeout=0s"])("refuses %s", async (flags) => {
-  const { stderr } = await runScripted({ args: `kv sync ${flags} /repo app`.split(" ") });
-  expect(stderr).toMatch(/-wait.*Nothing was written/);
-});
+test.for(["-wait -dry-run", "-timeout=1s", "-wait -timeout=0s", "-retry -dry-run"])(
+  "refuses %s",
+  async (flags) => {
+    const { stderr } = await runScripted({ args: `kv sync ${flags} /repo app`.split(" ") });
+    expect(stderr).toMatch(/-(wait|retry).*Nothing was written/);
+  },
+);
 
 test.for([
   [500, "No cluster leader", 0],
@@ -173,9 +232,10 @@ test.for([
   [403, "ACL not found", 1],
 ] as const)("after a %d (%s), exits with %d", async ([status, body, exitCode]) => {
   const ok = (value: unknown) => ({ status: 200, body: JSON.stringify(value) });
-  const keys = ok([{ Key: "app/a", Value: btoa("1") }]);
-  const { version } = settingsOf("", [{ Key: "a", Value: Buffer.from("1") }]);
-  const Service = { ID: "web", Meta: { [RUN_META.prefix]: "app/", [RUN_META.version]: version } };
+  const keys = ok([{ Key: "app/a", Value: btoa("1"), ModifyIndex: 5 }]);
+  const revision = revisionOf([{ prefix: "app/", entries: [{ Key: "app/a", ModifyIndex: 5 }] }]);
+  const Meta = { [RUN_META.prefixes]: "app/", [RUN_META.result]: `${revision} applied` };
+  const Service = { ID: "web", Meta };
   const Checks = [{ CheckID: runCheckId("web"), Status: "passing" }];
   const instances = ok([{ Node: { Node: "n" }, Service, Checks }]);
 

@@ -62,14 +62,6 @@ export const ACCESS_CONTROL: Rows = {
       ({ snapshot }) => aclChanges(snapshot.state).lost,
     ],
   },
-  "rollout-copies": {
-    subject: "A rule that denies a key or key prefix, such as `app/password`",
-    consul: "The rule covers only the keys that it matches",
-    rollcall:
-      "It also covers `.run/` in each parent folder, such as `app/.run/`, unless that folder has its own rule",
-    reason: "`rollcall run` keeps a copy of the settings there",
-    noDetector: "Only `rollcall run` is expected to use these folders",
-  },
   "key-versions": {
     subject: "Earlier values of a key, and the values of deleted keys",
     consul: "Nobody can read them",

@@ -78,7 +78,7 @@ function useKeyChanges({ service, rollouts }: ServiceView): readonly StateChange
     reloadKey: Math.min(keys.length, PROMPT_KEYS_MAX),
   });
 
-  const prefixes = [...rollouts.keys()];
+  const prefixes = rollouts.flatMap((rollout) => rollout.prefixes);
   return changes.filter(
     ({ Name }) => read?.has(Name) || prefixes.some((prefix) => Name.startsWith(prefix)),
   );

@@ -1,5 +1,5 @@
 /** The rollout of a service's settings, and their last change. */
-import { isSettingName } from "../../../../src/status/index.ts";
+import { isHalted, isSettingName } from "../../../../src/status/index.ts";
 import { hrefOf } from "../../app/location.ts";
 import { wallMs } from "../../browser.ts";
 import { authorName, changeLines } from "../../changes/changes.ts";
@@ -8,13 +8,14 @@ import { UndoButton } from "../../changes/undo-button.tsx";
 import { useValueChanges } from "../../changes/value-changes.ts";
 import { Card, MoreLink } from "../../components/card.tsx";
 import { duration } from "../../components/time.ts";
-import { capitalize, type VersionedRollout } from "../service-view.ts";
+import { capitalize, type ServiceRollout } from "../service-view.ts";
 
 const BARS_MAX = 24;
 
-type Props = Readonly<{ dc: string; prefix: string; rollout: VersionedRollout }>;
+type Props = Readonly<{ dc: string; rollout: ServiceRollout }>;
 
-export function SettingsCard({ dc, prefix, rollout: { state, text, instances, version } }: Props) {
+export function SettingsCard({ dc, rollout }: Props) {
+  const { prefixes, text, notes, instances, revision } = rollout;
   const [, headline = text, detail] = /^(.*?)[,:] (.*)$/s.exec(text) ?? [];
   const current = instances.filter(({ isCurrent }) => isCurrent);
   const barCount = Math.min(BARS_MAX, instances.length);
@@ -24,31 +25,43 @@ export function SettingsCard({ dc, prefix, rollout: { state, text, instances, ve
     <Card
       title="Settings"
       class="settings-card"
-      action={<MoreLink href={hrefOf({ name: "kv", dc, path: prefix })}>{prefix}</MoreLink>}
+      action={
+        <span class="inline">
+          {prefixes.map((path) => (
+            <MoreLink key={path} href={hrefOf({ name: "kv", dc, path })}>
+              {path}
+            </MoreLink>
+          ))}
+        </span>
+      }
     >
       <div class="pad">
-        <b class={state === "rejected" || state === "stuck" ? "warning" : ""}>
-          {capitalize(headline)}
-        </b>
+        <b class={isHalted(rollout) ? "warning" : ""}>{capitalize(headline)}</b>
         <small>{detail}</small>
-        {version !== undefined && (
+        {notes.map((note) => (
+          <small key={note} class="warning">
+            {note}
+          </small>
+        ))}
+        {revision !== undefined && (
           <div class="meter" aria-hidden="true">
             {Array.from({ length: barCount }, (_, at) => (
               <i key={at} class={at < filledCount ? "filled" : ""} />
             ))}
           </div>
         )}
-        {version !== undefined && <LastChange key={version} dc={dc} prefix={prefix} />}
+        {revision !== undefined &&
+          prefixes.map((prefix) => <LastChange key={revision + prefix} dc={dc} prefix={prefix} />)}
       </div>
     </Card>
   );
 }
 
 /**
- * Shows the change that produced the latest version. It must be mounted again for each version, or
+ * Shows the latest change under a prefix. It must be mounted again for each revision, or
  * Undo would refer to an earlier, harmless change until the next poll.
  */
-function LastChange({ dc, prefix }: Omit<Props, "rollout">) {
+function LastChange({ dc, prefix }: Readonly<{ dc: string; prefix: string }>) {
   const { value } = useHistory(`${dc} ${prefix}`, { kind: "key", prefix, limit: 200 });
   const changes = (value?.changes ?? []).filter(({ Name }) =>
     isSettingName(Name.slice(prefix.length)),

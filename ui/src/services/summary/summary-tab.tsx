@@ -34,8 +34,8 @@ export function SummaryTab(view: ServiceView) {
       >
         <ServiceNeighbors service={service} />
       </Card>
-      {[...rollouts].map(([prefix, rollout]) => (
-        <SettingsCard key={prefix} {...{ dc, prefix, rollout }} />
+      {rollouts.map((rollout) => (
+        <SettingsCard key={rollout.prefixes.join()} dc={dc} rollout={rollout} />
       ))}
     </div>
   );

@@ -1,0 +1,46 @@
+/** Runs the `-check-command`, which must exit with 0 while the app is healthy. */
+import { deadlineSignal, systemShellCommand, type Platform } from "../../platform/index.ts";
+
+const TIMEOUT_MS = 10_000;
+const OUTPUT_MAX_BYTES = 500;
+
+interface CheckCommandOptions {
+  readonly line: string;
+  /** The variables that the app gets from its settings. */
+  readonly env: Readonly<Record<string, string>>;
+  readonly log: (line: string) => void;
+}
+
+/**
+ * Returns an `AppProcess.check`. The command's output can contain settings, so it goes only to the
+ * log, once for each new failure.
+ */
+export function checkCommand(
+  { clock, host, processes }: Platform,
+  { line, env, log }: CheckCommandOptions,
+): (signal: AbortSignal) => Promise<string | undefined> {
+  const command = systemShellCommand(host, line);
+  let lastFailure: string | undefined;
+
+  return async (given) => {
+    using deadline = deadlineSignal(clock, TIMEOUT_MS, { signal: given });
+    const { signal } = deadline;
+    const end = await processes.run({ ...command, env, signal, outputMaxBytes: OUTPUT_MAX_BYTES });
+    if (end.kind === "unstartable") return `The check command cannot start: ${end.message}`;
+
+    const failure = end.kind === "exit" ? describeExit(end.code) : TIMED_OUT;
+    const output = Buffer.from(end.output).toString("utf8").trim();
+    if (failure !== undefined && failure !== lastFailure && output !== "" && !given.aborted) {
+      log(`The check command printed: ${output}`);
+    }
+    lastFailure = failure;
+    return failure;
+  };
+}
+
+const TIMED_OUT = `The check command did not finish in ${TIMEOUT_MS / 1000}s`;
+
+function describeExit(code: number): string | undefined {
+  if (code === 0) return undefined;
+  return `The check command ${code < 0 ? "was killed" : `exited with status ${code}`}`;
+}

@@ -1,0 +1,89 @@
+/** The service definition that a wrapper registers: the user's, with its checks and metadata. */
+import { hostPort } from "../platform/index.ts";
+import { runCheckId } from "../status/index.ts";
+import type { RunOptions } from "./run-options.ts";
+
+/**
+ * With a probe, the process check must never expire: an instance would otherwise leave discovery
+ * whenever its wrapper can't reach the agent, or its token is deleted.
+ */
+const TTL_WITH_PROBE = "87600h";
+/** Without a probe, only the TTL can show that the wrapper has been killed. */
+const WORKER_TTL = "30s";
+/** How long a crashed instance stays visible. One with its own address will not come back there. */
+const KEEP_CRITICAL = { onNode: "24h", withOwnAddress: "10m" };
+/** Consul refuses longer metadata values. */
+const META_VALUE_BYTES = 512;
+
+export type Meta = Readonly<Record<string, string | undefined>>;
+
+export interface DefinitionParts {
+  readonly meta: Meta;
+  /** The status of the process check, in case the agent doesn't have that check yet. */
+  readonly isPassing: boolean;
+  /** An agent delays a check's new output by minutes, but it syncs new notes at once. */
+  readonly notes: string;
+  readonly hasProbes: boolean;
+  /** It is undefined until the agent has been asked. */
+  readonly nodeAddress: string | undefined;
+}
+
+const ownProbeId = (instanceId: string): string => `${runCheckId(instanceId)}:probe`;
+
+/** Returns the IDs of the checks that the agent runs. Those of the user's definition come first. */
+export function probeIdsOf({ service, probe }: RunOptions): readonly string[] {
+  const given = (service.Checks ?? []).map(
+    ({ CheckID }, at) => CheckID || `${runCheckId(service.ID)}:check-${at + 1}`,
+  );
+  return probe === undefined ? given : [...given, ownProbeId(service.ID)];
+}
+
+/** Returns the body of a registration. */
+export function definitionOf(options: RunOptions, parts: DefinitionParts): object {
+  const { service, probe } = options;
+  const ids = probeIdsOf(options);
+  const hasOwnAddress = service.Address !== "" && service.Address !== parts.nodeAddress;
+  const DeregisterCriticalServiceAfter = KEEP_CRITICAL[hasOwnAddress ? "withOwnAddress" : "onNode"];
+
+  const processCheck = {
+    CheckID: runCheckId(service.ID),
+    Name: "Process",
+    TTL: ids.length > 0 ? TTL_WITH_PROBE : WORKER_TTL,
+    Status: parts.isPassing ? "passing" : "critical",
+    Notes: parts.notes,
+  };
+  const probes: object[] = (service.Checks ?? []).map((check, at) => ({
+    ...check,
+    CheckID: ids[at],
+  }));
+  if (probe !== undefined) {
+    const address = hostPort({
+      host: service.Address || parts.nodeAddress || "",
+      port: service.Port,
+    });
+    const target =
+      probe.path === undefined
+        ? { TCP: address }
+        : { HTTP: `http://${address}${probe.path}`, DisableRedirects: true };
+    probes.push({ CheckID: ids.at(-1), Name: "Probe", Interval: "1s", Timeout: "3s", ...target });
+  }
+
+  const published = Object.entries(parts.meta).map(([name, text]) => [name, text && shorten(text)]);
+  return {
+    ...service,
+    Meta: { ...service.Meta, ...Object.fromEntries(published) },
+    Checks: [processCheck, ...(parts.hasProbes ? probes : [])].map((check) => ({
+      ...check,
+      DeregisterCriticalServiceAfter:
+        (check as Record<string, unknown>)["DeregisterCriticalServiceAfter"] ||
+        DeregisterCriticalServiceAfter,
+    })),
+  };
+}
+
+/** Cuts a text to the size of a metadata value, and shows that with an ellipsis. */
+function shorten(text: string): string {
+  if (Buffer.byteLength(text) <= META_VALUE_BYTES) return text;
+  const room = new Uint8Array(META_VALUE_BYTES - Buffer.byteLength("…"));
+  return `${text.slice(0, new TextEncoder().encodeInto(text, room).read)}…`;
+}

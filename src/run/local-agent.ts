@@ -1,0 +1,115 @@
+/** The requests by which a wrapper registers its instance. Each throws a `RunError` if it fails. */
+import type { HealthCheck } from "@rollcall/client";
+import type { Query } from "../encoding/go/index.ts";
+import { classifyProcessOutput, runCheckId } from "../status/index.ts";
+import { parseResponse, type AgentApi } from "./agent-api.ts";
+import { probeIdsOf } from "./definition.ts";
+import { LOOPBACK } from "./ports.ts";
+import { RunError, type RunOptions } from "./run-options.ts";
+
+/**
+ * An agent applies a change at once, but responds only after it has tried to tell the servers. The
+ * next read shows whether a request that took too long has had its effect.
+ */
+const TIMEOUT_MS = 3000;
+
+type Registered = Readonly<{ Service: string; Address: string; Port: number }>;
+type Member = Readonly<{ Name: string; Addr: string }>;
+
+export class LocalAgent implements Disposable {
+  readonly #api: AgentApi;
+  readonly #options: RunOptions;
+  readonly #disposal = new AbortController();
+
+  constructor(api: AgentApi, options: RunOptions) {
+    this.#api = api;
+    this.#options = options;
+  }
+
+  /** Returns the checks of the instance. The list is empty if the token can't see them. */
+  async readChecks(token: string): Promise<readonly HealthCheck[]> {
+    const query: Query = [["filter", `ServiceID == "${this.#options.service.ID}"`]];
+    const checks = parseResponse(await this.#call("GET", "checks", token, { query }));
+    return Object.values((checks ?? {}) as Record<string, HealthCheck>);
+  }
+
+  /** Returns the address that lookups return for the node, or loopback if it is hidden. */
+  async readNodeAddress(node: string, token: string): Promise<string> {
+    const { service, probe, log } = this.#options;
+    if (probe === undefined && service.Address === "") return "";
+
+    // `/v1/agent/self` needs `agent:read`, and the catalog needs the servers.
+    const members = parseResponse(await this.#call("GET", "members", token)) as Member[] | null;
+    const address = members?.find(({ Name }) => Name === node)?.Addr;
+    if (address === undefined && service.Address === "") {
+      log(`Warning: probing ${LOOPBACK}, because the ACL token lacks node:read on ${node}`);
+    }
+    return address ?? LOOPBACK;
+  }
+
+  /**
+   * Makes sure that the instance's ID is free, or belongs to this instance: one with the same name,
+   * address and port, or one of the same service that has crashed.
+   *
+   * @param own the process check with this ID, if the agent has one
+   * @returns whether the agent has an instance with the ID
+   */
+  async requireOwnId(own: HealthCheck | undefined, token: string): Promise<boolean> {
+    const { ID, Name, Address, Port } = this.#options.service;
+    const response = await this.#call("GET", `service/${ID}`, token);
+    if (response.status === 404) return false;
+
+    const other = parseResponse(response) as Registered;
+    const hasCrashed = own !== undefined && classifyProcessOutput(own.Output) === "crashed";
+    const isSamePlace = other.Address === Address && other.Port === Port;
+    if (other.Service !== Name || !(isSamePlace || hasCrashed)) {
+      const advice = `Set -id, or run: rollcall services deregister -id=${ID}`;
+      throw new RunError(`the ID ${ID} belongs to another instance. ${advice}`);
+    }
+
+    // Two apps can't listen on one port, but two workers can run side by side.
+    const isWorker = Port === 0 && probeIdsOf(this.#options).length === 0;
+    if (isWorker && own?.Status === "passing") {
+      const owner = "a worker that is running, or was killed in the last 30 seconds";
+      throw new RunError(`the ID ${ID} belongs to ${owner}. Give each worker its own -id`);
+    }
+    return true;
+  }
+
+  async register(definition: object, token: string): Promise<void> {
+    await this.#call("PUT", "service/register", token, { body: JSON.stringify(definition) });
+  }
+
+  async deregister(token: string): Promise<void> {
+    await this.#call("PUT", `service/deregister/${this.#options.service.ID}`, token);
+  }
+
+  /** Makes the process check critical with this output, or passing without one. */
+  async updateProcessCheck(failure: string | undefined, token: string): Promise<void> {
+    const Status = failure === undefined ? "passing" : "critical";
+    const body = JSON.stringify({ Status, Output: failure ?? "" });
+    const path = `check/update/${runCheckId(this.#options.service.ID)}`;
+    await this.#call("PUT", path, token, { body });
+  }
+
+  async deregisterCheck(id: string, token: string): Promise<void> {
+    await this.#call("PUT", `check/deregister/${id}`, token);
+  }
+
+  /** Aborts the pending request, and all later ones. */
+  [Symbol.dispose](): void {
+    this.#disposal.abort();
+  }
+
+  #call(
+    method: "GET" | "PUT",
+    path: string,
+    token: string,
+    rest?: { query?: Query; body?: string },
+  ) {
+    const { Name, Connect } = this.#options.service;
+    const needs = `service:write on ${Name}${Connect ? ", and on its sidecar if it has one" : ""}`;
+    const limits = { timeoutMs: TIMEOUT_MS, signal: this.#disposal.signal };
+    return this.#api.call({ method, path: `/v1/agent/${path}`, token, needs, ...limits, ...rest });
+  }
+}

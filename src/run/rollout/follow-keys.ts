@@ -1,0 +1,163 @@
+/** Follows the keys under an instance's prefixes, and turns them into settings. */
+import type { Query } from "../../encoding/go/index.ts";
+import { messageOf } from "../../errors/index.ts";
+import { backoffMs, pause } from "../../platform/index.ts";
+import { isSettingName, revisionOf, settingsOf, type Folder } from "../../status/index.ts";
+import { lacksPermission, parseResponse, type AgentApi } from "../agent-api.ts";
+import { RunError, type App, type RunOptions } from "../run-options.ts";
+import { Warning } from "../warning.ts";
+import type { Input } from "./messages.ts";
+import type { Keys } from "./progress.ts";
+
+/** The size limit of all names and values together. */
+const KEYS_MAX_BYTES = 1024 * 1024;
+/** Leaves room for base64, and for the other fields of a few thousand keys. */
+const RESPONSE_MAX_BYTES = 2 * KEYS_MAX_BYTES;
+const TOO_LARGE = "the keys exceed 1 MB. Delete those that aren't settings";
+
+const WAIT_MS = 60_000;
+/** Covers the agent's random addition to the wait, and its 7 s of waiting for a leader. */
+const MARGIN_MS = 15_000;
+/** How long an instance without saved settings waits for a leader, before a stale read. */
+const LEADER_WAIT_MS = 2000;
+/** The pause between reads, which bounds the work that a busy prefix causes. */
+const READ_GAP_MS = 200;
+const RETRY_MAX_MS = 4000;
+const URGENT_RETRY_MAX_MS = 1000;
+
+type Entry = Readonly<{ Key: string; Value: string | null; ModifyIndex: number }>;
+/** The entries under a prefix, or why the instance can't have them. */
+type Content = Folder<Entry> | string;
+
+interface Follower {
+  readonly api: AgentApi;
+  /** Whether the app can't start without a read, so that a stale one is better than none. */
+  readonly acceptsStale: boolean;
+  readonly onInput: (input: Input) => void;
+}
+
+/** Passes the keys after each change, until the signal aborts. An outage passes nothing. */
+export function followKeys(follower: Follower, options: RunOptions): void {
+  const { prefixes, app, log } = options;
+  const contents: (Content | undefined)[] = prefixes.map(() => undefined);
+  const warning = new Warning(log);
+
+  function onContent(at: number, content: Content): void {
+    contents[at] = content;
+    if (contents.includes(undefined)) return;
+
+    const keys =
+      contents.find((one) => typeof one === "string") ?? keysOf(contents as Folder<Entry>[], app);
+    if (typeof keys === "string") {
+      warning.raise(`ignoring the keys: ${keys}`);
+      return follower.onInput({ kind: "unreadable-keys", reason: keys });
+    }
+
+    if (keys.settings === undefined) warning.raise(`ignoring the keys: ${keys.note}`);
+    else if (keys.note === "") warning.clear();
+    else warning.raise(keys.note);
+    follower.onInput({ kind: "keys", keys });
+  }
+
+  for (const [at, prefix] of prefixes.entries()) {
+    void followPrefix(follower, options, prefix, (content) => onContent(at, content));
+  }
+}
+
+async function followPrefix(
+  { api, acceptsStale }: Follower,
+  { platform, signal, log }: RunOptions,
+  prefix: string,
+  onContent: (content: Content) => void,
+): Promise<void> {
+  const warning = new Warning(log);
+  let index: string | undefined;
+  let isUrgent = acceptsStale;
+  let failureCount = 0;
+
+  while (!signal.aborted) {
+    // A stale result could undo a change, so only an app that can't start otherwise gets one.
+    const isStale = isUrgent && failureCount % 2 === 1;
+    const query: Query = isStale ? [["stale", ""]] : [];
+    const timeoutMs = isUrgent && !isStale ? LEADER_WAIT_MS : MARGIN_MS;
+
+    try {
+      const result = await readPrefix(api, prefix, { query, index, timeoutMs, signal });
+      index = isStale ? undefined : result.index;
+      isUrgent = false;
+      failureCount = 0;
+      warning.clear(`Reading ${prefix} again`);
+      onContent(result.content);
+    } catch (error) {
+      if (signal.aborted) return;
+      index = undefined;
+      failureCount += 1;
+      if (error instanceof RunError && !error.isTransient) onContent(error.message);
+      else if (failureCount > 2) warning.raise(`cannot read ${prefix}: ${messageOf(error)}`);
+    }
+
+    const retry = { firstMs: READ_GAP_MS, maxMs: isUrgent ? URGENT_RETRY_MAX_MS : RETRY_MAX_MS };
+    await pause(platform.clock, backoffMs(Math.max(1, failureCount), retry), signal);
+  }
+}
+
+/**
+ * Reads a prefix. With an `index`, it first waits for a change.
+ *
+ * @throws {RunError}
+ */
+async function readPrefix(
+  api: AgentApi,
+  prefix: string,
+  read: { query: Query; index: string | undefined; timeoutMs: number; signal: AbortSignal },
+): Promise<{ index: string; content: Content }> {
+  const needs = `key:read on all keys under ${prefix}`;
+  const call = { ...read, method: "GET", path: `/v1/kv/${prefix}`, needs } as const;
+  const blocking = read.index === undefined ? {} : { index: read.index, wait: `${WAIT_MS}ms` };
+  const response = await api.call({
+    ...call,
+    query: [["recurse", ""], ...read.query, ...Object.entries<string>(blocking)],
+    timeoutMs: read.timeoutMs + (read.index === undefined ? 0 : WAIT_MS),
+    bodyMaxBytes: RESPONSE_MAX_BYTES,
+  });
+
+  const { status, headers, isTooLarge } = response;
+  const index = headers.get("x-consul-index") ?? "1";
+  if (isTooLarge) return { index, content: TOO_LARGE };
+  if (headers.get("x-consul-results-filtered-by-acls") === "true") throw lacksPermission(needs);
+
+  // An agent doesn't always report hidden keys, but it always refuses to read a single one.
+  if (status === 404) await api.call(call);
+  const entries = status === 404 ? [] : (parseResponse(response) as readonly Entry[]);
+  return { index, content: { prefix, entries } };
+}
+
+/** Returns the settings of all prefixes together, or a problem if they are too large. */
+function keysOf(folders: readonly Folder<Entry>[], app: App): Keys | string {
+  const all = folders.flatMap(({ prefix, entries }) =>
+    entries
+      .filter(({ Key, Value }) => !Key.endsWith("/") || (Value ?? "") !== "")
+      .map(({ Key, Value }) => ({ key: Key, name: Key.slice(prefix.length), text: Value ?? "" }))
+      .filter(({ name }) => isSettingName(name)),
+  );
+  const sizes = all.map(({ name, text }) => name.length + Buffer.byteLength(text, "base64"));
+  if (sizes.reduce((sum, size) => sum + size, 0) > KEYS_MAX_BYTES) return TOO_LARGE;
+
+  const winners = new Map(all.map(({ name, key }) => [name, key]));
+  const notes: string[] = [];
+  const pairs: [string, Uint8Array][] = [];
+  for (const { key, name, text } of all) {
+    const winner = winners.get(name);
+    const reason = winner === key ? app.whyIgnored(name) : `${winner} overrides it`;
+    if (reason === undefined) pairs.push([name, Buffer.from(text, "base64")]);
+    else notes.push(`${key} doesn't reach the app, because ${reason}`);
+  }
+
+  const revision = revisionOf(folders);
+  const settings = settingsOf(pairs);
+  const names = folders.map(({ prefix }) => prefix).join(" or ");
+  const problem =
+    pairs.length === 0 ? (notes[0] ?? `there are no keys under ${names}`) : app.validate(settings);
+  if (problem !== undefined) return { revision, settings: undefined, note: problem };
+  return { revision, settings, note: notes.join("; ") };
+}

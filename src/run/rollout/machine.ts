@@ -1,0 +1,379 @@
+/**
+ * One instance's part in rollouts, as a state machine without I/O: an input goes in, and effects
+ * come out. `rules.ts` has the rules between instances, and `progress.ts` the saved state.
+ *
+ *                  healthy and outdated, no obstacle
+ *     starting ──► watching ───────────────────────► claiming
+ *        │          ▲  ▲ │ ◄──────── withdraws ──────── │
+ *        │   passes │  │ │ failing and outdated         │ sees its own claim, and no obstacle
+ *        │          │  goes back                        │
+ *        └────────► trial ◄─────────────────────────────┘
+ *
+ * After each step, the caller must save `progress` if it has changed, publish `published`, and
+ * carry out the effects in order. It passes a tick at `dueAt`, and at least once a second. Times
+ * are milliseconds since 1970, on a clock that doesn't jump while the machine exists.
+ */
+import type { Claim, Settings } from "../../status/index.ts";
+import type { Timings } from "../run-options.ts";
+import type { AppStatus, Effect, Input, Problem, Published, RunningApp } from "./messages.ts";
+import * as transitions from "./progress.ts";
+import { isSame, type Keys, type Progress, type Target } from "./progress.ts";
+import * as rules from "./rules.ts";
+import { CLAIM_MS, TurnQueue, turnMsOf } from "./turn-queue.ts";
+
+/** How long an app that isn't running waits for the keys and the catalog. */
+const START_WAIT_MS = 2000;
+/** How long the keys must be unchanged, so that several writes make one rollout. */
+const QUIET_MS = 1000;
+const CLAIM_READ_INTERVAL_MS = 250;
+/** How often an instance without peers looks for one, although it wants no turn. */
+const LOOKOUT_INTERVAL_MS = 5000;
+
+type Phase =
+  | Readonly<{ name: "starting" | "watching" | "trial" | "ended" }>
+  | Readonly<{ name: "claiming"; until: number }>;
+
+/** A target with valid settings. */
+type Update = Target & Readonly<{ settings: Settings }>;
+
+export class RolloutMachine {
+  progress: Progress;
+  readonly #timings: Timings;
+  readonly #random: () => number;
+  readonly #queue: TurnQueue;
+  readonly #isNew: boolean;
+  #phase: Phase = { name: "starting" };
+  #trying: Claim | undefined;
+  /** Whether `#trying` outlasts the trial, because the instance may have died in one before. */
+  #keepsClaim = false;
+  /** When this process has read the target's keys; undefined if it has only the saved ones. */
+  #keysAt: number | undefined;
+  #unreadableReason: string | undefined;
+  #isReading = false;
+  /** Whether the instance has gone back, and its app has not passed since. */
+  #isGoingBack = false;
+  /** Since when no app has been running, while the instance decides what to start. */
+  #idleSince: number | undefined;
+  #now: number;
+  #effects: Effect[] = [];
+
+  /** @param random returns a number from 0 to 1 */
+  constructor(saved: Progress, timings: Timings, random: () => number, now: number) {
+    this.progress = transitions.withPlausibleTimes(saved, now);
+    this.#timings = timings;
+    this.#random = random;
+    this.#queue = new TurnQueue(timings, random);
+    this.#isNew = saved.good === undefined;
+    this.#now = now;
+    this.#idleSince = now;
+
+    if (saved.trial !== undefined && saved.good !== undefined) {
+      const { hasPassed } = saved.trial;
+      this.#recordFailure(
+        hasPassed ? "the app ended abruptly with these settings" : "its trial was interrupted",
+      );
+    }
+  }
+
+  get published(): Published {
+    const { target } = this.progress;
+    const result = target?.result && { ...target.result, revision: target.revision };
+    return { trying: this.#trying, result, problem: this.#findProblem() };
+  }
+
+  /** Whether a failure of the app now would be evidence against new settings. */
+  get isOnTrial(): boolean {
+    return this.progress.trial !== undefined || this.#isGoingBack;
+  }
+
+  /** When the machine needs its next tick, unless an input comes first. */
+  get dueAt(): number {
+    const idleUntil = (this.#idleSince ?? Infinity) + START_WAIT_MS;
+    return Math.min(...[idleUntil, this.#queue.readAt].filter((time) => time > this.#now));
+  }
+
+  step(input: Input, app: AppStatus, now: number): readonly Effect[] {
+    this.#now = now;
+    const read = input.kind === "catalog" ? input : undefined;
+    if (input.kind === "keys") this.#onKeys(input.keys, app);
+    if (input.kind === "unreadable-keys") this.#unreadableReason = input.reason;
+    if (input.kind === "left-behind") this.#keepsClaim = this.#isNew;
+    if (read !== undefined) {
+      this.#isReading = false;
+      this.#queue.noteRead(read.view, now);
+    }
+
+    this.#trackFailure(app);
+    const phase = this.#phase;
+    if (phase.name === "starting") this.#start(read);
+    else if (app.state !== "absent") {
+      if (phase.name === "watching") this.#watch(app, read);
+      if (phase.name === "claiming") this.#confirmClaim(app, read, phase.until);
+      if (phase.name === "trial") this.#judgeTrial(app);
+    }
+    return this.#effects.splice(0);
+  }
+
+  /** Takes note of an orderly stop of a healthy app, which is no evidence against its settings. */
+  suspendProbation(): void {
+    if (this.progress.trial?.hasPassed) this.progress = { ...this.progress, trial: undefined };
+  }
+
+  #onKeys(keys: Keys, app: AppStatus): void {
+    const isFirst = this.#keysAt === undefined;
+    this.#unreadableReason = undefined;
+    if (!isFirst && keys.revision === this.progress.target?.revision) return;
+
+    this.progress = transitions.withKeys(this.progress, keys);
+    this.#keysAt = this.#now;
+    this.#queue.noteObstacle(undefined, this.#now);
+    if (isPassing(app)) this.#queue.spreadNextRead(this.#now);
+    else this.#queue.readAt = 0;
+
+    if (this.#phase.name === "claiming") this.#withdraw();
+    else if (this.#phase.name === "watching" && !isFirst) this.#dropClaim();
+    else if (this.#phase.name === "trial" && this.progress.trial?.revision === keys.revision) {
+      this.#claim();
+    }
+  }
+
+  #trackFailure(app: AppStatus): void {
+    if (isPassing(app)) this.#isGoingBack = false;
+
+    const { failingSince } = this.progress;
+    const isDown = app.state === "ended" || (app.state === "running" && app.health === "failing");
+    const since = isPassing(app) ? undefined : (failingSince ?? (isDown ? this.#now : undefined));
+    if (since !== failingSince) this.progress = { ...this.progress, failingSince: since };
+  }
+
+  /**
+   * A starting instance tries an untried revision that no peer has failed. Otherwise it runs its
+   * saved settings. Without any that have been healthy, it always tries.
+   */
+  #start(read: CatalogRead): void {
+    const { good, running, target } = this.progress;
+    const hasAnswer = this.#keysAt !== undefined || this.#unreadableReason !== undefined;
+    if (!hasAnswer && !this.#hasWaited) return;
+
+    if (good === undefined || running === undefined) {
+      const settings = target?.settings ?? running;
+      if (settings !== undefined) this.#beginTrial(settings, false);
+      return;
+    }
+
+    const update = this.#dueUpdate;
+    if (update?.notBefore === 0 && this.#keysAt !== undefined) {
+      if (this.#tryAtOnce(update, read) || (read === undefined && !this.#hasWaited)) return;
+    }
+    this.progress = transitions.resumeProbation(this.progress);
+    this.#phase = { name: "watching" };
+    this.#launch(running);
+  }
+
+  /** The app must become healthy within the timeout, and stay so for the settle time. */
+  #judgeTrial(app: PresentApp): void {
+    if (isPassing(app) && app.passingMs >= this.#timings.settleMs) {
+      this.progress = transitions.passTrial(this.progress);
+      this.#phase = { name: "watching" };
+      if (!this.#keepsClaim) this.#trying = undefined;
+      this.#publishApplied();
+      return;
+    }
+
+    const hasRelapsed =
+      app.state === "running" && app.hasPassed && app.failingMs >= rules.RELAPSE_MS;
+    if (!hasRelapsed && !this.#isFailing(app)) return;
+    if (this.progress.good !== undefined) return this.#goBack(app.reason);
+
+    // With nothing to return to, the trial goes on until there are other settings to try.
+    const update = this.#dueUpdate;
+    if (update !== undefined) this.#beginTrial(update.settings, false);
+    else if (app.state === "ended") this.#exit();
+  }
+
+  #watch(app: PresentApp, read: CatalogRead): void {
+    const isFailing = this.#isFailing(app);
+    if (isFailing && this.progress.trial !== undefined) return this.#goBack(app.reason);
+
+    if (isPassing(app) && app.ageMs >= rules.PROBATION_MS) {
+      if (this.progress.trial) this.progress = transitions.endProbation(this.progress);
+      this.#dropClaim();
+    }
+    if (isPassing(app) && app.passingMs >= this.#timings.settleMs) this.#publishApplied();
+
+    const update = this.#dueUpdate;
+    if (app.state === "ended") {
+      this.#idleSince ??= this.#now;
+      if (update !== undefined && this.#tryAtOnce(update, read)) return;
+      if (update === undefined || read !== undefined || this.#hasWaited) this.#exit();
+    } else if (isFailing && update !== undefined) {
+      this.#queue.noteObstacle(undefined, this.#now);
+      if (read !== undefined || this.#now >= this.#queue.readAt) this.#tryAtOnce(update, read);
+    } else if (isPassing(app) && update !== undefined && this.#mayAskForTurn(update)) {
+      this.#askForTurn(update, read);
+    } else if (!this.#queue.seesPeers) {
+      if (read?.view) this.#queue.readAt = this.#now + LOOKOUT_INTERVAL_MS;
+      this.#readIfDue();
+    }
+  }
+
+  /** Begins a trial without a turn if the rules allow it, or else asks for the read they need. */
+  #tryAtOnce({ revision, settings, failureCount }: Update, read: CatalogRead): boolean {
+    const failingForMs = this.#now - (this.progress.failingSince ?? this.#now);
+    const own = { revision, hasFailed: failureCount > 0, failingForMs };
+    const isAllowed = rules.mayTryAtOnce(read?.view, own);
+
+    if (isAllowed) this.#beginTrial(settings, false);
+    else if (read === undefined) this.#read();
+    return isAllowed;
+  }
+
+  #mayAskForTurn({ result }: Update): boolean {
+    const areKeysCurrent = this.#keysAt !== undefined && this.#unreadableReason === undefined;
+    return areKeysCurrent && result?.outcome !== "rejected";
+  }
+
+  #askForTurn(update: Update, read: CatalogRead): void {
+    if (read?.view === undefined) return this.#readIfDue();
+    if (this.#findObstacle(update, read.view) !== undefined) return;
+
+    this.#claim();
+    this.#phase = { name: "claiming", until: this.#now + CLAIM_MS };
+    this.#queue.readAt = this.#now + CLAIM_READ_INTERVAL_MS;
+  }
+
+  /** The turn begins with a read that shows this instance's own claim, and still no obstacle. */
+  #confirmClaim(app: PresentApp, read: CatalogRead, until: number): void {
+    const update = this.#dueUpdate;
+    if (update === undefined || !isPassing(app)) return this.#withdraw();
+
+    if (read?.view !== undefined && read.view.own?.trying?.nonce === this.#trying?.nonce) {
+      if (this.#findObstacle(update, read.view) !== undefined) return this.#withdraw();
+      return this.#beginTrial(update.settings, true);
+    }
+
+    if (this.#now >= until) return this.#withdraw();
+    if (read !== undefined) this.#queue.readAt = this.#now + CLAIM_READ_INTERVAL_MS;
+    this.#readIfDue();
+  }
+
+  #findObstacle({ revision, failureCount }: Update, view: rules.CatalogView) {
+    const recentMs = Math.max(rules.OTHER_CLAIMS_MS, turnMsOf(this.#timings));
+    const obstacle = rules.findObstacle(view, {
+      revision,
+      hasFailed: failureCount > 0,
+      areKeysRecent: this.#now - (this.#keysAt ?? this.#now) < recentMs,
+      isAlone: this.#queue.isAlone(this.#now),
+    });
+    this.#queue.noteObstacle(obstacle, this.#now);
+    return obstacle;
+  }
+
+  #beginTrial(settings: Settings, isTurn: boolean): void {
+    this.progress = transitions.beginTrial(this.progress, settings, isTurn);
+    this.#phase = { name: "trial" };
+    this.#queue.noteObstacle(undefined, this.#now);
+    if (!isTurn) this.#claim();
+    this.#launch(settings);
+  }
+
+  #goBack(reason: string): void {
+    this.#recordFailure(reason);
+    this.#phase = { name: "watching" };
+    this.#dropClaim();
+    this.#launch(this.progress.running as Settings);
+  }
+
+  #recordFailure(reason: string): void {
+    const { running } = this.progress;
+    const failure = { reason, now: this.#now, random: this.#random() };
+    this.progress = transitions.goBack(this.progress, failure);
+    this.#isGoingBack = true;
+
+    const next = `Going back to ${this.progress.running?.version}`;
+    const line = `Warning: settings ${running?.version} failed: ${reason}. ${next}`;
+    this.#effects.push({ kind: "log", line });
+  }
+
+  #publishApplied(): void {
+    const { target, running } = this.progress;
+    if (target?.settings === undefined || !isSame(target.settings, running)) return;
+    if (target.result?.outcome === "applied" && target.result.reason === target.note) return;
+
+    const result = { outcome: "applied", reason: target.note } as const;
+    this.progress = { ...this.progress, target: { ...target, result } };
+    this.#queue.noteObstacle(undefined, this.#now);
+  }
+
+  #findProblem(): Problem | undefined {
+    const result = this.progress.target?.result;
+    if (this.#unreadableReason !== undefined) {
+      return { kind: "blocked", culprit: undefined, reason: this.#unreadableReason };
+    }
+    if (result === undefined || result.outcome === "applied") return this.#queue.problem;
+    return { kind: result.outcome, culprit: undefined, reason: result.reason };
+  }
+
+  /** The settings to switch to, unless the keys are still changing or a pause isn't over. */
+  get #dueUpdate(): Update | undefined {
+    const { target, running } = this.progress;
+    if (target?.settings === undefined || isSame(target.settings, running)) return undefined;
+
+    const isChanging =
+      this.#phase.name !== "starting" && this.#now < (this.#keysAt ?? 0) + QUIET_MS;
+    return isChanging || this.#now < target.notBefore ? undefined : (target as Update);
+  }
+
+  get #hasWaited(): boolean {
+    return this.#now >= (this.#idleSince ?? this.#now) + START_WAIT_MS;
+  }
+
+  /** An instance is failing if its app has ended, or hasn't passed for the timeout. */
+  #isFailing(app: PresentApp): boolean {
+    return app.state === "ended" || app.failingMs >= this.#timings.timeoutMs;
+  }
+
+  #claim(): void {
+    const revision = this.progress.target?.revision;
+    const nonce = Math.floor(this.#random() * 2 ** 48).toString(36);
+    this.#trying = revision === undefined ? undefined : { revision, nonce };
+  }
+
+  #dropClaim(): void {
+    this.#trying = undefined;
+    this.#keepsClaim = false;
+  }
+
+  #withdraw(): void {
+    this.#dropClaim();
+    this.#phase = { name: "watching" };
+    this.#queue.spreadNextRead(this.#now);
+  }
+
+  #launch(settings: Settings): void {
+    this.#idleSince = undefined;
+    this.#effects.push({ kind: "launch", settings });
+  }
+
+  #exit(): void {
+    this.#phase = { name: "ended" };
+    this.#effects.push({ kind: "exit" });
+  }
+
+  #readIfDue(): void {
+    if (this.#now >= this.#queue.readAt) this.#read();
+  }
+
+  #read(): void {
+    if (!this.#isReading) this.#effects.push({ kind: "read-catalog" });
+    this.#isReading = true;
+  }
+}
+
+type PresentApp = Exclude<AppStatus, { state: "absent" }>;
+
+/** The response that has just arrived, if this step's input is one. */
+type CatalogRead = Extract<Input, { kind: "catalog" }> | undefined;
+
+const isPassing = (app: AppStatus): app is RunningApp & { health: "passing" } =>
+  app.state === "running" && app.health === "passing";

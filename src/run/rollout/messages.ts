@@ -1,0 +1,58 @@
+/** The inputs and effects of the rollout's state machine. */
+import type { Claim, ProblemKind, Result, Settings } from "../../status/index.ts";
+import type { Keys } from "./progress.ts";
+import type { CatalogView } from "./rules.ts";
+
+/** The app at one moment. It is `absent` before its first start, and while it is being replaced. */
+export type AppStatus =
+  | Readonly<{ state: "absent" }>
+  | Readonly<{ state: "ended"; reason: string }>
+  | RunningApp;
+
+export type RunningApp = Readonly<{
+  state: "running";
+  /** It is `unknown` while the agent is silent, or a probe has no result. */
+  health: "passing" | "failing" | "unknown";
+  /** Why the app last failed a check. */
+  reason: string;
+  hasPassed: boolean;
+  ageMs: number;
+  /** How long the app has been passing. A failure shorter than `RELAPSE_MS` only pauses this. */
+  passingMs: number;
+  /** How long the app has failed since it last passed, apart from time without a result. */
+  failingMs: number;
+}>;
+
+export type Input =
+  /** Time has passed, or the app has changed. */
+  | Readonly<{ kind: "tick" }>
+  | Readonly<{ kind: "keys"; keys: Keys }>
+  /** The agent responds, but the keys are too large, or the token can't read them all. */
+  | Readonly<{ kind: "unreadable-keys"; reason: string }>
+  /** The response to `read-catalog`. `view` is undefined if the read has failed. */
+  | Readonly<{ kind: "catalog"; view: CatalogView | undefined }>
+  /** The instance was still registered when this wrapper started. */
+  | Readonly<{ kind: "left-behind" }>;
+
+export type Effect =
+  /** Save the progress, drain and stop the app if it runs, and start it with these settings. */
+  | Readonly<{ kind: "launch"; settings: Settings }>
+  /** Read the service's instances consistently, and pass a `catalog` input in any case. */
+  | Readonly<{ kind: "read-catalog" }>
+  /** The app has ended, and no other settings are due, so the wrapper ends too. */
+  | Readonly<{ kind: "exit" }>
+  | Readonly<{ kind: "log"; line: string }>;
+
+export interface Problem {
+  readonly kind: ProblemKind;
+  /** The name of the instance at fault, or undefined for this one. */
+  readonly culprit: string | undefined;
+  readonly reason: string;
+}
+
+/** What the instance tells its peers and the operator. */
+export interface Published {
+  readonly trying: Claim | undefined;
+  readonly result: Result | undefined;
+  readonly problem: Problem | undefined;
+}

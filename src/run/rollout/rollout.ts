@@ -1,0 +1,121 @@
+/** Drives the rollout's state machine: feeds it the keys, the catalog and the app, and obeys it. */
+import { messageOf } from "../../errors/index.ts";
+import { alignedDelayMs } from "../../platform/index.ts";
+import { formatClaim, formatProblem, formatResult, RUN_META } from "../../status/index.ts";
+import type { AgentApi } from "../agent-api.ts";
+import type { Instance } from "../instance.ts";
+import type { RunOptions } from "../run-options.ts";
+import type { StateFile } from "../state-file.ts";
+import { Warning } from "../warning.ts";
+import { followKeys } from "./follow-keys.ts";
+import { RolloutMachine } from "./machine.ts";
+import type { Effect, Input } from "./messages.ts";
+import { instanceNameOf, readCatalog } from "./read-catalog.ts";
+
+const TICK_MS = 1000;
+
+interface Parts {
+  readonly api: AgentApi;
+  readonly instance: Instance;
+  readonly file: StateFile;
+  /** Called when the app has ended, and the wrapper should end too. */
+  readonly onExit: () => void;
+}
+
+/** Runs until the signal of its options aborts. No error in it can end the app. */
+export class Rollout {
+  readonly #parts: Parts;
+  readonly #options: RunOptions;
+  readonly #machine: RolloutMachine;
+  /** Converts the monotonic clock to milliseconds since 1970. */
+  readonly #epochMs: number;
+  readonly #faultWarning: Warning;
+  readonly #problemWarning: Warning;
+  #timer: Disposable | undefined;
+
+  constructor(parts: Parts, options: RunOptions) {
+    const { clock, random } = options.platform;
+    const { progress } = parts.file.state;
+    this.#parts = parts;
+    this.#options = options;
+    this.#epochMs = clock.wallMs() - clock.now();
+    this.#machine = new RolloutMachine(progress, options, () => random.float(), this.#now);
+    this.#faultWarning = new Warning(options.log);
+    this.#problemWarning = new Warning(options.log);
+
+    const acceptsStale = progress.running === undefined;
+    followKeys({ api: parts.api, acceptsStale, onInput: (input) => this.step(input) }, options);
+    options.signal.addEventListener("abort", () => this.#timer?.[Symbol.dispose]());
+    this.step({ kind: "tick" });
+  }
+
+  /** Whether the settings are in a trial or on probation, or have just failed. */
+  get isOnTrial(): boolean {
+    return this.#machine.isOnTrial;
+  }
+
+  step(input: Input): void {
+    const { platform, signal } = this.#options;
+    if (signal.aborted) return;
+
+    try {
+      const effects = this.#machine.step(input, this.#parts.instance.status, this.#now);
+      const saving = this.#parts.file.update({ progress: this.#machine.progress });
+      this.#publish();
+      for (const effect of effects) this.#carryOut(effect, saving);
+    } catch (error) {
+      this.#faultWarning.raise(`the rollout has met an unexpected error: ${messageOf(error)}`);
+    }
+
+    this.#timer?.[Symbol.dispose]();
+    if (signal.aborted) return;
+    const dueInMs = Math.max(1, this.#machine.dueAt - this.#now);
+    const delayMs = Math.min(alignedDelayMs(platform.clock, TICK_MS), dueInMs);
+    this.#timer = platform.clock.after(delayMs, () => this.step({ kind: "tick" }));
+  }
+
+  /** Saves that the app was healthy when it was stopped. */
+  noteOrderlyStop(): Promise<void> {
+    this.#machine.suspendProbation();
+    return this.#parts.file.update({ progress: this.#machine.progress });
+  }
+
+  get #now(): number {
+    return this.#epochMs + this.#options.platform.clock.now();
+  }
+
+  #publish(): void {
+    const { instance } = this.#parts;
+    const { trying, result, problem } = this.#machine.published;
+    const ownName = instanceNameOf(this.#options.service.ID, instance.node);
+    const text = problem && formatProblem(problem.kind, problem.culprit ?? ownName, problem.reason);
+
+    // The instance's own problems are logged where they arise.
+    if (problem?.culprit === undefined) this.#problemWarning.clear();
+    else this.#problemWarning.raise(`keeping the current settings: ${text}`);
+
+    instance.publish({
+      [RUN_META.trying]: trying && formatClaim(trying),
+      [RUN_META.result]: result && formatResult(result),
+      [RUN_META.problem]: instance.node === "" ? undefined : text,
+    });
+  }
+
+  #carryOut(effect: Effect, saving: Promise<void>): void {
+    const { instance, onExit } = this.#parts;
+    if (effect.kind === "launch") instance.launch(effect.settings, saving);
+    if (effect.kind === "read-catalog") void this.#readCatalog();
+    if (effect.kind === "exit") onExit();
+    if (effect.kind === "log") this.#options.log(effect.line);
+  }
+
+  async #readCatalog(): Promise<void> {
+    const { api, instance } = this.#parts;
+    const { service, signal } = this.#options;
+    const own = { service: service.Name, id: service.ID, node: instance.node };
+
+    // The reads of the keys and the checks fail for the same reasons, and report them.
+    const view = await readCatalog(api, own, signal).catch(() => undefined);
+    this.step({ kind: "catalog", view });
+  }
+}

@@ -1,0 +1,134 @@
+/**
+ * The rules by which the instances of a service coordinate a rollout, as pure functions. The
+ * instances never talk to each other: each reads what its peers have published in the catalog.
+ *
+ * At most one healthy instance restarts at a time, because an instance publishes its claim first,
+ * and then needs a consistent read that shows its own claim and no other. Of two instances that
+ * claim together, at least one sees the other.
+ */
+import type { Claim, ProblemKind, Result } from "../../status/index.ts";
+
+/** How long settings stay on probation after the app's start. */
+export const PROBATION_MS = 600_000;
+/** How long an app that has been healthy must fail to end its trial. One probe proves nothing. */
+export const RELAPSE_MS = 3000;
+/** How long a claim for another revision counts after the keys have changed, at least. */
+export const OTHER_CLAIMS_MS = 120_000;
+/** How long an instance that has seen a peer must be alone before it restarts without one. */
+export const ALONE_MS = 120_000;
+/** How long a failing instance stays away from a revision that only its peers have failed. */
+const DEFERRAL_MS = 480_000;
+
+/** An instance of the service, as the catalog shows it. */
+export interface Peer {
+  /** A text such as "orders-8080 on web-1". */
+  readonly name: string;
+  /** Whether its node is alive and no check is critical, apart from maintenance. */
+  readonly isHealthy: boolean;
+  /** Whether lookups return it. */
+  readonly isServing: boolean;
+  readonly isNodeFailed: boolean;
+  readonly trying: Claim | undefined;
+  readonly result: Result | undefined;
+}
+
+/** One consistent read of the service's instances. */
+export type CatalogView = Readonly<{ own: Peer | undefined; peers: readonly Peer[] }>;
+
+/** Why a healthy instance may not take its turn now. */
+export interface Obstacle {
+  readonly kind: ProblemKind;
+  /** The instance at fault, or undefined for this one. */
+  readonly peer: Peer | undefined;
+  /** What has happened, and what an operator can do if it lasts. */
+  readonly reason: string;
+  /**
+   * How long the obstacle can last before it is a problem: as long as a `turn`, as long as a
+   * `start`, not at all (`none`), or `forever` because it ends by itself.
+   */
+  readonly patience: "none" | "start" | "turn" | "forever";
+}
+
+/** What a healthy instance knows about itself when it asks for a turn. */
+export interface Candidate {
+  readonly revision: string;
+  /** Whether this instance has failed the revision once, and so is due for its second trial. */
+  readonly hasFailed: boolean;
+  /** Whether a turn for an earlier revision could still be running. */
+  readonly areKeysRecent: boolean;
+  /** Whether the instance has never seen a peer, or none for `ALONE_MS`. */
+  readonly isAlone: boolean;
+}
+
+const RETRY_ADVICE = "Repair or remove it, or run rollcall kv sync -retry";
+
+const REJECTED = ["rejected"] as const;
+const FAILURES = ["rejected", "failed"] as const;
+
+const outcomeOf = ({ result }: Peer, revision: string) =>
+  result?.revision === revision ? result.outcome : undefined;
+
+/** Returns the first of the four conditions for a turn that doesn't hold. */
+export function findObstacle(view: CatalogView, candidate: Candidate): Obstacle | undefined {
+  const { peers } = view;
+  const { revision } = candidate;
+  const blockedBy = (peer: Peer | undefined, reason: string): Obstacle => ({
+    kind: "blocked",
+    peer,
+    reason,
+    patience: "start",
+  });
+
+  if (view.own === undefined) {
+    const reason = "it can't find itself in the catalog. Its token needs node:read on all nodes";
+    return blockedBy(undefined, reason);
+  }
+
+  // 1. No peer has rejected this revision. None has failed it, unless this instance has too.
+  for (const kind of candidate.hasFailed ? REJECTED : FAILURES) {
+    const peer = peers.find((one) => outcomeOf(one, revision) === kind);
+    if (peer) return { kind, peer, reason: peer.result?.reason ?? "", patience: "none" };
+  }
+
+  // 2. No peer is trying. A claim that a dead instance has left ends with its revision.
+  const rival = peers.find(
+    ({ trying }) => trying && (trying.revision === revision || candidate.areKeysRecent),
+  );
+  if (rival?.isNodeFailed && rival.trying?.revision === revision) {
+    return blockedBy(rival, `its node failed during its turn. ${RETRY_ADVICE}`);
+  }
+  if (rival !== undefined) {
+    const patience = rival.trying?.revision === revision ? "turn" : "forever";
+    return { ...blockedBy(rival, `its trial hasn't ended. ${RETRY_ADVICE}`), patience };
+  }
+
+  // 3. Every peer that has applied this revision is healthy.
+  const casualty = peers.find((peer) => outcomeOf(peer, revision) === "applied" && !peer.isHealthy);
+  if (casualty !== undefined) {
+    const advice = "Fix the keys if they are the cause, or else repair or remove the instance";
+    return blockedBy(casualty, `it has the new settings, and is failing. ${advice}`);
+  }
+
+  // 4. A peer is serving and not trying, or none is registered.
+  if (peers.length === 0) {
+    if (candidate.isAlone) return undefined;
+    return { ...blockedBy(undefined, "its last peer has just left"), patience: "forever" };
+  }
+  if (peers.some(({ isServing, trying }) => isServing && trying === undefined)) return undefined;
+  const advice = "Repair or remove it";
+  return blockedBy(peers[0], `it isn't serving, so the last instance can't restart. ${advice}`);
+}
+
+/**
+ * Returns whether a failing or starting instance tries a revision at once, without a turn. If only
+ * its peers have failed the revision, it waits for them for a while, because its own failure may
+ * have another cause. It waits too if it can't read the catalog.
+ */
+export function mayTryAtOnce(
+  view: CatalogView | undefined,
+  own: Readonly<{ revision: string; hasFailed: boolean; failingForMs: number }>,
+): boolean {
+  if (own.hasFailed || own.failingForMs >= DEFERRAL_MS) return true;
+  const hasFailed = (peer: Peer) => FAILURES.some((kind) => outcomeOf(peer, own.revision) === kind);
+  return view !== undefined && !view.peers.some(hasFailed);
+}

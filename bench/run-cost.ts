@@ -25,7 +25,7 @@ const { hostname } = new URL(url);
 await send(url, { method: "PUT", path: "/v1/kv/config/orders/mode", body: "v1" });
 writeFileSync(join(directory, "token"), "secret");
 
-const flags = `-http-addr=${url} -name=orders -address=${hostname} -port=18080 -check=/health -config=config/orders/ -token-file=token`;
+const flags = `-http-addr=${url} -name=orders -address=${hostname} -port=18080 -check=/health -config=config/orders/ -token-file=token -state-dir=.`;
 const argv = ["run", ...flags.split(" "), "--", process.execPath, APP, hostname, "18080"];
 const wrapper = spawn(ROLLCALL, argv, { cwd: directory, stdio: "inherit" });
 

@@ -322,7 +322,7 @@ WRAPPER
   save "$1"
 }
 provide gunicorn get_from_pypi gunicorn gunicorn==23.0.0
-provide celery get_from_pypi celery 'celery[redis]==5.4.0'
+provide celery get_from_pypi celery celery==5.4.0 kombu==5.4.2 redis==5.2.1
 
 # get_tree NAME SUITE PACKAGE...: saves the files of packages as a directory, which a `Box` of test/interop/platforms/ adds to its /usr.
 get_tree() {

@@ -127,11 +127,14 @@ async function runApp(context: CommandContext): Promise<number> {
     );
   }
 
+  // The default ID can contain a container's address, which may change while its volume stays.
+  const instanceId = flags.text("id") || `${service.Name}-${service.Port}`;
+
   using api = await createApiClient(context);
   using app = new ChildApp(context, {
     argv: [program, ...rest],
     delivery: flags.has("config-dir")
-      ? new SettingsDirectory(platform, { path: flags.text("config-dir"), instanceId: service.ID })
+      ? new SettingsDirectory(platform, { path: flags.text("config-dir"), instanceId })
       : new SettingsEnvironment(flags.list("env"), host.os),
     checkCommand: flags.text("check-command") || undefined,
     socketCount,

@@ -121,6 +121,11 @@ describe("no process remains", () => {
   });
 });
 
+test("an app that succeeds at once, as a daemon's first process does, is no success", async () => {
+  const { code, stderr } = await run(commandOf(["true"]));
+  expect([code, stderr]).toEqual([1, expect.stringContaining("foreground")]);
+});
+
 test("reports a missing executable", async () => {
   const { code, stderr } = await run(commandOf(["no-such-app"]));
   expect(stderr).toContain('exec: "no-such-app": executable file not found in $PATH');

@@ -1,5 +1,5 @@
-/** `rollcall run` with real processes, on agents of Rollcall and of Consul. */
-import { readFileSync, statSync, writeFileSync } from "node:fs";
+/** A service under `rollcall run`, with a caller, on clusters of Rollcall and of Consul. */
+import { readFileSync, writeFileSync } from "node:fs";
 import { get as getHttp, type IncomingMessage } from "node:http";
 import { get as getHttps } from "node:https";
 import { join } from "node:path";
@@ -7,17 +7,16 @@ import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import type { CheckServiceNode } from "@rollcall/client";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import {
   AGENT_NODE,
   Cluster,
   createDirectory,
   eventually,
-  nextAddress,
+  IS_FULL_SIZE,
   Program,
   ROLLCALL,
   run,
-  startDevAgent,
   tagsOf,
   type AgentProcess,
 } from "../harness/index.ts";
@@ -104,8 +103,7 @@ for (const implementation of ["rollcall", "consul-1.16"] as const) {
     options,
     async () => {
       const [directory, settings] = [createDirectory(), createDirectory()];
-      // Vitest sets MODE, and an inherited variable would win over the setting.
-      const inDirectory = ["env", "--unset=MODE", `--chdir=${directory}`];
+      const inDirectory = ["env", `--chdir=${directory}`, "MODE=inherited"];
       await run([...inDirectory, ROLLCALL, "tls", "ca", "create"]);
       await run([...inDirectory, ROLLCALL, "tls", "cert", "create", "-server"]);
       await using cluster = new Cluster({
@@ -123,21 +121,25 @@ for (const implementation of ["rollcall", "consul-1.16"] as const) {
         token,
         ROLLCALL,
       ];
-      const admin = async (line: string, expectedCode = 0): Promise<string> => {
-        const command = commandOn(cluster.agent("c1"), `CONSUL_HTTP_TOKEN=${ROOT}`);
-        const { code, stdout, stderr } = await run([...command, ...line.split(" ")]);
-        expect(code, stdout + stderr).toBe(expectedCode);
+      const adminCommand = (line: string) => [
+        ...commandOn(cluster.agent("c1"), `CONSUL_HTTP_TOKEN=${ROOT}`),
+        ...line.split(" "),
+      ];
+      const admin = async (line: string): Promise<string> => {
+        const { code, stdout, stderr } = await run(adminCommand(line));
+        expect(code, stdout + stderr).toBe(0);
         return stdout + stderr;
       };
-      const sync = (mode: string, expectedCode: number): Promise<string> => {
+      const prepareSync = (mode: string): string => {
         writeFileSync(join(settings, "mode"), `${mode}\n`);
-        return admin(`kv sync -yes -wait ${settings} config/orders/`, expectedCode);
+        return `kv sync -yes -wait ${settings} config/orders/`;
       };
+      const sync = (mode: string): Promise<string> => admin(prepareSync(mode));
       const startOn = (agent: AgentProcess) =>
         new Program([
           ...commandOn(agent, "CONSUL_HTTP_TOKEN_FILE=orders.token"),
           ...`run -name=orders -port=8080 -address=${agent.address} -check=/health`.split(" "),
-          ...`${CONFIG} -drain=2s -settle=1s -timeout=10s --`.split(" "),
+          ...`${CONFIG} -state-dir=. -drain=2s -settle=1s -timeout=5s --`.split(" "),
           ...APP,
           agent.address,
           "8080",
@@ -163,23 +165,25 @@ for (const implementation of ["rollcall", "consul-1.16"] as const) {
       wrappers.push(startOn(cluster.agent("c1")));
       await waitForThree();
 
-      expect(await sync("v2", 0)).toContain("applied by 3 of 3");
-      expect(await sync("sick", 1)).toMatch(/rejected by orders-8080 on c\d: not healthy.* 503/);
-      expect(await sync("v2", 0)).toContain("applied by 3 of 3");
-      const rejection = await sync("crash", 1);
-      expect(rejection).toMatch(/rejected by orders-8080 on c\d: exit status 3/);
+      expect(await sync("v2")).toContain("applied by 3 of 3");
 
-      // Consul has no history, so the undo there is a sync of the earlier value.
-      const hasHistory = implementation === "rollcall";
-      if (hasHistory) await admin(`undo -yes ${/rollcall undo (\d+)/.exec(rejection)?.[1]}`);
-      expect(await sync("v2", 0)).toContain(hasHistory ? "0 to change" : "1 to change");
       const logs = () => wrappers.map(({ output }) => output).join("");
-      expect(logs().match(/Trying settings/g)).toHaveLength(3 + 1 + 1);
-
       const rotation = await admin("secure add-service orders -rotate");
       await until("all use the new token", () => logs().split("to the new token").length === 4);
       await admin(/acl token delete.*/.exec(rotation)?.[0] ?? "");
-      expect(await sync("v3", 0)).toContain("applied by 3 of 3");
+      expect(await sync("v3")).toContain("applied by 3 of 3");
+
+      const countStarts = () => logs().split("Starting the app").length - 1;
+      const startCount = countStarts();
+      await using badSync = new Program(adminCommand(prepareSync("sick")));
+      await expect.poll(() => badSync.output).toMatch(/failed at orders-\S+-8080 on c\d: .* 503/);
+      // The second trial follows after a minute or more.
+      if (IS_FULL_SIZE) {
+        await expect.poll(() => badSync.child.exitCode, { timeout: 180_000 }).toBe(1);
+        expect(badSync.output).toMatch(/rejected by orders-\S+-8080 on c\d: .* 503/);
+      }
+      expect(await sync("v3")).toContain("applied by 3 of 3");
+      expect(countStarts() - startCount).toBe(IS_FULL_SIZE ? 4 : 2);
 
       await until("the caller has seen v3", () => caller.answers.includes("v3"));
       expect(caller.failures).toEqual([]);
@@ -188,69 +192,3 @@ for (const implementation of ["rollcall", "consul-1.16"] as const) {
     },
   );
 }
-
-describe("the processes of one wrapper", () => {
-  let agent: AgentProcess;
-  beforeAll(async () => void (agent = await startDevAgent()));
-  afterAll(() => agent[Symbol.asyncDispose]());
-
-  /** Wraps a shell that runs the app as its child, and prints its own process ID. */
-  async function startShell(name: string, ...flags: readonly string[]) {
-    const address = nextAddress();
-    const script = `trap 'echo reloaded' HUP; echo "shell $$"; "$@" & while :; do wait; sleep 1; done`;
-    const argv = [
-      ROLLCALL,
-      ...`run -http-addr=${agent.address}:8500 -name=${name} -address=${address}`.split(" "),
-    ];
-    const shell = ["sh", "-c", script, "sh", ...APP, address, "8080"];
-    const wrapper = new Program([...argv, "-port=8080", "-drain=0s", ...flags, "--", ...shell]);
-    await until("the app is healthy", () => wrapper.output.includes("is healthy"));
-    const isServing = () => fetchOnce(`http://${address}:8080/`).then(Boolean, () => false);
-    return { wrapper, isServing, shellPid: Number(/shell (\d+)/.exec(wrapper.output)?.[1]) };
-  }
-  const registered = async () => (await agent.request("/v1/agent/services")).body;
-
-  test("get SIGHUP only at the app, and SIGTERM in the whole group", async () => {
-    const { wrapper, isServing } = await startShell("signaled");
-    wrapper.child.kill("SIGHUP");
-    await until("the shell has reloaded", () => wrapper.output.includes("reloaded"));
-    expect(await isServing()).toBe(true);
-
-    expect([await wrapper.kill("SIGTERM"), await isServing()]).toEqual([0, false]);
-    expect(await registered()).not.toContain("signaled");
-  });
-
-  test("all end if the wrapper is killed", async () => {
-    const { wrapper, isServing } = await startShell("killed");
-    // This waits until no process has the wrapper's output open.
-    await wrapper.kill("SIGKILL");
-    expect(await isServing()).toBe(false);
-  });
-
-  test("all end if the app crashes", async () => {
-    const { wrapper, isServing, shellPid } = await startShell("crashed");
-    process.kill(shellPid, "SIGKILL");
-    await until("the wrapper has exited", () => !wrapper.isRunning);
-    expect([wrapper.child.exitCode, await isServing()]).toEqual([137, false]);
-    expect(await registered()).not.toContain("crashed");
-  });
-
-  test("can read their settings from private files", async () => {
-    const directory = createDirectory();
-    await agent.request("/v1/kv/config/orders/db/password", { method: "PUT", body: "x" });
-    const { wrapper } = await startShell("files", CONFIG, `-config-dir=${directory}`);
-    expect(statSync(join(directory, "db/password")).mode & 0o777).toBe(0o600);
-    await wrapper.kill("SIGTERM");
-  });
-
-  test("are not left behind by a missing executable", async () => {
-    const flags = `-http-addr=${agent.address}:8500 -name=missing -address=${nextAddress()} -port=1`;
-    expect(await run([ROLLCALL, "run", ...flags.split(" "), "--", "no-such-app"])).toEqual({
-      code: 1,
-      stdout: "",
-      stderr:
-        'Error: cannot start the app: exec: "no-such-app": executable file not found in $PATH\n',
-    });
-    expect(await registered()).not.toContain("missing");
-  });
-});

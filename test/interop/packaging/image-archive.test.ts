@@ -31,7 +31,7 @@ const IN_ROOT = [
 async function expectRunAsEntryPoint(agent: Program, entryPoint: readonly string[], root: string) {
   const inNetwork = ["nsenter", `--target=${agent.child.pid}`, "--net"];
   const app =
-    "rollcall run -name=web -port=8080 -check=/passwd -drain=1s -- httpd -f -p 8080 -h /etc";
+    "rollcall run -name=web -port=8080 -check=/passwd -drain=1s -state-dir=/tmp -- httpd -f -p 8080 -h /etc";
   await using container = new Program([
     ...inNetwork,
     ..."unshare --mount --pid --fork --kill-child sh -ec".split(" "),
@@ -42,7 +42,9 @@ async function expectRunAsEntryPoint(agent: Program, entryPoint: readonly string
   ]);
   const readChecks = async () =>
     (await run([...inNetwork, "curl", "-s", "127.0.0.1:8500/v1/agent/checks"])).stdout.trim();
-  await eventually("the app passes", readChecks, (checks) => checks.includes('"passing"'));
+  const isPassing = (checks: string) =>
+    checks.includes('"passing"') && !checks.includes('"critical"');
+  await eventually("the app passes", readChecks, isPassing);
 
   const init = await run(["pgrep", "--parent", String(container.child.pid)]);
   expect(init.code).toBe(0);
@@ -52,9 +54,7 @@ async function expectRunAsEntryPoint(agent: Program, entryPoint: readonly string
     async () => container.isRunning,
     (runs) => !runs,
   );
-  expect(container.output).toMatch(
-    /^rollcall: web-8080 on .* is healthy\nrollcall: Draining for 1s\n$/,
-  );
+  expect(container.output).toMatch(/^rollcall: web-8080 is healthy\nrollcall: Draining for 1s\n$/);
   expect([container.child.exitCode, await readChecks()]).toEqual([0, "{}"]);
 }
 

@@ -127,26 +127,37 @@ describe("the executable for Windows", () => {
     await waitForLeader();
     const configure = (body: string) =>
       http(address, "/v1/kv/app/app.hcl", { method: "PUT", body });
-    const waitForLog = (pattern: RegExp) =>
-      eventually(
-        String(pattern),
-        async () => outputOf("run.log"),
-        (log) => pattern.test(log),
-      );
+    const readMeta = async (): Promise<Record<string, string>> => {
+      const services = (await http(address, "/v1/agent/services")).json() as object;
+      return Object.values(services)[0]?.Meta ?? {};
+    };
+    const waitForResult = (text: string) =>
+      expect.poll(async () => (await readMeta())["run-result"] ?? "").toContain(text);
     const origin = `http://${address}:${PORTS.second}`;
 
     // The app is a second agent, because Wine has no other HTTP server.
     const app = `./rollcall.exe ${serverFlags(PORTS.second)} -data-dir=app-data -config-dir=app -log-level=err`;
     const flags = `-http-addr=${address}:${PORTS.first} -name=app -address=${address} -port=${PORTS.second}`;
-    const settings = "-check=/v1/status/leader -config=app/ -config-dir=app -drain=0s -settle=1s";
+    const settings =
+      '-check=/v1/status/leader -check-command="exit 0" -config=app/ -config-dir=app -drain=0s -settle=1s';
     await configure('node_meta { color = "blue" }');
     await using wrapper = new Program(commandOf("run.log", `run ${flags} ${settings} -- ${app}`));
-    await waitForLog(/Running with settings/);
+    await waitForResult("applied");
 
+    const first = await readMeta();
     await configure('node_meta { color = "green" }');
-    await waitForLog(/Applied settings/);
+    await expect.poll(async () => (await readMeta())["run-result"]).not.toBe(first["run-result"]);
+    await waitForResult("applied");
     await configure("not valid");
-    await waitForLog(/rejected by app-9500 on windows: exit status 1/);
+    await waitForResult("failed the app exited with status 1");
+    await eventually(
+      "the app is back",
+      () => fetch(`${origin}/v1/agent/self`),
+      ({ ok }) => ok,
+    );
+    await expect
+      .poll(async () => (await http(address, "/v1/health/service/app?passing")).body)
+      .toContain("app-");
     const self = await (await fetch(`${origin}/v1/agent/self`)).json();
     expect(self).toMatchObject({ Meta: { color: "green" } });
 

@@ -54,11 +54,13 @@ async function interruptWork(software: Software, event: Event): Promise<string> 
     ...`-config=${name}/ -state-dir=${directory} -drain=0s -settle=1s`.split(" "),
     `-stop-signal=${stopSignal}`,
     ...app.flags,
+    "--",
   ];
   const isDirect = event === "a direct signal";
   const programs: Program[] = [];
   const output = () => programs.map((program) => program.output).join("");
-  const start = () => programs.push(new Program([...(isDirect ? ["setsid"] : wrapper), ...app.argv]));
+  const start = () =>
+    programs.push(new Program([...(isDirect ? ["setsid"] : wrapper), ...app.argv]));
   const stop = async (): Promise<void> => {
     const { child } = programs.at(-1) as Program;
     const closed = once(child, "close");
@@ -67,7 +69,8 @@ async function interruptWork(software: Software, event: Event): Promise<string> 
     await closed;
     if (!isDirect) expect(child.exitCode, output()).toBe(0);
   };
-  const configure = (body: string) => agent.request(`/v1/kv/${name}/color`, { method: "PUT", body });
+  const configure = (body: string) =>
+    agent.request(`/v1/kv/${name}/color`, { method: "PUT", body });
   const readPassing = async () => (await agent.request(`/v1/health/service/${name}?passing`)).body;
   const readResult = async () => /"run-result": ?"(\w+) applied/.exec(await readPassing())?.[1];
   const waitForStart = async (count: number, oldResult?: string): Promise<void> => {

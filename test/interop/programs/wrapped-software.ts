@@ -210,7 +210,9 @@ const postgres: Software = {
   usesBackend: false,
   async install({ directory, address }) {
     const data = `--pgdata=${directory}/data`;
-    expect(await outputOf("initdb", data, "--no-locale", "--no-sync", "-Ushop")).toContain("Success");
+    expect(await outputOf("initdb", data, "--no-locale", "--no-sync", "-Ushop")).toContain(
+      "Success",
+    );
     writeFileSync(`${directory}/data/pg_hba.conf`, "host all all 127.0.0.0/8 trust\n");
 
     const at = `-h ${address} -p ${PORT}`;
@@ -223,7 +225,13 @@ const postgres: Software = {
       // Crash recovery would empty the unlogged table. The client stays connected, like a pool.
       async startWork() {
         const create = "create unlogged table jobs as select 'done'";
-        const client = new Program([...psql.split(" "), "-c", create, "-c", "select pg_sleep(600)"]);
+        const client = new Program([
+          ...psql.split(" "),
+          "-c",
+          create,
+          "-c",
+          "select pg_sleep(600)",
+        ]);
         const read = () => outputOf(...psql.split(" "), "-c", "table jobs");
         await expect.poll(read).toBe("done");
         return () => client.kill("SIGKILL").then(read);

@@ -113,7 +113,7 @@ describe("a running demo", { tags: "ci" }, () => {
 
     demo.press("5");
     await demo.waitFor("a teapot still costs $18.00");
-    expect(await demo.command("health checkout")).toContain("currency must be USD or EUR");
+    expect(await demo.command("status")).toContain("currency must be USD or EUR");
 
     demo.press("5");
     await demo.waitFor("applied by 2 of 2, and a teapot costs €18.00");

@@ -124,9 +124,9 @@ test("shows a crash loop with its exit code, also while the app is healthy", asy
   await row(/^orders\b.*status 37 \(4 times.*Keeps crashing/).waitFor();
   await screenshot(opened.page, "crash-loop");
 
-  await register("applied", {}, "orders-2");
+  await fetch(`${origin}/v1/agent/check/pass/${runCheckId("orders-2")}`, { method: "PUT" });
   await opened.page.goto(`${origin}/ui/dc1/overview`);
-  await opened.card("Problems").getByText("exited with status 37").waitFor();
+  await opened.card("Problems").getByText(crashes).waitFor();
   await screenshot(opened.page, "crash-loop-overview");
 });
 
@@ -136,7 +136,7 @@ test("shows a failed trial and ignored keys, but no problem for a planned restar
   await addFailingInstance(PLANNED_OUTPUTS.restarting);
   await using opened = await visit("overview");
   await opened.card("Cluster").getByText("1 of 1 node alive").waitFor();
-  expect(await opened.card("Problems").innerText()).not.toContain("orders is degraded");
+  expect(await opened.page.getByRole("main").innerText()).not.toContain("orders is degraded");
   await screenshot(opened.page, "planned-restart");
 
   await register("failed the app exited with status 3", {}, "orders-2");

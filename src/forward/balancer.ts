@@ -10,9 +10,15 @@
  */
 import type { Duplex } from "node:stream";
 import { messageOf } from "../errors/index.ts";
-import { hostPort, type Clock, type IpAddress, type Random } from "../platform/index.ts";
+import {
+  firstSuccess,
+  hostPort,
+  STAGGER_MS,
+  type Clock,
+  type IpAddress,
+  type Random,
+} from "../platform/index.ts";
 
-const NEXT_ATTEMPT_AFTER_MS = 300;
 const AVOID_MS = 10_000;
 
 export interface Target {
@@ -45,13 +51,6 @@ interface Backend<T> {
   /** Open connections and pending attempts. */
   connectionCount: number;
   avoidUntilMs: number;
-}
-
-interface Attempt<T> {
-  readonly backend: Backend<T>;
-  readonly canceler: AbortController;
-  /** Whether the attempt has taken so long that the next one was due. */
-  isSilent: boolean;
 }
 
 export class Balancer<T extends Target> {
@@ -90,12 +89,59 @@ export class Balancer<T extends Target> {
    *
    * @throws the error of the last attempt if all have failed, or the signal's reason
    */
-  connect(signal: AbortSignal): Promise<Connection> {
-    return new Promise((resolve, reject) => {
-      signal.throwIfAborted();
-      const pick = (tried: ReadonlySet<Backend<T>>) => this.#pick(tried);
-      new Race(this.#options, { pick, signal, resolve, reject }).startNext();
+  async connect(signal: AbortSignal): Promise<Connection> {
+    const tried = new Set<Backend<T>>();
+    // Unlike a generator, this can continue after its end, when the list has got a new target.
+    const next = (): IteratorResult<Backend<T>> => {
+      const backend = this.#pick(tried);
+      if (backend === undefined) return { done: true, value: undefined };
+      tried.add(backend);
+      return { value: backend };
+    };
+
+    try {
+      return await firstSuccess(
+        { [Symbol.iterator]: () => ({ next }) },
+        (backend, canceled) => this.#attempt(backend, canceled),
+        { clock: this.#options.clock, signal, staggerMs: () => this.#staggerMs, discard },
+      );
+    } catch (error) {
+      if (!(error instanceof AggregateError)) throw error;
+      throw error.errors.at(-1) ?? new Error("there is no instance");
+    }
+  }
+
+  get #staggerMs(): number {
+    return Math.min(STAGGER_MS, this.#options.timeoutMs / 2);
+  }
+
+  async #attempt(backend: Backend<T>, signal: AbortSignal): Promise<Connection> {
+    const { clock, dial, onFailure } = this.#options;
+    let [isSilent, isReleased] = [false, false];
+    const avoid = (): void => void (backend.avoidUntilMs = clock.now() + AVOID_MS);
+    const release = (): void => {
+      if (!isReleased) backend.connectionCount -= 1;
+      isReleased = true;
+    };
+
+    backend.connectionCount += 1;
+    using _timer = clock.after(this.#staggerMs, () => {
+      isSilent = true;
+      avoid();
     });
+    try {
+      const stream = await dial(backend.target, signal);
+      backend.avoidUntilMs = 0;
+      return { stream, release };
+    } catch (error) {
+      release();
+      // An attempt that was canceled just after its start says nothing of its instance.
+      if (isSilent || !signal.aborted) {
+        avoid();
+        onFailure(backend.target, signal.aborted ? "no response" : messageOf(error));
+      }
+      throw error;
+    }
   }
 
   #pick(tried: ReadonlySet<Backend<T>>): Backend<T> | undefined {
@@ -122,106 +168,7 @@ export class Balancer<T extends Target> {
   }
 }
 
-interface RaceRequest<T> {
-  readonly pick: (tried: ReadonlySet<Backend<T>>) => Backend<T> | undefined;
-  readonly signal: AbortSignal;
-  readonly resolve: (connection: Connection) => void;
-  readonly reject: (error: unknown) => void;
-}
-
-/** The attempts for one connection. */
-class Race<T extends Target> {
-  readonly #options: BalancerOptions<T>;
-  readonly #request: RaceRequest<T>;
-  readonly #tried = new Set<Backend<T>>();
-  readonly #pending = new Set<Attempt<T>>();
-  #timer: Disposable | undefined;
-  #lastError: unknown;
-
-  constructor(options: BalancerOptions<T>, request: RaceRequest<T>) {
-    this.#options = options;
-    this.#request = request;
-    request.signal.addEventListener("abort", this.#onAbort);
-  }
-
-  startNext(): void {
-    const { clock, timeoutMs } = this.#options;
-    const backend = this.#request.pick(this.#tried);
-    if (backend === undefined && this.#pending.size === 0) {
-      this.#fail(this.#lastError ?? new Error("there is no instance"));
-      return;
-    }
-    const attempt = backend === undefined ? undefined : this.#start(backend);
-
-    // The timer also runs when all targets have been tried, because the list can get a new one.
-    this.#timer?.[Symbol.dispose]();
-    this.#timer = clock.after(Math.min(NEXT_ATTEMPT_AFTER_MS, timeoutMs / 2), () => {
-      if (attempt !== undefined) {
-        attempt.isSilent = true;
-        attempt.backend.avoidUntilMs = clock.now() + AVOID_MS;
-      }
-      this.startNext();
-    });
-  }
-
-  #start(backend: Backend<T>): Attempt<T> {
-    const attempt = { backend, canceler: new AbortController(), isSilent: false };
-    this.#tried.add(backend);
-    this.#pending.add(attempt);
-    backend.connectionCount += 1;
-    this.#options.dial(backend.target, attempt.canceler.signal).then(
-      (stream) => this.#onConnected(attempt, stream),
-      (error: unknown) => this.#onRefused(attempt, error),
-    );
-    return attempt;
-  }
-
-  #onConnected(attempt: Attempt<T>, stream: Duplex): void {
-    if (!this.#pending.delete(attempt)) {
-      stream.destroy();
-      return;
-    }
-    this.#finish();
-
-    const { backend } = attempt;
-    backend.avoidUntilMs = 0;
-    let isReleased = false;
-    const release = (): void => {
-      if (!isReleased) backend.connectionCount -= 1;
-      isReleased = true;
-    };
-    this.#request.resolve({ stream, release });
-  }
-
-  #onRefused(attempt: Attempt<T>, error: unknown): void {
-    if (!this.#pending.delete(attempt)) return;
-    attempt.backend.connectionCount -= 1;
-    this.#lastError = error;
-    this.#blame(attempt, messageOf(error));
-    this.startNext();
-  }
-
-  readonly #onAbort = (): void => this.#fail(this.#request.signal.reason);
-
-  #fail(error: unknown): void {
-    this.#finish();
-    this.#request.reject(error);
-  }
-
-  /** Cancels the pending attempts. One that has only just started says nothing of its instance. */
-  #finish(): void {
-    this.#timer?.[Symbol.dispose]();
-    this.#request.signal.removeEventListener("abort", this.#onAbort);
-    for (const attempt of this.#pending) {
-      attempt.backend.connectionCount -= 1;
-      attempt.canceler.abort();
-      if (attempt.isSilent) this.#blame(attempt, "no response");
-    }
-    this.#pending.clear();
-  }
-
-  #blame({ backend }: Attempt<T>, reason: string): void {
-    backend.avoidUntilMs = this.#options.clock.now() + AVOID_MS;
-    this.#options.onFailure(backend.target, reason);
-  }
+function discard({ stream, release }: Connection): void {
+  stream.destroy();
+  release();
 }

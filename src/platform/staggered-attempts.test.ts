@@ -105,3 +105,38 @@ test("attemptAll starts no attempt after its signal has aborted", async () => {
   await expect(clock.until(running)).rejects.toThrow("stopped");
   expect(events).toEqual(["0: start ok 10"]);
 });
+
+/** Runs `connectInTurn` to its end, and returns the targets that it has yielded. */
+async function connectToAll(targets: readonly string[], signal?: AbortSignal) {
+  const { clock, events, note, attempt, options } = setup();
+  const onFailure = (target: string) => note(`report ${target}`);
+  const connected: string[] = [];
+  const loop = async () => {
+    for await (const [target] of connectInTurn(targets, attempt, {
+      ...options,
+      signal,
+      onFailure,
+    })) {
+      connected.push(target);
+    }
+  };
+  await clock.until(loop());
+  return { connected, events };
+}
+
+test("connectInTurn discards a late connection, and connects to its target again", async () => {
+  const { connected, events } = await connectToAll(["ok 1500", "ok 1"]);
+  expect(connected).toEqual(["ok 1", "ok 1500"]);
+  expect(events).toContain("1500: discard ok 1500");
+});
+
+test("connectInTurn reports each failed target once, and then ends", async () => {
+  const { connected, events } = await connectToAll(["fail 1", "fail 2"]);
+  const reports = events.filter((event) => event.includes("report"));
+  expect([connected, reports]).toEqual([[], ["1: report fail 1", "3: report fail 2"]]);
+});
+
+test("connectInTurn throws the reason of its signal", async () => {
+  const signal = AbortSignal.abort(new Error("canceled"));
+  await expect(connectToAll(["ok 1"], signal)).rejects.toThrow("canceled");
+});

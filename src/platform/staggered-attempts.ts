@@ -31,6 +31,7 @@ type Attempt<Target, Result> = (target: Target, signal: AbortSignal) => Promise<
 /**
  * Returns the result of the first attempt that succeeds, and aborts the others.
  *
+ * @param targets while an attempt is pending, an iterator that has ended is asked again
  * @throws {AggregateError} with the errors in the order of the targets, if all attempts fail; the
  *   signal's reason
  */
@@ -82,6 +83,7 @@ export function firstSuccess<Target, Result>(
       const next = untried.next();
       if (next.done !== true) void start(next.value);
       else if (pending.size === 0) fail(new AggregateError(errors, "all attempts have failed"));
+      else timer = clock.after(STAGGER_MS, startNext);
     }
 
     signal?.addEventListener("abort", onAbort);

@@ -50,7 +50,7 @@ export class RolloutMachine {
   #keysAt: number | undefined;
   #unreadableReason: string | undefined;
   #isReading = false;
-  /** Whether the instance has gone back, and its app has not passed since. */
+  /** Whether the instance has failed a revision, and its app has not passed since. */
   #isGoingBack = false;
   /** Since when no app has been running, while the instance decides what to start. */
   #idleSince: number | undefined;
@@ -285,10 +285,10 @@ export class RolloutMachine {
   }
 
   #recordFailure(reason: string): void {
-    const { running } = this.progress;
+    const { running, trial } = this.progress;
     const failure = { reason, now: this.#now, random: this.#random() };
     this.progress = transitions.goBack(this.progress, failure);
-    this.#isGoingBack = true;
+    this.#isGoingBack = trial?.counts ?? false;
 
     const next = `Going back to ${this.progress.running?.version}`;
     const line = `Warning: settings ${running?.version} failed: ${reason}. ${next}`;

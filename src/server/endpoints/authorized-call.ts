@@ -13,6 +13,7 @@ import {
 import {
   METHODS,
   selectsByContent,
+  type Answer,
   type MethodName,
   type Methods,
   type PeerQuery,
@@ -133,8 +134,14 @@ async function resumeWaiting<M extends MethodName>(
     start.atMs + waitTimeOf(settings, call.args as QueryOptions) - platform.clock.now();
   // A restore can change permissions too, and ends all blocking queries.
   const isOver = leftMs < 1 || store.restoreCount !== start.restoreCount;
-  const rest = isOver ? { MinQueryIndex: 0 } : { MaxQueryTimeMs: Math.floor(leftMs) };
-  return await callAuthorized({ ...call, args: { ...call.args, ...rest } }, signal);
+  const callWith = (options: Partial<QueryOptions>) =>
+    callAuthorized({ ...call, args: { ...call.args, ...options } }, signal);
+
+  // Records that have become hidden can lower the index, which would never end the wait.
+  const current = await callWith({ MinQueryIndex: 0 });
+  const { MinQueryIndex = 0 } = call.args as QueryOptions;
+  if (isOver || (current as Answer<object>).meta.Index !== MinQueryIndex) return current;
+  return await callWith({ MaxQueryTimeMs: Math.floor(leftMs) });
 }
 
 /**

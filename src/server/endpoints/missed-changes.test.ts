@@ -141,7 +141,8 @@ async function watchKeys() {
     call("ACL.PolicySet", { Policy: { ...Policy, Rules: 'key_prefix "" { policy = "read" }' } });
   const allowB = () =>
     call("ACL.PolicySet", { Policy: { ...Policy, Rules: `${Rules} key "b" { policy = "read" }` } });
-  return { ...server, answers, allowAll, allowB };
+  const allowNone = () => call("ACL.PolicySet", { Policy: { ...Policy, Rules: "" } });
+  return { ...server, answers, allowAll, allowB, allowNone };
 }
 
 test("a blocking query returns for a key that has become readable while it waited", async () => {
@@ -153,6 +154,13 @@ test("a blocking query returns for a key that has become readable while it waite
   apply(kvs("set", "b"));
   await platform.clock.run(100);
   expect(answers).toEqual([["a", "b"]]);
+});
+
+test("a blocking query returns when its keys have become hidden", async () => {
+  const { platform, answers, allowNone } = await watchKeys();
+  await allowNone();
+  await platform.clock.run(100);
+  expect(answers.map((keys) => keys ?? [])).toEqual([[]]);
 });
 
 test("a change of permissions does not extend the wait time of a blocking query", async () => {

@@ -230,7 +230,7 @@ describe("a rollout waits, and says why,", () => {
     await cluster.revoke(rule);
     await change(cluster, "v2");
     expect(histories(cluster)).toEqual(["v1"]);
-    expect(await cluster.problems(), cluster.wrappers[0]?.log).toEqual([expect.stringContaining(permission)]);
+    expect(await cluster.problems()).toEqual([expect.stringContaining(permission)]);
 
     await cluster.revoke();
     await cluster.clock.run(15_000);

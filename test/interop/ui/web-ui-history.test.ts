@@ -303,10 +303,9 @@ describe("history in the web UI", () => {
     {
       await using opened = await visit(reader, "kv/shop/prices/");
       const { page, faults } = opened;
-      await page.getByRole("button", { name: /^Undo/ }).click();
       await page
-        .getByRole("alert")
-        .getByText(/permission/)
+        .getByRole("button", { name: /^Undo/, disabled: true })
+        .and(page.getByTitle(/^Your token needs key:write on shop\/prices\//))
         .waitFor();
       await screenshot(page, "undo-denied");
       await page.goto(page.url().replace(/prices.*/, "db/pool/edit"));

@@ -283,7 +283,9 @@ test("reports and undoes an import that fails after its first transaction", asyn
 
 test("doesn't report a move if the token may not delete the originals", async () => {
   await cluster.writeKeys(["from/a", "from/b"]);
-  const rules = 'key_prefix "from/" { policy = "read" } key_prefix "to/" { policy = "write" }';
+  // The button needs write access to the folder, which doesn't cover these keys.
+  const rules = `key "from/" { policy = "write" }
+    key_prefix "from/" { policy = "read" } key_prefix "to/" { policy = "write" }`;
   await using opened = await cluster.visit("kv/from/", await cluster.createToken("mover", rules));
   const { page } = opened;
 

@@ -108,7 +108,7 @@ function Cells({ line, values }: Readonly<{ line: ChangeLine; values: ShortChang
             {shortAuthor}
           </small>
           <span role="cell" class="undo">
-            {line.canUndo && <UndoButton index={index} subject={subject} />}
+            {line.canUndo && <UndoButton needs={line.undoNeeds} index={index} subject={subject} />}
           </span>
         </>
       )}

@@ -1,6 +1,8 @@
 /** The recent changes of the cluster as lines of a list, latest first. */
 import type { HistoryGap, StateChange } from "@rollcall/client";
 import { isBuiltIn } from "../access/built-in.ts";
+import type { WriteNeed } from "../api/permission.ts";
+import { ruleOf } from "../mesh/entry-rule.ts";
 import { parseTimeMs } from "../browser.ts";
 import type { Page } from "../app/routes.ts";
 import {
@@ -45,6 +47,7 @@ export interface ChangeLine {
   /** Such as `deploy`, for a column. */
   readonly shortAuthor: string;
   readonly canUndo: boolean;
+  readonly undoNeeds: readonly WriteNeed[];
   /** The keys of a request that the line stands for, if they are known. */
   readonly keys?: readonly string[];
   /** Whether the line stands for keys of which only the common prefix, the subject, is known. */
@@ -71,6 +74,22 @@ export const EDIT_KINDS: readonly string[] = [...UNDO_KINDS, "acl"];
 function canUndo({ Kind, Action, ID = "" }: StateChange): boolean {
   if (Kind !== "acl") return UNDO_KINDS.includes(Kind);
   return ID !== "" && !(Action === "created" && isBuiltIn(ID));
+}
+
+/** Returns the permission that writes a record, from its kind and name in the history. */
+export function writeNeedOf(historyKind: string, historyName: string): WriteNeed {
+  if (historyKind === "acl") return ["acl", ""];
+  if (historyKind !== "config-entry") return [historyKind, historyName];
+  const [, kind = "", name = ""] = /^(.*?)\/(.*)$/s.exec(historyName) ?? [];
+  return ruleOf({ kind, name }, "write");
+}
+
+/** Returns the permissions that an undo needs, as far as the change shows them. */
+export function undoNeedsOf(change: FoldedChange): readonly WriteNeed[] {
+  const { Kind, Name, Count = 0, IsRecursive, keys } = change;
+  if (keys !== undefined) return keys.map((key) => ["key", key]);
+  // A summary has only the common prefix of its names, and a narrower rule may cover them all.
+  return Count > 1 && !IsRecursive ? [] : [writeNeedOf(Kind, Name)];
 }
 
 /** Returns whether a change is the result of a health check, which nobody authors. */
@@ -190,6 +209,7 @@ export function changeLines(
       author,
       shortAuthor: authorName(change) || author,
       canUndo: canUndo(change),
+      undoNeeds: undoNeedsOf(change),
       isPrefix: Kind === "key" && Count > 1 && keys === undefined,
       ...description,
       ...(keys && { keys }),
@@ -231,6 +251,7 @@ function gapLine([key, gap]: readonly [string, HistoryGap]): ChangeLine {
     author: "",
     shortAuthor: "",
     canUndo: false,
+    undoNeeds: [],
     isPrefix: false,
   };
 }

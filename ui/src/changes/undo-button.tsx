@@ -3,7 +3,7 @@
  * a live list.
  */
 import { Undo2 } from "lucide-static";
-import { writeObstacle } from "../api/connection.ts";
+import { useWriteObstacle, type WriteNeed } from "../api/permission.ts";
 import { queryValue, setQueryValue } from "../app/location.ts";
 import { Icon } from "../components/icon.tsx";
 import { lazy } from "../components/lazy.tsx";
@@ -12,17 +12,20 @@ import { lazy } from "../components/lazy.tsx";
 export function UndoButton({
   index,
   subject,
+  needs,
 }: {
   readonly index: number;
   readonly subject: string;
+  readonly needs: readonly WriteNeed[];
 }) {
+  const obstacle = useWriteObstacle(needs);
   return (
     <button
       type="button"
       class="small"
       aria-label={`Undo the change to ${subject}`}
-      disabled={writeObstacle.value !== ""}
-      title={writeObstacle.value}
+      disabled={obstacle !== ""}
+      title={obstacle}
       onClick={() => setQueryValue("undo", String(index))}
     >
       <Icon of={Undo2} />

@@ -4,10 +4,13 @@
  */
 import type { UndoPlan } from "@rollcall/client";
 import { useState } from "preact/hooks";
+import { useWriteObstacle } from "../api/permission.ts";
 import { client } from "../api/connection.ts";
 import { reloadQueries, useLoaded } from "../api/live-query.ts";
 import { setQueryValue } from "../app/location.ts";
 import { Dialog, DialogHeading } from "../components/dialog.tsx";
+import { Findings } from "../components/findings.tsx";
+import { writeNeedOf } from "./changes.ts";
 import { ValueDiff } from "../kv/value-view.tsx";
 import { sayChanged } from "../components/messages.tsx";
 
@@ -19,6 +22,7 @@ export function UndoDialog({ index }: { readonly index: number }) {
   const { value: plan, error } = useLoaded(() => api.history.planUndo(index), String(index));
   const [state, setState] = useState<"ready" | "writing" | Error>("ready");
   const steps = plan?.steps ?? [];
+  const obstacle = useWriteObstacle(steps.map(({ kind, name }) => writeNeedOf(kind, name)));
   const object =
     steps.length === 1 ? steps[0]?.name : `${steps.length.toLocaleString("en")} records`;
 
@@ -72,11 +76,12 @@ export function UndoDialog({ index }: { readonly index: number }) {
               {text}
             </p>
           ))}
+          <Findings texts={[obstacle]} />
           <p class="actions">
             <button
               type="button"
               class="primary"
-              disabled={state !== "ready"}
+              disabled={state !== "ready" || obstacle !== ""}
               onClick={() => void undo(plan)}
             >
               Undo

@@ -2,6 +2,7 @@
 import type { OperatorHealthReply } from "@rollcall/client";
 import { Download } from "lucide-static";
 import { useState } from "preact/hooks";
+import { useAllowed } from "../api/permission.ts";
 import { client } from "../api/connection.ts";
 import { download, formatTimeMs, wallMs } from "../browser.ts";
 import { ConfirmButton } from "../components/confirm-button.tsx";
@@ -20,6 +21,7 @@ export function TransferLeadership({ health }: { readonly health: OperatorHealth
     <ConfirmButton
       action="Transfer leadership"
       object={`from ${leader.Name}`}
+      need={["operator", ""]}
       isPlain
       run={transfer}
     >
@@ -30,6 +32,8 @@ export function TransferLeadership({ health }: { readonly health: OperatorHealth
 
 export function SaveSnapshot({ dc }: { readonly dc: string }) {
   const [isBusy, setBusy] = useState(false);
+  // A snapshot contains all tokens.
+  const obstacle = useAllowed("acl", "", "write") ? "" : "Your token needs acl:write.";
   const save = async (): Promise<void> => {
     setBusy(true);
     try {
@@ -41,7 +45,12 @@ export function SaveSnapshot({ dc }: { readonly dc: string }) {
     setBusy(false);
   };
   return (
-    <button type="button" disabled={isBusy} onClick={() => void save()}>
+    <button
+      type="button"
+      disabled={isBusy || obstacle !== ""}
+      title={obstacle}
+      onClick={() => void save()}
+    >
       <Icon of={Download} />
       Save snapshot
     </button>

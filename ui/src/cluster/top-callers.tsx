@@ -1,6 +1,7 @@
 /** The callers that cause the most load. Recordings are limited, so it waits for a click. */
 import type { Top, TopCounts } from "@rollcall/client";
 import { useState } from "preact/hooks";
+import { useAllowed } from "../api/permission.ts";
 import { client } from "../api/connection.ts";
 import { Card } from "../components/card.tsx";
 
@@ -12,6 +13,10 @@ export function TopCallers() {
   const [by, setBy] = useState<Group>("source");
   const [isBusy, setBusy] = useState(false);
   const [result, setResult] = useState<{ by: Group; top?: Top; error?: Error }>();
+  const readsOperator = useAllowed("operator", "", "read");
+  const readsTokens = useAllowed("acl", "", "read");
+  const missing = readsOperator ? by === "token" && !readsTokens && "acl:read" : "operator:read";
+  const obstacle = missing ? `Your token needs ${missing}.` : "";
 
   const record = async (): Promise<void> => {
     setBusy(true);
@@ -38,7 +43,12 @@ export function TopCallers() {
               <option key={group} value={group}>{`By ${group}`}</option>
             ))}
           </select>
-          <button type="button" disabled={isBusy} onClick={() => void record()}>
+          <button
+            type="button"
+            disabled={isBusy || obstacle !== ""}
+            title={obstacle}
+            onClick={() => void record()}
+          >
             {isBusy ? "Recording" : "Record for 5 seconds"}
           </button>
         </>

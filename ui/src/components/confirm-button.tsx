@@ -4,13 +4,15 @@
  */
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import { writeObstacle } from "../api/connection.ts";
+import { useWriteObstacle, type WriteNeed } from "../api/permission.ts";
 import { Dialog } from "./dialog.tsx";
 
 export interface ConfirmButtonProps {
   /** A verb, such as "Delete". */
   readonly action: string;
   readonly object: string;
+  /** The permission for the change, unless the page hides the button from other tokens. */
+  readonly need?: WriteNeed;
   /** Whether the user must type the name of the object. */
   readonly asksName?: boolean;
   readonly isPlain?: boolean;
@@ -25,6 +27,7 @@ export interface ConfirmButtonProps {
 
 export function ConfirmButton(props: ConfirmButtonProps) {
   const { action, object, asksName, isPlain, isLoading, onToggle, run, children } = props;
+  const obstacle = useWriteObstacle(props.need ? [props.need] : []);
   const [isOpen, setOpen] = useState(false);
   const [typed, setTyped] = useState("");
   const [error, setError] = useState("");
@@ -52,8 +55,8 @@ export function ConfirmButton(props: ConfirmButtonProps) {
       <button
         type="button"
         class={isPlain === true ? "plain" : ""}
-        disabled={writeObstacle.value !== ""}
-        title={writeObstacle.value}
+        disabled={obstacle !== ""}
+        title={obstacle}
         onClick={() => toggle(true)}
       >
         {action}…

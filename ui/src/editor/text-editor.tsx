@@ -3,7 +3,8 @@
  * overwrites another change.
  */
 import { useState } from "preact/hooks";
-import { writeObstacle } from "../api/connection.ts";
+import { Findings } from "../components/findings.tsx";
+import { useWriteObstacle, type WriteNeed } from "../api/permission.ts";
 import { setDraft, type Draft, type Version } from "../app/drafts.ts";
 import { syntaxOf } from "../kv/kv-value.ts";
 import { CodeEditor, syntaxWarning } from "./code-editor.tsx";
@@ -22,13 +23,15 @@ interface EditorProps {
    * version.
    */
   readonly write: (text: string) => Promise<boolean>;
+  readonly needs: readonly WriteNeed[];
   /** Removes secrets from the text, for the difference. */
   readonly conceal?: (text: string) => string;
 }
 
-export function TextEditor({ id, noun, name, draft, current, write, conceal }: EditorProps) {
+export function TextEditor({ id, noun, name, draft, current, write, needs, conceal }: EditorProps) {
   const [isReviewing, setReviewing] = useState(false);
   const [refusal, setRefusal] = useState("");
+  const obstacle = useWriteObstacle(needs);
 
   const { text, base } = draft;
   const before = base?.text() ?? "";
@@ -55,7 +58,7 @@ export function TextEditor({ id, noun, name, draft, current, write, conceal }: E
         event.preventDefault();
         // A broken text is saved only with the button, so that a habit cannot skip the warning.
         if (isReviewing && warning === "") void save();
-        else if (text !== before) review();
+        else if (text !== before && obstacle === "") review();
       }}
     >
       {isConflict && (
@@ -72,6 +75,7 @@ export function TextEditor({ id, noun, name, draft, current, write, conceal }: E
         takesFocus
         onInput={(typed) => setDraft(id, { text: typed, base })}
       />
+      <Findings texts={[obstacle]} />
       {refusal !== "" && (
         <p class="field-error" role="alert">
           Not saved: {refusal}
@@ -81,8 +85,8 @@ export function TextEditor({ id, noun, name, draft, current, write, conceal }: E
         <button
           type="button"
           class="primary"
-          disabled={text === before || isConflict || writeObstacle.value !== ""}
-          title={writeObstacle.value}
+          disabled={text === before || isConflict || obstacle !== ""}
+          title={obstacle}
           onClick={review}
         >
           Review

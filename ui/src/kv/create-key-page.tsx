@@ -1,11 +1,13 @@
 /** Creates a key, or a folder if the name ends with a slash. */
 import { useState } from "preact/hooks";
-import { client, writeObstacle } from "../api/connection.ts";
+import { useWriteObstacle } from "../api/permission.ts";
+import { client } from "../api/connection.ts";
 import { deleteKey, saveKey } from "./kv-changes.ts";
 import { syntaxOf } from "./kv-value.ts";
 import { hrefOf, open, queryValue } from "../app/location.ts";
 import { CodeEditor, syntaxWarning } from "../editor/code-editor.tsx";
 import { Dialog } from "../components/dialog.tsx";
+import { Findings } from "../components/findings.tsx";
 import { say, sayChanged } from "../components/messages.tsx";
 import { PageHeader } from "../components/page-header.tsx";
 import { SaveButtons } from "../editor/text-editor.tsx";
@@ -17,6 +19,7 @@ export function CreateKeyPage({ page }: { readonly page: Extract<Page, { name: "
   const [value, setValue] = useState("");
   const [warning, setWarning] = useState("");
   const syntax = syntaxOf(key, value, "");
+  const obstacle = useWriteObstacle(key === folder ? [] : [["key", key]]);
 
   const create = async (): Promise<void> => {
     setWarning("");
@@ -61,13 +64,9 @@ export function CreateKeyPage({ page }: { readonly page: Extract<Page, { name: "
           <span aria-hidden="true">Value</span>
           <CodeEditor text={value} syntax={syntax} onInput={setValue} />
         </div>
+        <Findings texts={[obstacle]} />
         <p class="actions">
-          <button
-            type="submit"
-            class="primary"
-            disabled={writeObstacle.value !== ""}
-            title={writeObstacle.value}
-          >
+          <button type="submit" class="primary" disabled={obstacle !== ""} title={obstacle}>
             Create
           </button>
           <a class="button" href={hrefOf({ name: "kv", dc, path: folder })}>

@@ -1,5 +1,7 @@
 /** The dialogs that copy, move and delete a folder of keys. */
 import { useState } from "preact/hooks";
+import { Findings } from "../components/findings.tsx";
+import { useWriteObstacle } from "../api/permission.ts";
 import { asArguments, commandLine } from "../components/command-line.ts";
 import { client } from "../api/connection.ts";
 import { copyFolder, createKeys, deleteKeys, type KeyRecord } from "./kv-changes.ts";
@@ -102,6 +104,9 @@ export function CopyFolder({ dc, folder, close }: CopyFolderProps) {
   const [isBusy, setBusy] = useState(false);
   const [error, setError] = useState("");
   const target = typed === "" || typed.endsWith("/") ? typed : `${typed}/`;
+  const isChosen = target !== "" && target !== folder;
+  const copyObstacle = useWriteObstacle(isChosen ? [["key", target]] : []);
+  const moveObstacle = useWriteObstacle([["key", folder]]);
 
   const run = async (isMove: boolean): Promise<void> => {
     const api = client.peek();
@@ -145,7 +150,7 @@ export function CopyFolder({ dc, folder, close }: CopyFolderProps) {
     }
   };
 
-  const isDisabled = isBusy || target === "" || target === folder;
+  const isDisabled = isBusy || !isChosen || copyObstacle !== "";
   return (
     <Dialog title={`Copy or move ${folder}`} onClose={close}>
       <h2>Copy or move {folder}</h2>
@@ -160,6 +165,7 @@ export function CopyFolder({ dc, folder, close }: CopyFolderProps) {
         />
       </label>
       <p>Existing keys are not overwritten. Locks are not copied.</p>
+      <Findings texts={[copyObstacle]} />
       {error !== "" && (
         <p class="field-error" role="alert">
           {error}
@@ -169,7 +175,12 @@ export function CopyFolder({ dc, folder, close }: CopyFolderProps) {
         <button type="button" class="primary" disabled={isDisabled} onClick={() => void run(false)}>
           Copy
         </button>
-        <button type="button" disabled={isDisabled} onClick={() => void run(true)}>
+        <button
+          type="button"
+          disabled={isDisabled || moveObstacle !== ""}
+          title={moveObstacle}
+          onClick={() => void run(true)}
+        >
           Move
         </button>
         <button type="button" onClick={close}>

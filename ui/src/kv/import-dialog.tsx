@@ -1,6 +1,8 @@
 /** Exports a folder as a file, and imports such a file after a preview. */
 import type { KvEntry } from "@rollcall/client";
 import { useState } from "preact/hooks";
+import { Findings } from "../components/findings.tsx";
+import { useWriteObstacle } from "../api/permission.ts";
 import { agentSettings } from "../api/agent-settings.ts";
 import { client, consistency, datacenter } from "../api/connection.ts";
 import { reloadQueries } from "../api/live-query.ts";
@@ -99,6 +101,7 @@ export function ImportDialog({ folder, close }: Readonly<{ folder: string; close
     isBusy?: boolean;
   }>({});
   const changed = plan?.changed ?? [];
+  const obstacle = useWriteObstacle(changed.map(({ Key }) => ["key", Key]));
   const fail = ({ message }: Error): void => setState({ problem: message });
 
   const choose = (file: File | undefined): void => {
@@ -144,11 +147,12 @@ export function ImportDialog({ folder, close }: Readonly<{ folder: string; close
           {problem}
         </p>
       )}
+      <Findings texts={[obstacle]} />
       <p class="actions">
         <button
           type="button"
           class="primary"
-          disabled={changed.length === 0 || isBusy}
+          disabled={changed.length === 0 || isBusy || obstacle !== ""}
           onClick={confirm}
         >
           Import {changed.length > 0 && countOf(changed.length, "key")}

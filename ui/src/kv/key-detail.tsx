@@ -65,7 +65,9 @@ export function KeyDetail({ dc, entry, writes, rollouts }: KeyDetailProps) {
             {!canChange && (
               <span class="tag">{source ? `Copied from ${source.From}` : "Read only"}</span>
             )}
-            {canChange && previous && <UndoButton index={ModifyIndex} subject={name} />}
+            {canChange && previous && (
+              <UndoButton needs={[["key", name]]} index={ModifyIndex} subject={name} />
+            )}
             {canChange && textOf(entry.Value) !== undefined && (
               <button
                 type="button"

@@ -75,12 +75,14 @@ function NoKey({ dc, name }: KeyProps) {
             : `${name} was deleted ${agoText(deletedAt)}`
         }
       >
-        <a
-          class="button primary"
-          href={hrefOf({ name: "create-key", dc, folder }, { name: name.slice(folder.length) })}
-        >
-          Create key
-        </a>
+        {isWritable && (
+          <a
+            class="button primary"
+            href={hrefOf({ name: "create-key", dc, folder }, { name: name.slice(folder.length) })}
+          >
+            Create key
+          </a>
+        )}
       </PageHeader>
       {!isWritable && (
         <Card title="History">
@@ -178,7 +180,11 @@ function Entry({ dc, name, entry, isDeleted }: EntryProps) {
           <ValueView entry={entry} />
         </Card>
       ) : (
-        <LazyTextEditor noun="key" {...{ id, name, draft, current, write }} />
+        <LazyTextEditor
+          noun="key"
+          needs={[["key", name]]}
+          {...{ id, name, draft, current, write }}
+        />
       )}
       {!isWritable && (
         <Card title="History">

@@ -1,7 +1,7 @@
 /** Offers to undo the request that emptied a folder of keys. */
 import type { StateChange } from "@rollcall/client";
 import { parseTimeMs } from "../browser.ts";
-import { authorOf } from "../changes/changes.ts";
+import { authorOf, undoNeedsOf } from "../changes/changes.ts";
 import { momentOf } from "../components/time.ts";
 import { UndoButton } from "../changes/undo-button.tsx";
 
@@ -14,7 +14,7 @@ export function LastDelete({
   return (
     <p class="finding last-delete">
       {["The keys in this folder were deleted", when, authorOf(change)].filter(Boolean).join(" ")}.
-      <UndoButton index={change.Index} subject={folder || "the keys"} />
+      <UndoButton needs={undoNeedsOf(change)} index={change.Index} subject={folder || "the keys"} />
     </p>
   );
 }

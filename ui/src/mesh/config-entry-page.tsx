@@ -21,7 +21,8 @@ import { shownTarget } from "../components/first-step.tsx";
 import { copy, sayChanged } from "../components/messages.tsx";
 import { Failure, Loading, Notice, RequestButton } from "../components/states.tsx";
 import { LazyTextEditor, TextView } from "../editor/text-view.tsx";
-import { useAllowed } from "../api/permission.ts";
+import { ruleOf } from "./entry-rule.ts";
+import { useAllowed, type WriteNeed } from "../api/permission.ts";
 import type { Page } from "../app/routes.ts";
 import { PageHeader } from "../components/page-header.tsx";
 
@@ -47,8 +48,18 @@ interface EntryProps {
   readonly name: string;
 }
 
+/** Returns the permission that creates the entry in a text, or none while the text is invalid. */
+function needsOfText(text: string): readonly WriteNeed[] {
+  try {
+    return [ruleOf(parseEntry(text), "write")];
+  } catch {
+    return [];
+  }
+}
+
 function NewEntry({ dc, kind }: Omit<EntryProps, "name">) {
   const id = `config ${dc} ${kind}`;
+  const draft = draftOf(id) ?? { text: exampleOf(kind), base: undefined };
 
   const create = async (text: string): Promise<boolean> => {
     const api = client.peek();
@@ -87,7 +98,8 @@ function NewEntry({ dc, kind }: Omit<EntryProps, "name">) {
         id={id}
         noun="entry"
         name="the new entry"
-        draft={draftOf(id) ?? { text: exampleOf(kind), base: undefined }}
+        draft={draft}
+        needs={needsOfText(draft.text)}
         current={undefined}
         write={create}
         conceal={hideNewKeys}
@@ -105,14 +117,6 @@ async function watchEntry(kind: ConfigKind, name: string, options: ReadOptions) 
     if (!(error instanceof ApiError) || error.status !== 404) throw error;
     return { value: { entry: undefined }, index: "", text: "", isPartial: false };
   }
-}
-
-/** Returns the resource and the name of the rule that decides. */
-function ruleOf({ kind, name }: EntryProps, access: "read" | "write"): readonly [string, string] {
-  if (kind === "service-intentions") return ["intention", name];
-  const isOfService =
-    kind.startsWith("service-") || (access === "read" && kind.endsWith("-gateway"));
-  return isOfService ? ["service", name] : ["mesh", ""];
 }
 
 function needsOf(props: EntryProps, access: "read" | "write"): string {
@@ -211,6 +215,7 @@ function Entry(props: EntryProps) {
           noun="entry"
           name={path}
           draft={draft}
+          needs={[ruleOf(props, "write")]}
           current={entry}
           write={write}
           conceal={hideNewKeys}

@@ -2,10 +2,11 @@
 import { type Intention } from "@rollcall/client";
 import { useState } from "preact/hooks";
 import { isForbidden } from "../api/errors.ts";
+import { useWriteObstacle } from "../api/permission.ts";
 import { catalog } from "../api/catalog.ts";
 import { columnWidths } from "../components/column-widths.ts";
 import { commandLine } from "../components/command-line.ts";
-import { client, writeObstacle } from "../api/connection.ts";
+import { client } from "../api/connection.ts";
 import { changeIntention, decide } from "./intention-writes.ts";
 import {
   ANY,
@@ -189,7 +190,9 @@ function Question({ page, connection, intentions, edit }: QuestionProps) {
     else show();
   };
 
-  const isDisabled = writeObstacle.value !== "";
+  const name = destination.trim();
+  const obstacle = useWriteObstacle(name === "" ? [] : [["intention", name]]);
+  const isDisabled = obstacle !== "";
   return (
     <form class="panel filters questions connection" onSubmit={submit}>
       <label>
@@ -220,13 +223,13 @@ function Question({ page, connection, intentions, edit }: QuestionProps) {
       <button type="submit" class="primary">
         Check
       </button>
-      <button type="submit" value="allow" disabled={isDisabled} title={writeObstacle.value}>
+      <button type="submit" value="allow" disabled={isDisabled} title={obstacle}>
         Allow
       </button>
-      <button type="submit" value="deny" disabled={isDisabled} title={writeObstacle.value}>
+      <button type="submit" value="deny" disabled={isDisabled} title={obstacle}>
         Deny
       </button>
-      <button type="submit" value="permissions" disabled={isDisabled} title={writeObstacle.value}>
+      <button type="submit" value="permissions" disabled={isDisabled} title={obstacle}>
         Per request…
       </button>
     </form>
@@ -237,14 +240,15 @@ function Cells({ intention, intentions, edit }: ListProps & { readonly intention
   const connection = connectionOf(intention);
   const [name, verdict] = [arrow(connection), verdictOf(intention, intentions)];
   const details = [...conditionsOf(intention), intention.Description].filter(Boolean).join("; ");
-  const isDisabled = writeObstacle.value !== "";
+  const obstacle = useWriteObstacle([["intention", connection.destination]]);
 
   const button = (label: string, act: () => unknown) => (
     <button
       type="button"
       class="small"
       aria-label={`${label} ${name}`}
-      disabled={isDisabled}
+      disabled={obstacle !== ""}
+      title={obstacle}
       onClick={() => void act()}
     >
       {label}

@@ -3,7 +3,7 @@ import { type CheckServiceNode } from "@rollcall/client";
 import { isForbidden, reasonOf } from "../api/errors.ts";
 import { agentSettings } from "../api/agent-settings.ts";
 import { catalog, overview } from "../api/catalog.ts";
-import { client, writeObstacle } from "../api/connection.ts";
+import { client } from "../api/connection.ts";
 import { decide } from "./intention-writes.ts";
 import { ANY, arrow, conditionsOf, type Connection } from "./intentions.ts";
 import { polled, useLive, type ReadOptions } from "../api/live-query.ts";
@@ -13,7 +13,7 @@ import { manualHref } from "../components/first-step.tsx";
 import { Graph, type GraphEdge } from "../components/graph.tsx";
 import { PartialNote, RequestButton, withCode } from "../components/states.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
-import { useAllowed } from "../api/permission.ts";
+import { useWriteObstacle } from "../api/permission.ts";
 import { readAnswers, readTopology, type Topology as Mesh } from "./read-topology.ts";
 import { instanceOf, type Status } from "../../../src/status/index.ts";
 import {
@@ -363,7 +363,7 @@ interface ChangeProps {
 /** Shows the button that reverses the verdict of one edge. */
 function Change({ edge: { verdict }, connection, intentions, dc }: ChangeProps) {
   const { source, destination, peer } = connection;
-  const mayWrite = useAllowed("intention", destination, "write");
+  const obstacle = useWriteObstacle([["intention", destination]]);
   if (verdict === "per request") {
     const query = peer ? { filter: `peer:${peer}/` } : { source };
     return (
@@ -378,8 +378,6 @@ function Change({ edge: { verdict }, connection, intentions, dc }: ChangeProps) 
   }
   const [label, action] =
     verdict === "allowed" ? (["Deny", "deny"] as const) : (["Allow", "allow"] as const);
-  const obstacle =
-    writeObstacle.value || (mayWrite ? "" : `Your token needs intentions:write on ${destination}.`);
   return (
     <button
       type="button"

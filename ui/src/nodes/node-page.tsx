@@ -286,7 +286,7 @@ function RemoveNode({ name }: { readonly name: string }) {
     sayChanged(`Removed node ${name}`);
   };
   return (
-    <ConfirmButton action="Remove" object={name} asksName run={remove}>
+    <ConfirmButton action="Remove" object={name} need={["operator", ""]} asksName run={remove}>
       <p>
         This deregisters its services and invalidates its sessions. If its agent is still running,
         the node rejoins automatically.
@@ -313,6 +313,7 @@ function MaintenanceButton({ info }: { readonly info: NodeInfo }) {
           {!mayWrite && <p class="finding">Your token needs node:write on {node}.</p>}
           <Maintenance
             target={{ node, serviceId: "" }}
+            need={["node", node]}
             checks={Checks ?? []}
             close={close}
             cancel={close}
@@ -370,7 +371,13 @@ function SessionRow({ session }: { readonly session: Session }) {
           {TTL === "" ? "No TTL" : `TTL ${TTL}`}, {atEnd} when it ends
         </small>
       </p>
-      <ConfirmButton action="Destroy" object={`session ${Name || ID}`} isPlain run={destroy}>
+      <ConfirmButton
+        action="Destroy"
+        object={`session ${Name || ID}`}
+        need={["session", session.Node]}
+        isPlain
+        run={destroy}
+      >
         <p>This {atEnd}. The app that created it will need a new session.</p>
       </ConfirmButton>
     </li>

@@ -127,7 +127,9 @@ function ChangeRow({ row, values }: { row: ChangeLine; values: ShortChange | und
       <small class="overview-ago desktop-only">
         {Number.isNaN(atMs) ? "" : agoOf(atMs, wallMs())}
       </small>
-      <span class="overview-undo">{canUndo && <UndoButton index={index} subject={subject} />}</span>
+      <span class="overview-undo">
+        {canUndo && <UndoButton index={index} subject={subject} needs={row.undoNeeds} />}
+      </span>
     </li>
   );
 }

@@ -2,9 +2,9 @@
 import type { PreparedQuery } from "@rollcall/client";
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import { client, writeObstacle } from "../api/connection.ts";
+import { client } from "../api/connection.ts";
 import { reloadQueries } from "../api/live-query.ts";
-import { useAllowed } from "../api/permission.ts";
+import { useWriteObstacle } from "../api/permission.ts";
 import { Findings } from "../components/findings.tsx";
 import { sayChanged } from "../components/messages.tsx";
 import { applyDraft, type QueryDraft } from "./query-draft.ts";
@@ -22,10 +22,8 @@ interface QueryFormProps {
 
 export function QueryForm({ stored, draft, onSaved, onCancel, children }: QueryFormProps) {
   const [state, setState] = useState<"ready" | "saving" | Error>("ready");
-  const mayWrite = useAllowed("query", draft.name, "write") || draft.name === "";
   const obstacle =
-    writeObstacle.value ||
-    (mayWrite ? "" : `Your token needs query:write on ${draft.name}.`) ||
+    useWriteObstacle(draft.name === "" ? [] : [["query", draft.name]]) ||
     (stored?.Token === "<hidden>"
       ? "This query has its own token, so editing it requires acl:write."
       : "");

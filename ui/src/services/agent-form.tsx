@@ -5,8 +5,8 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { isForbidden } from "../api/errors.ts";
+import { useWriteObstacle, type WriteNeed } from "../api/permission.ts";
 import { endMaintenance, startMaintenance, type AgentTarget } from "./agent-changes.ts";
-import { writeObstacle } from "../api/connection.ts";
 import { isMaintenanceCheck } from "../../../src/status/index.ts";
 import { sayChanged } from "../components/messages.tsx";
 import { Command } from "../components/states.tsx";
@@ -15,6 +15,8 @@ import "./agent-form.css";
 
 export interface AgentFormProps {
   readonly node: string;
+  /** The permission for the change. */
+  readonly need: WriteNeed;
   readonly title: string;
   readonly button: string;
   readonly style: "primary" | "danger";
@@ -29,6 +31,7 @@ export interface AgentFormProps {
 export function AgentForm(props: AgentFormProps) {
   const { node, title, button, style, command, run, cancel, children } = props;
   const [state, setState] = useState<"ready" | "waiting" | Error>("ready");
+  const obstacle = useWriteObstacle([props.need]);
   const isWaiting = state === "waiting";
   const submit = async (): Promise<void> => {
     setState("waiting");
@@ -53,8 +56,8 @@ export function AgentForm(props: AgentFormProps) {
         <button
           type="submit"
           class={style}
-          disabled={isWaiting || writeObstacle.value !== ""}
-          title={writeObstacle.value}
+          disabled={isWaiting || obstacle !== ""}
+          title={obstacle}
         >
           {isWaiting ? `Waiting for the agent on ${node}` : button}
         </button>
@@ -89,6 +92,7 @@ export function AgentFailure({
 
 export interface MaintenanceProps extends Pick<AgentFormProps, "cancel"> {
   readonly target: AgentTarget;
+  readonly need: WriteNeed;
   /** All checks of the node. */
   readonly checks: readonly {
     readonly CheckID: string;
@@ -99,7 +103,7 @@ export interface MaintenanceProps extends Pick<AgentFormProps, "cancel"> {
 }
 
 /** Starts or ends the maintenance mode of an instance or a node. */
-export function Maintenance({ target, checks, close, cancel }: MaintenanceProps) {
+export function Maintenance({ target, need, checks, close, cancel }: MaintenanceProps) {
   const { node, serviceId } = target;
   const [reason, setReason] = useState("");
   const name = serviceId === "" ? node : serviceId;
@@ -115,6 +119,7 @@ export function Maintenance({ target, checks, close, cancel }: MaintenanceProps)
     return (
       <AgentForm
         node={node}
+        need={need}
         title="Maintenance mode is on"
         button="End maintenance"
         style="primary"
@@ -135,6 +140,7 @@ export function Maintenance({ target, checks, close, cancel }: MaintenanceProps)
   return (
     <AgentForm
       node={node}
+      need={need}
       title="Maintenance mode"
       button="Start maintenance"
       style="primary"

@@ -1,7 +1,6 @@
 /** Shows that a service fails open, and turns that on or off. */
 import { statusOfChecks } from "../../../src/status/index.ts";
-import { writeObstacle } from "../api/connection.ts";
-import { useAllowed } from "../api/permission.ts";
+import { useWriteObstacle } from "../api/permission.ts";
 import { Dialog } from "../components/dialog.tsx";
 import { say, sayChanged } from "../components/messages.tsx";
 import { setFailOpen, useFailOpen, type FailOpenState } from "./fail-open.ts";
@@ -37,8 +36,7 @@ export function useFailOpenSwitch({
 
   const name = service.toLowerCase();
   const states = useFailOpen(`${dc} ${service} ${isDown}`, (other) => other === name);
-  const mayWrite = useAllowed("service", service, "write");
-  const obstacle = mayWrite ? writeObstacle.value : `Your token needs service:write on ${service}.`;
+  const obstacle = useWriteObstacle([["service", service]]);
 
   const isOn = states?.has(name) === true;
   const toggle = (): Promise<void> =>

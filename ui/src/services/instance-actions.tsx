@@ -47,7 +47,12 @@ function ActionsDialog({ instance, close }: ActionsProps) {
         <p class="finding">Your token needs service:write on {service}.</p>
       )}
       {hasLiveAgent(instance) && (
-        <Maintenance target={{ node, serviceId: id }} checks={record.Checks ?? []} close={close} />
+        <Maintenance
+          target={{ node, serviceId: id }}
+          need={["service", service]}
+          checks={record.Checks ?? []}
+          close={close}
+        />
       )}
       <Deregistration instance={instance} close={close} />
     </Dialog>
@@ -62,6 +67,8 @@ function Deregistration({ instance, close }: ActionsProps) {
   const { id, node, record } = instance;
   const { catalog } = client.value;
   const isExternal = !hasAgent(instance);
+  // The catalog also lets a token that can write the node remove its services.
+  const isByNode = useAllowed("node", node, "write") && !hasLiveAgent(instance);
   const run = async (): Promise<void> => {
     if (hasLiveAgent(instance)) await deregister({ node, serviceId: id });
     else await catalog.deregister({ Node: node, ServiceID: id });
@@ -80,6 +87,7 @@ function Deregistration({ instance, close }: ActionsProps) {
   return (
     <AgentForm
       node={node}
+      need={isByNode ? ["node", node] : ["service", record.Service.Service]}
       title="Deregister"
       button={`Deregister ${id}`}
       style="danger"

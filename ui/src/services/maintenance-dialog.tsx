@@ -1,8 +1,7 @@
 /** Starts or ends maintenance mode for several of a service's instances at once. */
 import { useState } from "preact/hooks";
 import { hasLiveAgent, isMaintenanceCheck, type Instance } from "../../../src/status/index.ts";
-import { writeObstacle } from "../api/connection.ts";
-import { useAllowed } from "../api/permission.ts";
+import { useWriteObstacle } from "../api/permission.ts";
 import { shellWord } from "../components/command-line.ts";
 import { Dialog, DialogHeading } from "../components/dialog.tsx";
 import { Findings } from "../components/findings.tsx";
@@ -68,8 +67,7 @@ export function MaintenanceForm({ view, mode, close }: FormProps) {
   const [failures, setFailures] = useState<readonly (readonly [Instance, Error])[]>([]);
 
   const selected = instances.filter((one) => canChange(one) && keys.includes(one.key));
-  const mayWrite = useAllowed("service", service, "write");
-  const obstacle = mayWrite ? writeObstacle.value : `Your token needs service:write on ${service}.`;
+  const obstacle = useWriteObstacle([["service", service]]);
   const flags = isStart ? `-enable -reason=${shellWord(reason)}` : "-disable";
 
   const submit = async (event: Event): Promise<void> => {

@@ -172,7 +172,9 @@ function Lines({ lines, max, untilMs }: LinesProps) {
               : momentOf(line.atMs)}
             {line.author !== "" && `, ${line.author}`}
           </small>
-          {line.canUndo && <UndoButton index={line.index} subject={line.subject} />}
+          {line.canUndo && (
+            <UndoButton needs={line.undoNeeds} index={line.index} subject={line.subject} />
+          )}
         </li>
       ))}
       {lines.length > max && (

@@ -88,7 +88,9 @@ function LastChange({ dc, prefix }: Readonly<{ dc: string; prefix: string }>) {
           {author && ` by ${author}`}
         </small>
       </span>
-      {line.canUndo && <UndoButton index={line.index} subject={line.subject} />}
+      {line.canUndo && (
+        <UndoButton needs={line.undoNeeds} index={line.index} subject={line.subject} />
+      )}
     </div>
   );
 }

@@ -13,7 +13,7 @@ import { countOf } from "../components/count-of.ts";
 import { Icon } from "../components/icon.tsx";
 import { Segmented } from "../components/tabs.tsx";
 import { actionOf, bylineOf, HiddenVersions, useVersions } from "./key-history.tsx";
-import { textOf } from "./kv-value.ts";
+import { textOf } from "./value-text.ts";
 import { useReplication, type FolderRollout } from "./read-folder.ts";
 import { ValueDiff, ValueView } from "./value-view.tsx";
 

@@ -10,7 +10,7 @@ import { parseTimeMs, wallMs } from "../browser.ts";
 import { authorName } from "../changes/changes.ts";
 import { Card } from "../components/card.tsx";
 import { duration, momentOf } from "../components/time.ts";
-import { textOf } from "./kv-value.ts";
+import { textOf } from "./value-text.ts";
 import { useWrites } from "./read-folder.ts";
 import { ValueDiff } from "./value-view.tsx";
 

@@ -3,24 +3,6 @@ import type { Syntax } from "../../../src/encoding/syntax/index.ts";
 
 export type KvFormat = "JSON" | "invalid JSON" | "YAML" | "text" | "binary" | "empty";
 
-/**
- * Decodes a value as text for the editor. Returns undefined for bytes that an editor would change:
- * no valid UTF-8, or control characters.
- */
-export function textOf(bytes: Uint8Array): string | undefined {
-  try {
-    const text = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
-    // An editor also replaces carriage returns.
-    return /[\0-\x08\x0b-\x1f\x7f]/.test(text) ? undefined : text;
-  } catch {
-    return undefined;
-  }
-}
-
-/** @throws {DOMException} if the text is not Base64 */
-export const decodeBase64 = (text: string): Uint8Array =>
-  Uint8Array.from(atob(text), (unit) => unit.charCodeAt(0));
-
 /** Returns the format of a text. YAML is recognized by the name of its key, and is not parsed. */
 export function formatOf(text: string | undefined, key = ""): KvFormat {
   if (text === undefined) return "binary";

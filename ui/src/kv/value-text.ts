@@ -1,0 +1,19 @@
+/** Decodes values. The first page needs this, but not the formats of kv-value.ts. */
+
+/**
+ * Decodes a value as text for the editor. Returns undefined for bytes that an editor would change:
+ * no valid UTF-8, or control characters.
+ */
+export function textOf(bytes: Uint8Array): string | undefined {
+  try {
+    const text = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
+    // An editor also replaces carriage returns.
+    return /[\0-\x08\x0b-\x1f\x7f]/.test(text) ? undefined : text;
+  } catch {
+    return undefined;
+  }
+}
+
+/** @throws {DOMException} if the text is not Base64 */
+export const decodeBase64 = (text: string): Uint8Array =>
+  Uint8Array.from(atob(text), (unit) => unit.charCodeAt(0));

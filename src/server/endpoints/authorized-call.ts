@@ -60,7 +60,7 @@ function callAs<M extends MethodName>(
   signal: AbortSignal | undefined,
 ): Reply<M> {
   const filter = rule(caller, call.args, call.context);
-  const { MinQueryIndex = 0 } = call.args as { readonly MinQueryIndex?: number };
+  const { MinQueryIndex } = call.args as { readonly MinQueryIndex?: number };
   if (MinQueryIndex > 0) return waitAuthorized(caller, call, rule, signal);
   const reply = call.handle(call.args, signal, caller);
   if (filter === undefined) return reply;
@@ -139,7 +139,7 @@ async function resumeWaiting<M extends MethodName>(
 
   // Records that have become hidden can lower the index, which would never end the wait.
   const current = await callWith({ MinQueryIndex: 0 });
-  const { MinQueryIndex = 0 } = call.args as QueryOptions;
+  const { MinQueryIndex } = call.args as QueryOptions;
   if (isOver || (current as Answer<object>).meta.Index !== MinQueryIndex) return current;
   return await callWith({ MaxQueryTimeMs: Math.floor(leftMs) });
 }

@@ -5,7 +5,7 @@ import { classifyProcessOutput, runCheckId } from "../status/index.ts";
 import { parseResponse, type AgentApi } from "./agent-api.ts";
 import { probeIdsOf } from "./definition.ts";
 import { LOOPBACK } from "./ports.ts";
-import { RunError, type RunOptions } from "./run-options.ts";
+import type { RunOptions } from "./run-options.ts";
 
 /**
  * An agent applies a change at once, but responds only after it has tried to tell the servers. The
@@ -48,32 +48,41 @@ export class LocalAgent implements Disposable {
   }
 
   /**
-   * Makes sure that the instance's ID is free, or belongs to this instance: one with the same name,
-   * address and port, or one of the same service that has crashed.
+   * Finds out whether the instance's ID is free, or belongs to this instance: one with the same
+   * name, address and port, or one of the same service that has crashed.
    *
    * @param own the process check with this ID, if the agent has one
-   * @returns whether the agent has an instance with the ID
+   * @returns whether the agent has an instance with the ID, and the problem if it is another one
    */
-  async requireOwnId(own: HealthCheck | undefined, token: string): Promise<boolean> {
+  async inspectId(
+    own: HealthCheck | undefined,
+    token: string,
+  ): Promise<{ isRegistered: boolean; conflict?: string }> {
     const { ID, Name, Address, Port } = this.#options.service;
     const response = await this.#call("GET", `service/${ID}`, token);
-    if (response.status === 404) return false;
+    if (response.status === 404) return { isRegistered: false };
 
     const other = parseResponse(response) as Registered;
     const hasCrashed = own !== undefined && classifyProcessOutput(own.Output) === "crashed";
     const isSamePlace = other.Address === Address && other.Port === Port;
     if (other.Service !== Name || !(isSamePlace || hasCrashed)) {
       const advice = `Set -id, or run: rollcall services deregister -id=${ID}`;
-      throw new RunError(`the ID ${ID} belongs to another instance. ${advice}`);
+      return {
+        isRegistered: true,
+        conflict: `the ID ${ID} belongs to another instance. ${advice}`,
+      };
     }
 
     // Two apps can't listen on one port, but two workers can run side by side.
     const isWorker = Port === 0 && probeIdsOf(this.#options).length === 0;
     if (isWorker && own?.Status === "passing") {
       const owner = "a worker that is running, or was killed in the last 30 seconds";
-      throw new RunError(`the ID ${ID} belongs to ${owner}. Give each worker its own -id`);
+      return {
+        isRegistered: true,
+        conflict: `the ID ${ID} belongs to ${owner}. Give each worker its own -id`,
+      };
     }
-    return true;
+    return { isRegistered: true };
   }
 
   async register(definition: object, token: string): Promise<void> {

@@ -11,7 +11,7 @@ import type { AgentApi } from "./agent-api.ts";
 import { PASSING, UNKNOWN, type AppRun, type Verdict } from "./app-run.ts";
 import { definitionOf, probeIdsOf, type Meta } from "./definition.ts";
 import { LocalAgent } from "./local-agent.ts";
-import type { RunOptions } from "./run-options.ts";
+import { RunError, type RunOptions } from "./run-options.ts";
 import { Warning } from "./warning.ts";
 
 const INTERVAL_MS = 1000;
@@ -147,6 +147,8 @@ export class Registration implements Disposable {
   async #sync(token: string): Promise<void> {
     for (let round = 0; round < ROUNDS_MAX; round += 1) {
       const checks = await this.#agent.readChecks(token).catch((error: unknown) => {
+        if (this.#isOnTest(token)) throw error;
+
         // The agent may come back with another address.
         this.nodeAddress = undefined;
         this.#report([]);
@@ -156,12 +158,17 @@ export class Registration implements Disposable {
     }
   }
 
+  /** What a new token fails to see says nothing about the app, as long as the old one works. */
+  #isOnTest(token: string): boolean {
+    return token !== (this.#api.token ?? token);
+  }
+
   /** Makes the agent's state more like the wanted one. Returns whether it had to change any. */
   async #repair(checks: readonly HealthCheck[], token: string): Promise<boolean> {
     const { service, platform } = this.#options;
     const own = checks.find(({ CheckID }) => CheckID === runCheckId(service.ID));
     if (own === undefined || !this.#isOwner) {
-      this.#report([]);
+      if (!this.#isOnTest(token)) this.#report([]);
       await this.#takeOver(own, token);
     }
     if (own !== undefined) {
@@ -197,7 +204,9 @@ export class Registration implements Disposable {
       return false;
     }
 
-    this.#sent = "";
+    // A request that times out can still take effect. That of a token on test must not be repeated
+    // with the old token, or a bad token file would register the instance every second.
+    if (!this.#isOnTest(token)) this.#sent = "";
     this.#hasRegistered = true;
     const isPassing = failure === undefined && hasProbes === this.#probeIds.length > 0;
     await this.#agent.register(definitionOf(this.#options, { ...parts, isPassing }), token);
@@ -206,9 +215,10 @@ export class Registration implements Disposable {
   }
 
   async #takeOver(own: HealthCheck | undefined, token: string): Promise<void> {
-    this.#isOwner = false;
-    const isRegistered = await this.#agent.requireOwnId(own, token);
-    this.#isOwner = true;
+    const { isRegistered, conflict } = await this.#agent.inspectId(own, token);
+    this.#isOwner = conflict === undefined;
+    if (conflict !== undefined) throw new RunError(conflict);
+
     if (isRegistered && !this.#hasRegistered) this.#registrant.onLeftBehind(own?.Output ?? "");
   }
 

@@ -392,4 +392,23 @@ describe("a new token file", () => {
     expect(await statuses(cluster)).toEqual(["passing"]);
     expect(/keeping the previous token/i.test(wrapper.log)).toBe(text !== "");
   });
+
+  test.each([
+    ["doesn't exist", secretOf(9)],
+    ["has no permissions", secretOf(2)],
+  ])("whose token %s holds up neither a trial nor a worker", async (_, secret) => {
+    await using cluster = await startOrdersCluster();
+    await cluster.request("PUT", `acl/token/${accessorOf(2)}`, { AccessorID: accessorOf(2) });
+    await startOne(cluster);
+    await startOne(cluster, { port: 0, flags: [] });
+    await cluster.writeTokenFile(secret);
+    await cluster.set("mode", "v2");
+    await cluster.clock.run(15_000);
+    expect((await cluster.rollout()).text).toBe("applied by 1 of 1");
+
+    for (let sample = 0; sample < 100; sample += 1) {
+      await cluster.clock.run(400);
+      expect(await cluster.passingPorts()).toEqual([0, 8001]);
+    }
+  });
 });

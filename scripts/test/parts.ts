@@ -7,6 +7,7 @@ import { INTEROP, listFiles, SIMULATIONS, UNIT, type Stage } from "./stages.ts";
 
 const KEY_TABLE = new URL("../../src/config/key-effects/testkit.ts", import.meta.url);
 const IMPORT_CRASHES = "src/server/import/crashes.test.ts";
+const ROLLOUTS = "test/sim/run/";
 const LONG_RUN = "test/sim/federation/long-run.test.ts";
 const HISTORY = "test/sim/features/history.test.ts";
 const WATCHED_INSTANCES = "test/sim/features/watched-instances.test.ts";
@@ -60,6 +61,7 @@ export const PART_ROWS: readonly Row[] = [
     except: [
       "test/sim/agent/",
       LONG_RUN,
+      ROLLOUTS,
       HISTORY,
       WATCHED_INSTANCES,
       REMOTE_WATCHERS,
@@ -69,6 +71,7 @@ export const PART_ROWS: readonly Row[] = [
   },
   { name: "exploration", files: [EXPLORATION] },
   { name: "notifications", files: [NOTIFICATIONS] },
+  { name: "rollouts", files: [ROLLOUTS] },
   { name: "long-run", files: [LONG_RUN] },
   { name: "history", files: [HISTORY], inputShards: 2 },
   { name: "watched-instances", files: [WATCHED_INSTANCES], inputShards: 4 },

@@ -262,3 +262,77 @@ describe("a trial", () => {
     expect(s.machine.published).toEqual({});
   });
 });
+
+describe("a peer's result or claim", () => {
+  const FAILED = { result: { revision: "rB", outcome: "failed", reason: "why" } } as const;
+
+  test("keeps a failing instance from a trial for eight minutes", () => {
+    const s = healthy();
+    s.keys("B");
+    s.tick(1000, failing(0));
+    expect([s.tick(479_999, failing(479_999)), s.catalog([FAILED])]).toEqual(["read-catalog", ""]);
+    expect(s.tick(2)).toBe("launch B");
+  });
+
+  test("decides whether a crashed app gets the new settings, or ends the wrapper", () => {
+    const outcomes = [{}, FAILED].map((peer) => {
+      const s = healthy();
+      s.keys("B");
+      return [s.tick(1000, ENDED), s.catalog([peer])];
+    });
+    expect(outcomes).toEqual([
+      ["read-catalog", "launch B"],
+      ["read-catalog", "exit"],
+    ]);
+  });
+
+  test("of a failure is passed on by a healthy instance, unless that has failed too", () => {
+    const waiting = healthy();
+    waiting.keys("B");
+    waiting.tick(1000);
+    waiting.catalog([FAILED]);
+    const problem = { kind: "failed", culprit: "peer", reason: "why" };
+    expect(waiting.machine.published).toEqual({ problem });
+
+    const second = inTurn();
+    second.tick(1, ENDED);
+    second.tick(60_001, running());
+    second.catalog([FAILED]);
+    expect(second.machine.published.trying).toBeDefined();
+  });
+
+  test("for another revision counts for two minutes after the keys have changed", () => {
+    const s = healthy();
+    s.keys("B");
+    const peers = [{}, { trying: { revision: "rA", nonce: "x" } }];
+    const claimAfter = (ms: number) => (s.tick(ms), s.catalog(peers), s.machine.published.trying);
+    expect([119_999, 1].map(claimAfter)).toMatchObject([undefined, {}]);
+  });
+});
+
+test("a new revision with the same settings is applied without a restart, once they have settled", () => {
+  const s = healthy();
+  s.tick(1, running({ passingMs: 9999 }));
+  expect([s.keys("A", "r2"), s.machine.published.result]).toEqual(["", undefined]);
+  expect([s.tick(1, running()), s.machine.published.result?.revision]).toEqual(["", "r2"]);
+});
+
+test("a first trial drops its claim when it passes", () => {
+  const s = script({});
+  s.keys("A");
+  s.tick(1, running());
+  expect(s.machine.published.trying).toBeUndefined();
+});
+
+test("a stop in a trial that hasn't passed still counts at the next start", () => {
+  const { machine } = inTurn();
+  machine.suspendProbation();
+  expect(script(machine.progress).machine.published.result?.outcome).toBe("failed");
+});
+
+test("an instance without peers looks for one every five seconds", () => {
+  const s = script(SAVED);
+  s.keys("A");
+  expect([s.tick(1, running()), s.catalog([])]).toEqual(["read-catalog", ""]);
+  expect([s.tick(4999), s.tick(1)]).toEqual(["", "read-catalog"]);
+});

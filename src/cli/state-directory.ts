@@ -21,10 +21,10 @@ export const stateDirectoryFlag = (content: string): CommandFlag =>
 export function stateDirectoryFrom(flags: CommandFlags, host: Host): string | undefined {
   if (flags.text("state-dir") !== "") return flags.text("state-dir");
 
-  const { join } = host.os === "windows" ? win32 : posix;
+  const paths = host.os === "windows" ? win32 : posix;
   const below = (variable: string, ...names: string[]): string | undefined => {
     const base = host.env(variable);
-    return base ? join(base, ...names, "rollcall") : undefined;
+    return base ? paths.join(base, ...names, "rollcall") : undefined;
   };
   if (host.os === "windows") return host.env("STATE_DIRECTORY") || below("LOCALAPPDATA");
 

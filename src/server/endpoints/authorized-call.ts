@@ -60,7 +60,7 @@ function callAs<M extends MethodName>(
   signal: AbortSignal | undefined,
 ): Reply<M> {
   const filter = rule(caller, call.args, call.context);
-  const { MinQueryIndex } = call.args as { readonly MinQueryIndex?: number };
+  const { MinQueryIndex = 0 } = call.args as { readonly MinQueryIndex?: number };
   if (MinQueryIndex > 0) return waitAuthorized(caller, call, rule, signal);
   const reply = call.handle(call.args, signal, caller);
   if (filter === undefined) return reply;

@@ -1,5 +1,5 @@
 /** Live queries of the history, in pages. */
-import type { HistoryGap, StateChange } from "@rollcall/client";
+import type { HistoryGap } from "@rollcall/client";
 import { formatTimeMs, parseTimeMs } from "../browser.ts";
 import type { RecordedChanges } from "./changes.ts";
 import { client } from "../api/connection.ts";

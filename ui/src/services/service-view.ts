@@ -83,8 +83,9 @@ export function describeInstance(
   const causes = byExplanation(checks).filter((check) => statusOfCheck(check) === status);
   const cause = causes.find(isUnreachable) ?? causes[0];
   const { crashes } = runMetadataOf(record.Service.Meta);
-  if (status === "warning" && crashes)
+  if (status === "warning" && crashes) {
     return { result: crashes, source: "Keeps crashing", sinceMs: 0 };
+  }
   if (cause === undefined) return { result: "No checks", source: "Always returned", sinceMs: 0 };
   if (status === "passing") {
     const source = `${checks.length} ${checks.length === 1 ? "check" : "checks"} passing`;

@@ -7,7 +7,7 @@
  * deregistered.
  */
 import type { Query } from "../encoding/go/index.ts";
-import { refused, RollcallError } from "../errors/index.ts";
+import { classifyError, refused, RollcallError } from "../errors/index.ts";
 import { deadlineSignal, type Clock } from "../platform/index.ts";
 import {
   decodeEntries,
@@ -231,5 +231,8 @@ const scopeOf = ({ peer, datacenter }: Instance): Query =>
 function bodyOf({ status, body }: AgentResponse): string {
   if (status === 200) return body;
   const text = `Unexpected response code: ${status} (${body.trim()})`;
-  throw status === 403 ? new RollcallError("request/forbidden", text) : refused(text);
+  // An agent also answers 403 if no server can resolve the token, which may well be valid.
+  const { reason } = classifyError(body);
+  const isDenied = reason === "token-unknown" || reason === "permission-denied";
+  throw isDenied ? new RollcallError("request/forbidden", text) : refused(text);
 }

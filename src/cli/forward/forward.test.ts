@@ -4,6 +4,7 @@
  * @module-tag ci
  */
 import { describe, expect, test } from "vitest";
+import { unresolvedError } from "../../acl/index.ts";
 import { startTestAgent, writeFile } from "../../agent/testkit.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { runScripted } from "../testkit.ts";
@@ -327,6 +328,17 @@ describe.each(["db", "main.query"])("the token for %s", (name) => {
     await world.register("b");
     expect([await askMany(platform), forward.count("WARN")]).toEqual([["a", "b"], 0]);
   });
+});
+
+test("does not blame the token if no server can resolve it", async () => {
+  const platform = simPlatform({ seed: "unresolved" });
+  const { message } = unresolvedError();
+  const response = `HTTP/1.1 403 Forbidden\r\nContent-Length: ${message.length}\r\n\r\n${message}`;
+  await platform.network.listen({ host: "127.0.0.1", port: 8500 }, (stream) =>
+    stream.on("data", () => stream.write(response)),
+  );
+  await using forward = await startForward(platform, "db:9191");
+  expect([forward.count("Cannot read the instances"), forward.count("deleted")]).toEqual([1, 0]);
 });
 
 test("exits with 1 if a port is taken, and leaves no other port open", async () => {

@@ -119,7 +119,7 @@ const FLAGS: Readonly<Record<string, string>> = {
   "peering list": `${client} format partition`,
   "peering read": `${client} format name partition`,
   reload: client,
-  run: `${client} address check check-command config config-dir drain env id name port service settle state-dir stop-signal stop-timeout tag timeout weight`,
+  run: `${client} address check check-command config config-dir drain env id name port service settle state-dir stop-signal stop-timeout tag timeout upstream weight`,
   rtt: `${client} wan`,
   "secure add-client": `${client} datacenter directory timeout`,
   "secure add-datacenter": `${client} authority backups days directory timeout`,

@@ -2,7 +2,7 @@
 export { ConnectionSlots } from "./connection-slots.ts";
 export type { SendGet } from "./instance-reader.ts";
 export type { Instance } from "./instance.ts";
-export { openLocalPorts, type LocalPorts } from "./local-ports.ts";
+export { openLocalPorts, type LocalPorts, type LocalPortsOptions } from "./local-ports.ts";
 export { relay } from "./relay.ts";
 export type { StateFile } from "./saved-instances.ts";
 export { TrafficTable, type Traffic } from "./traffic.ts";

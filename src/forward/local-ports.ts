@@ -7,20 +7,19 @@ import type { TrafficTable } from "./traffic.ts";
 import { labelOf, type UpstreamSettings } from "./upstream-settings.ts";
 import { Upstream } from "./upstream.ts";
 
-/** How long open connections may take to finish when the ports close. */
-const DRAIN_MS = 10_000;
-
 export interface LocalPortsOptions {
   readonly platform: Platform;
   readonly logger: Logger;
   readonly traffic: TrafficTable;
   readonly get: SendGet;
   readonly upstreams: readonly UpstreamSettings[];
+  /** How long open connections may take to finish when the ports close. */
+  readonly drainMs: number;
   /** Returns the file for the latest instances of an upstream. */
   readonly fileOf: (upstream: string) => StateFile | undefined;
 }
 
-/** Disposing closes the ports, and gives open connections ten seconds to finish. */
+/** Disposing closes the ports, and gives open connections time to finish. */
 export interface LocalPorts extends AsyncDisposable {
   /**
    * Waits about two seconds at most for the first instances, and returns a line for each port:
@@ -61,7 +60,7 @@ export async function openLocalPorts(options: LocalPortsOptions): Promise<LocalP
         ),
       ),
     async [Symbol.asyncDispose]() {
-      await Promise.all(ports.map(({ upstream }) => upstream.drain(DRAIN_MS)));
+      await Promise.all(ports.map(({ upstream }) => upstream.drain(options.drainMs)));
       await scope[Symbol.asyncDispose]();
     },
   };

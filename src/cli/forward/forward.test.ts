@@ -358,6 +358,7 @@ test("skips an instance at the listener's own address", async () => {
   await using world = await setUp();
   await world.register("a", { Address: "127.0.0.1", Port: LOCAL_PORT });
   await using forward = await startForward(world.platform, "db:9191");
+  expect(forward.output.stdout).toContain("(no healthy instances)");
   expect(await ask(world.platform)).toBe("closed");
   await world.register("b");
   expect([await askMany(world.platform), forward.count("Skipping")]).toEqual([["b"], 1]);

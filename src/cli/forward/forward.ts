@@ -8,6 +8,9 @@ import { openUpstreams, parseUpstreams } from "./open-upstreams.ts";
 import { createLogger, logLevelFlag } from "./proxy-logger.ts";
 import { metricsFlag, serveMetrics } from "./serve-metrics.ts";
 
+/** How long open connections may take to finish after a signal. */
+const DRAIN_S = 10;
+
 export const forward: Command = {
   name: "forward",
   usage: `
@@ -53,13 +56,19 @@ async function runForward(context: CommandContext): Promise<number> {
   using api = await createApiClient(context);
   const traffic = new TrafficTable();
   await using _metrics = await serveMetrics(context, traffic);
-  await using ports = await openUpstreams(context, { api, logger, traffic, upstreams });
+  await using ports = await openUpstreams(context, {
+    api,
+    logger,
+    traffic,
+    upstreams,
+    drainMs: DRAIN_S * 1000,
+  });
 
   // This handler is disposed first, so a second signal ends the wait for open connections.
   using interruption = abortOnSignal(context);
   const { signal } = interruption;
   for (const line of await ports.describe(signal)) stdout(`${line}\n`);
   if (!signal.aborted) await new Promise((resolve) => signal.addEventListener("abort", resolve));
-  logger.info("Closing the ports; open connections have 10 seconds to finish");
+  logger.info(`Closing the ports; open connections have ${DRAIN_S} seconds to finish`);
   return 0;
 }

@@ -6,11 +6,10 @@ import {
   openLocalPorts,
   parseUpstream,
   type LocalPorts,
+  type LocalPortsOptions,
   type StateFile,
-  type TrafficTable,
   type UpstreamSettings,
 } from "../../forward/index.ts";
-import type { Logger } from "../../platform/index.ts";
 import type { ApiClient } from "../api/api-client.ts";
 import { Failure, prefixErrors, type CommandContext } from "../command.ts";
 import { stateDirectoryFrom } from "../state-directory.ts";
@@ -24,11 +23,8 @@ export function parseUpstreams(given: readonly string[]): readonly UpstreamSetti
   }
 }
 
-interface OpenOptions {
+interface OpenOptions extends Omit<LocalPortsOptions, "platform" | "get" | "fileOf"> {
   readonly api: ApiClient;
-  readonly logger: Logger;
-  readonly traffic: TrafficTable;
-  readonly upstreams: readonly UpstreamSettings[];
 }
 
 /** @throws {Failure} if a port is in use */

@@ -13,6 +13,7 @@ import { SettingsEnvironment } from "./environment.ts";
 import { instanceDefinitionFrom } from "./instance-definition.ts";
 import { SettingsDirectory } from "./settings-directory.ts";
 import { parseStopSignal } from "./signals.ts";
+import { openAppUpstreams } from "./upstreams.ts";
 
 export const run: Command = {
   name: "run",
@@ -64,7 +65,13 @@ Usage: rollcall run -name=NAME [-port=PORT] [options] -- COMMAND [ARG...]
       "Variable that keys may set, such as JAVA_OPTS or DB_*. May be repeated. Default: all except those known to load code.",
       { value: "pattern" },
     ),
-    stateDirectoryFlag("the app's settings"),
+    flag(
+      "list",
+      "upstream",
+      "Local port for a service that the app calls, as in rollcall forward: orders:9191. May be repeated.",
+      { value: "name:port" },
+    ),
+    stateDirectoryFlag("the app's settings and its upstreams' instances"),
     flag(
       "text",
       "config-dir",
@@ -131,6 +138,7 @@ async function runApp(context: CommandContext): Promise<number> {
   const instanceId = flags.text("id") || `${service.Name}-${service.Port}`;
 
   using api = await createApiClient(context);
+  await using _upstreams = await openAppUpstreams(context, api, log);
   using app = new ChildApp(context, {
     argv: [program, ...rest],
     delivery: flags.has("config-dir")

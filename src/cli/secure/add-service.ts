@@ -3,14 +3,14 @@
  *
  * A token exists before its secret reaches the file, because running instances read that file.
  */
-import { parseQueryName, validateUuid } from "../../model/index.ts";
+import { descriptionOfService, parseQueryName, validateUuid } from "../../model/index.ts";
 import type { Policy } from "../acl/policy-kind.ts";
 import { Failure, prefixErrors, type Command, type CommandContext } from "../command.ts";
 import { flag, type CommandFlags } from "../flags.ts";
 import { AclConnection, connectionFlags } from "./acl-connection.ts";
 import { findClusterDirectory, readOptionalFile } from "./cluster-directory.ts";
 import { createSecret } from "./cluster-files.ts";
-import { descriptionOf, writeServicePolicy, type ServiceAccess } from "./service-policy.ts";
+import { writeServicePolicy, type ServiceAccess } from "./service-policy.ts";
 
 /** With its `service-` prefix, such a name is also a valid policy name. */
 const SERVICE_NAME = /^[a-z\d][\w-]{0,119}$/i;
@@ -77,7 +77,7 @@ Usage: rollcall secure add-service NAME [options]
     using acl = await AclConnection.open(context, { root, primary: "" });
     const all = await acl.retry("listing the tokens", () => acl.listTokens());
     const tokens = all
-      .filter(({ Description }) => Description === descriptionOf(service))
+      .filter(({ Description }) => Description === descriptionOfService(service))
       .toSorted((a, b) => a.CreateIndex - b.CreateIndex);
     if (tokens.some(({ SecretID }) => validateUuid(SecretID) !== undefined)) {
       throw new Failure("The command needs a token with acl:write.");
@@ -177,7 +177,7 @@ async function findTokenInFile(
 
   // A request with the secret would count as a use of the token that is about to be deleted.
   const token = tokens.find(({ SecretID }) => SecretID === secret);
-  if (token !== undefined && token.Description !== descriptionOf(service)) {
+  if (token !== undefined && token.Description !== descriptionOfService(service)) {
     throw new Failure(foreign);
   }
 

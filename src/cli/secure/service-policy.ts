@@ -1,4 +1,5 @@
 /** The ACL policy that `rollcall secure add-service` gives a service. */
+import { descriptionOfService } from "../../model/index.ts";
 import type { Policy } from "../acl/policy-kind.ts";
 import { Failure } from "../command.ts";
 import { overlaps } from "../kv/rollout-reader.ts";
@@ -12,10 +13,6 @@ export interface ServiceAccess {
   /** The services and prepared queries that the service may look up. An empty list allows all. */
   readonly calls: readonly string[];
 }
-
-/** Marks the policies and tokens that the command has created, so it never takes over others. */
-export const descriptionOf = (service: string): string =>
-  `Service ${service}, from rollcall secure add-service`;
 
 const rule = (resource: string, name: string, access = "read"): string =>
   `${resource} "${name}" { policy = "${access}" }\n`;
@@ -101,7 +98,7 @@ export async function writeServicePolicy(
   service: string,
   wanted: Partial<ServiceAccess>,
 ): Promise<Policy> {
-  const [Name, Description] = [`service-${service}`, descriptionOf(service)];
+  const [Name, Description] = [`service-${service}`, descriptionOfService(service)];
   const formatWanted = (base: ServiceAccess): string =>
     formatRules(service, requireSeparateLocks({ ...base, ...wanted }));
   const initial = formatWanted({ configs: [], locks: [], calls: [] });

@@ -148,7 +148,7 @@ function heapFlagsOf(state: HeapState): readonly string[] {
  */
 export function tuneV8(args: readonly string[], readQuota: () => number = readCpuQuota): void {
   const [command = ""] = args;
-  if (command === "forward" && HAS_FLAGS_OF_NODE_24) return setFlags(FORWARDER_FLAGS);
+  if (forwardsConnections(args) && HAS_FLAGS_OF_NODE_24) return setFlags(FORWARDER_FLAGS);
   if (command === "run" && HAS_FLAGS_OF_NODE_24) return setFlags(WRAPPER_FLAGS);
   if (command === "migrate" && args[1] === "compare" && HAS_FLAGS_OF_NODE_24) {
     return setFlags(COMPARISON_FLAGS);
@@ -164,6 +164,12 @@ export function tuneV8(args: readonly string[], readQuota: () => number = readCp
 
   if (hasSmallQuota) adaptHeapToLoad({ hasSmallQuota });
   keepAdaptingHeap({ hasSmallQuota });
+}
+
+function forwardsConnections([command, ...rest]: readonly string[]): boolean {
+  const own = rest.includes("--") ? rest.slice(0, rest.indexOf("--")) : rest;
+  const hasUpstream = own.some((arg) => /^--?upstream(=|$)/.test(arg));
+  return command === "forward" || (command === "run" && hasUpstream);
 }
 
 type Quota = Pick<HeapState, "hasSmallQuota">;

@@ -5,6 +5,7 @@ import {
   DAY_MS,
   ZERO_POLICY,
   ZERO_TOKEN,
+  descriptionOfService,
   zeroValue,
   type AclToken,
   type Command,
@@ -239,6 +240,12 @@ test("an edge starts at the service of the token's role, or else at the only one
     { FromKind: "service", From: "api", To: "db" },
     { FromKind: "service", From: "web", To: "db" },
   ]);
+});
+
+test("an edge starts at the service of a token from secure add-service", () => {
+  const commands = [setToken({ Description: descriptionOfService("shop") })];
+  const { Edges } = reportOn("graph", "", { commands, rows: [{ subject: "service db" }] });
+  expect(Edges).toMatchObject([{ FromKind: "service", From: "shop", To: "db" }]);
 });
 
 test("lists tokens of the same command by their accessors, and not by their secrets", () => {

@@ -3,7 +3,13 @@
  * `acl:read`, and an agent `node:read`.
  */
 import type { Authorizer } from "../../acl/index.ts";
-import { CONSUL_SERVICE, foldCase, type Use, type UsageEdge } from "../../model/index.ts";
+import {
+  CONSUL_SERVICE,
+  foldCase,
+  serviceOfDescription,
+  type Use,
+  type UsageEdge,
+} from "../../model/index.ts";
 import type { ReadView } from "../state/index.ts";
 import { kindAndName, MANY, VISIT, type Row } from "./usage-table.ts";
 
@@ -106,7 +112,9 @@ export class RowViewer {
     if (token === undefined) return undefined;
     const roles = (token.Roles ?? []).flatMap(({ ID }) => acl.role(ID) ?? []);
     const identities = [token, ...roles].flatMap((one) => one.ServiceIdentities ?? []);
-    const name = onlyOf(identities.map(({ ServiceName }) => ServiceName));
+    const name =
+      onlyOf(identities.map(({ ServiceName }) => ServiceName)) ??
+      serviceOfDescription(token.Description);
     return name !== undefined && this.mayRead("service", name) ? name : undefined;
   }
 

@@ -68,6 +68,8 @@ test("rollcall run keeps its heap small from the start", async () => {
 test("a process that forwards connections collects dead buffers early", async () => {
   const flags = { "--scavenger-max-new-space-capacity-mb": 0 };
   expect(await listFlags(Infinity, "forward", "db:1")).toMatchObject(flags);
+  expect(await listFlags(Infinity, "run", "-upstream=db:1", "--", "app")).toMatchObject(flags);
+  expect(await listFlags(Infinity, "run", "--", "app", "-upstream=db:1")).not.toMatchObject(flags);
 });
 
 test("a development agent and a short command change no flag", async () => {

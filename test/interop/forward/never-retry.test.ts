@@ -1,6 +1,7 @@
 /**
  * Callers that never retry, in a cluster with TLS and with ACLs that deny. Each agent has a machine
- * of its own, and three of them run `orders` with `rollcall run`.
+ * of its own, and three of them run `orders` with `rollcall run`. The callers use the local ports
+ * of `rollcall forward` and `rollcall run -upstream`.
  *
  * @module-tag root-namespaces
  * @module-tag nightly
@@ -168,9 +169,21 @@ for (const implementation of ["rollcall", "consul-1.16"] as const) {
     const startForward = (port: number) =>
       start("caller", "shop", `forward orders:${host}:${port}`);
     const forward = startForward(9191);
-    //UPSTREAM
-    const urls = [9191].map((port) => `http://${host}:${port}/`);
-    for (const url of urls) await eventually(`${url} answers`, () => fetch(url), Boolean);
+    // This app calls its upstream as its first action. A second service on its machine keeps the
+    // map from telling the caller by the node.
+    await admin("services register -name=neighbor");
+    const firstCall = `fetch("http://${host}:9192").then((r) => console.log("status", r.status)); setInterval(() => {}, 1e6)`;
+    await eventually("orders answers", () => fetch(`http://${host}:9191`), Boolean);
+    const shop = start(
+      "caller",
+      "shop",
+      `run -name=shop -upstream=orders:${host}:9192 --`,
+      AGENT_NODE,
+      "-e",
+      firstCall,
+    );
+    await waitForOutput(shop, "status 200");
+    const urls = [9191, 9192].map((port) => `http://${host}:${port}/`);
 
     using callers = new Callers(urls);
     const waitForAnswers = (...wanted: readonly string[]) =>
@@ -183,17 +196,17 @@ for (const implementation of ["rollcall", "consul-1.16"] as const) {
       expect((await callers.collect(phase)).failures, phase).toEqual([]);
     await waitForAnswers("a1", "b1", "c1");
 
+    if (implementation === "rollcall") {
+      const readGraph = () => admin("usage graph -format=dot");
+      await eventually("the map has the arrow", readGraph, (dot) => /"shop" -> "orders"/.test(dot));
+    }
+
     await wrappers.get("a")?.kill("SIGTERM");
     await expectNoFailure("A stop");
     wrappers.set("a", startOrders("a"));
     await waitForAnswers("a1");
 
-    const settings = createDirectory();
-    writeFileSync(join(settings, "release"), "2\n");
-    await admin(`kv sync -yes -wait ${settings} config/orders/`);
-    await waitForAnswers("a2", "b2", "c2");
-    await expectNoFailure("A rollout");
-
+    // This precedes the rollout, because an app that dies on new settings returns to the old ones.
     const pid = [...(wrappers.get("b")?.output.matchAll(/pid (\d+)/g) ?? [])].at(-1)?.[1];
     process.kill(Number(pid), "SIGKILL");
     const isGone = async () => !existsSync(`/proc/${pid}`);
@@ -203,7 +216,13 @@ for (const implementation of ["rollcall", "consul-1.16"] as const) {
     expect(failures.filter(({ beganMs }) => beganMs > killedMs)).toEqual([]);
     await eventually("the wrapper has ended", async () => !wrappers.get("b")?.isRunning, Boolean);
     wrappers.set("b", startOrders("b"));
-    await waitForAnswers("b2");
+    await waitForAnswers("b1");
+
+    const settings = createDirectory();
+    writeFileSync(join(settings, "release"), "2\n");
+    await admin(`kv sync -yes -wait ${settings} config/orders/`);
+    await waitForAnswers("a2", "b2", "c2");
+    await expectNoFailure("A rollout");
 
     for (const server of cluster.servers) await server.kill("SIGKILL");
     await waitForOutput(forward, "keeping the last list");
@@ -229,6 +248,6 @@ for (const implementation of ["rollcall", "consul-1.16"] as const) {
     expect(restarted.output).toMatch(/preferring the others.*no response/);
 
     for (const socket of held) socket.destroy();
-    for (const wrapper of wrappers.values()) await wrapper.kill("SIGKILL");
+    for (const wrapper of [shop, ...wrappers.values()]) await wrapper.kill("SIGKILL");
   });
 }

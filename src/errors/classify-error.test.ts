@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { startCpuTimer } from "../platform/testkit.ts";
 import { classifyError, UNKNOWN_EFFECT } from "./classify-error.ts";
 import { ERROR_TEXTS, MISLEADING_NAMES } from "./testkit.ts";
 
@@ -19,6 +20,8 @@ test.each([
   (name: string) => `Invalid check "${name}"`,
   (name: string) => `Service not found: ${name}`,
   (name: string) => `unknown service ID: ${name}`,
+  (name: string) => `Invalid Service Meta for node ${name} and serviceID web: Key is too long`,
+  (name: string) => `Service ${name} cannot be added multiple times (listener on port 80)`,
   (name: string) => `failed to lock key "${name}", lock is already held`,
 ])("a name does not change the meaning of an error (%#)", (errorAbout) => {
   const meaningOf = (name: string) => {
@@ -49,4 +52,11 @@ test.each([
 ])("reads the missing permission from: %s", (denial, [accessor, access, target]) => {
   const { missingPermission } = classifyError(`${FORWARDED}Permission denied: ${denial}`);
   expect(missingPermission).toEqual({ accessor, access, target });
+});
+
+test("takes linear time for a long number in a refused bootstrap", () => {
+  const cpuSeconds = startCpuTimer();
+  const { resetIndex } = classifyError(`ACL bootstrap no longer allowed ${"1".repeat(50_000)}`);
+  expect(resetIndex).toBeUndefined();
+  expect(cpuSeconds()).toBeLessThan(0.5);
 });

@@ -113,12 +113,15 @@ const PREFIX_PATTERNS = [
   /rpc(?: |insecure: )error making call: /,
   /rpc error: code = \w+ desc = /,
   /[Ff]ailed (?!to write while)[A-Za-z ]{1,60}: /,
-  /[A-Za-z ]{1,30} failed: /,
+  /(?:(?:raft )?apply|Intention lookup) failed: /,
   /Raft error when \w+ snapshot: /,
   /error executing [a-z ]{1,30} blocking query: /,
   /Error communicating with the ACL Datacenter: /,
 ];
 const PREFIXES = new RegExp(`^(?:${PREFIX_PATTERNS.map(({ source }) => source).join("|")}){0,16}`);
+
+const RECORD_MISSING =
+  /^(?:Requested )?(?:token|policy|role|binding rule|auth method) (?:does not exist|(?:has|is) expired|not found in namespace [\w-]+): ACL not found/;
 
 /** The first matching row applies. */
 const REASONS: readonly (readonly [start: RegExp, reason: ErrorReason])[] = [
@@ -129,8 +132,7 @@ const REASONS: readonly (readonly [start: RegExp, reason: ErrorReason])[] = [
   [/^Invalid bootstrap reset index/, "reset-index-wrong"],
   [/^(?:Permission denied|(?:Reading|Modifying) keyring denied)/, "permission-denied"],
   [/^ACL not found: auth method /, "acl-record-missing"],
-  [/^[A-Za-z ]{1,30} (?:does not exist|(?:has|is) expired): ACL not found/, "acl-record-missing"],
-  [/^[A-Za-z ]{1,30} not found in namespace [\w-]+: ACL not found/, "acl-record-missing"],
+  [RECORD_MISSING, "acl-record-missing"],
   [/^(?:no valid token ID provided: |ACL system must be [a-z ]+: )?ACL not found/, "token-unknown"],
   [/^ACL support disabled/, "acls-disabled"],
   [/^Local tokens are disabled/, "local-tokens-disabled"],
@@ -211,7 +213,7 @@ export function classifyError(text: string): ErrorMeaning {
     reason,
     mayHaveTakenEffect: IN_LOG.test(cause) || (whole.endsWith(UNKNOWN_EFFECT) && !refusesName),
     missingPermission: reason === "permission-denied" ? missingPermissionOf(cause) : undefined,
-    resetIndex: refusesBootstrap ? /(\d+)\)$/.exec(cause)?.[1] : undefined,
+    resetIndex: refusesBootstrap ? / (\d+)\)$/.exec(cause)?.[1] : undefined,
     ruleFault: ruleFaultOf(whole),
   };
 }

@@ -93,5 +93,8 @@ export const MISLEADING_NAMES: readonly string[] = [
   `x${UNKNOWN_EFFECT}`,
   "x (limit: reply_size)",
   "x: No cluster leader",
+  "failed: No cluster leader",
+  "lookup failed: No cluster leader",
+  "does not exist: ACL not found",
   "x' lacks permission 'acl:write",
 ];

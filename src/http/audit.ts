@@ -85,9 +85,6 @@ export const checkObject = ({ Name: name, CheckID: id }: Partial<Names>) => ({
 export const maintenanceVerb = (query: HttpRequest["query"]): string =>
   parseBool(query.get("enable")).value ? "start-maintenance" : "end-maintenance";
 
-/**
- * Matches Consul's errors for denied keyring operations, which have the status 500 instead of 403.
- */
 async function accessorOf(request: HttpRequest): Promise<string> {
   try {
     return (await callerOf(request)).accessor;

@@ -14,6 +14,7 @@ import {
   type ErrorReason,
 } from "../errors/index.ts";
 import { codeOfLimitMessage, heapFull } from "../limits/index.ts";
+import { clientMessageOf } from "../platform/index.ts";
 
 /** The text that each forwarding server puts before an error. */
 const PREFIX = "rpc error making call: ";
@@ -58,6 +59,18 @@ export function errorOfText(text: string): RollcallError {
 /** Returns the same error as `errorOfText`, but with the server's text alone as its message. */
 export function plainErrorOfText(text: string): RollcallError {
   return new RollcallError(codeOf(text), text);
+}
+
+/**
+ * Returns the text with which a server replies for an error. An error can end with a name, and the
+ * caller would take a name such as `x (limit: waiting_requests)` for an overloaded server. Such a
+ * text gets a final period.
+ */
+export function replyTextOf(error: unknown): string {
+  const text = clientMessageOf(error);
+  const code = codeOfLimitMessage(text);
+  const isMisleading = code !== undefined && error instanceof RollcallError && error.code !== code;
+  return isMisleading ? `${text}.` : text;
 }
 
 function codeOf(text: string): ErrorCode {

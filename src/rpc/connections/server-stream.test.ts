@@ -3,8 +3,8 @@ import { PassThrough } from "node:stream";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { describe, expect, test, vi } from "vitest";
-import { RollcallError } from "../../errors/index.ts";
-import { LimitLog, StreamMemory } from "../../limits/index.ts";
+import { refused, RollcallError } from "../../errors/index.ts";
+import { LimitError, LimitLog, StreamMemory } from "../../limits/index.ts";
 import { testMemory, testMemoryWith } from "../../limits/testkit.ts";
 import { ZERO_KV_ENTRY } from "../../model/index.ts";
 import { MsgpackWriter } from "../../encoding/msgpack/index.ts";
@@ -12,6 +12,7 @@ import { noLogger, noMeter, type Logger } from "../../platform/index.ts";
 import { yieldToEventLoop } from "../../platform/node/event-loop.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import type { UsageSink } from "../top/index.ts";
+import { errorOfText } from "../call-failure.ts";
 import type { ByteStream } from "./byte-stream.ts";
 import type { KeyQuery } from "../methods/kv.ts";
 import { DEFAULT_QUERY } from "../methods/query.ts";
@@ -410,6 +411,19 @@ test(
     expect(peer.replies()).toEqual([`1 ${error}`, "2"]);
   },
 );
+
+test.each([
+  ["a limit", new LimitError("waiting_requests")],
+  ["a forwarded limit", errorOfText(new LimitError("waiting_requests").message)],
+  ["a name that looks like a limit", refused("unknown type: x (limit: waiting_requests)")],
+])("the client gets the code of an error that ends with %s", async (_, error) => {
+  const { peer, stream, clock } = startStream(() => Promise.reject(error));
+  stream.data(request("a"));
+  await clock.run(1);
+  const [text = ""] = peer.replies().map((reply) => reply.slice("1 ".length));
+  expect(text).toContain(error.message);
+  expect(errorOfText(text).code).toBe(error.code);
+});
 
 test.each([
   ["a small reply does not wait for large ones", 0, 30_000, ["1"]],

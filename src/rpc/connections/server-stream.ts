@@ -19,7 +19,8 @@ import {
   MsgpackWriter,
   struct,
 } from "../../encoding/msgpack/index.ts";
-import { clientMessageOf, type Job, type Logger, type Scheduler } from "../../platform/index.ts";
+import type { Job, Logger, Scheduler } from "../../platform/index.ts";
+import { replyTextOf } from "../call-failure.ts";
 import { subjectOfArgs, useOfRpc, type CallRecorder } from "../top/index.ts";
 import type { ByteStream, StreamEvents } from "./byte-stream.ts";
 import type { DeltaEncoder } from "../deltas/reply-deltas.ts";
@@ -451,7 +452,7 @@ export class ServerStream implements StreamEvents, PushStream {
         error: error instanceof Error ? (error.stack ?? error.message) : String(error),
       });
     }
-    this.#reply(header, clientMessageOf(error) || NO_TEXT, nothing);
+    this.#reply(header, replyTextOf(error) || NO_TEXT, nothing);
   }
 
   #reply(header: RpcRequestHeader, error: string, write: WriteReply): void {

@@ -282,6 +282,18 @@ test("the least policy sees all topics, and each missing rule is named", async (
   for (const permission of ["operator:read", "node:read", "service:read"]) {
     expect(text).toContain(permission);
   }
+
+  const { Topics } = JSON.parse(text) as { Topics: Topic[] };
+  const missingOf = (topic: string) =>
+    Topics.find(({ Name }) => Name === topic)?.Problems.flatMap(
+      ({ MissingPermissions = [] }) => MissingPermissions,
+    );
+  expect(["Servers", "Members", "Services", "Backups"].map(missingOf)).toEqual([
+    ["operator:read"],
+    ["node:read"],
+    ["service:read", "node:read"],
+    ["operator:read"],
+  ]);
 });
 
 test("does not call the services healthy if an anonymous caller sees only a part", async () => {

@@ -74,6 +74,20 @@ test("a watch starts after the given index, and continues with the index of each
   expect(requested).toEqual(["500", "501", null]);
 });
 
+test.each([
+  ["Permission denied: no server could resolve the token", "accepted"],
+  ["Permission denied: anonymous token lacks permission 'key:read'", "permission-denied"],
+  ["ACL not found", "token-unknown"],
+])("a read is repeated after a 403 only during an outage: %s", async (text, expected) => {
+  const responses = [new Response(text, { status: 403 })];
+  const client = clientOf(async () => responses.shift() ?? new Response("", { status: 404 }));
+  const outcome = client.kv.get("a").then(
+    () => "accepted",
+    (error: { readonly reason: string }) => error.reason,
+  );
+  expect(await world.clock.until(outcome)).toBe(expected);
+});
+
 test("ignores an empty CONSUL_HTTP_ADDR", async () => {
   let requested = "";
   const fetch: Runtime["fetch"] = async (url) => {

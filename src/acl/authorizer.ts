@@ -100,7 +100,8 @@ export function createAuthorizer(
 const importReaders = new Map<string, Authorizer>();
 
 /** Returns the permissions of a token for imported records, as rules that apply to all names. */
-export function readerOfImports({ accessor, authorizer }: ResolvedToken): ResolvedToken {
+export function readerOfImports(caller: ResolvedToken): ResolvedToken {
+  const { accessor, authorizer, isUnresolved } = caller;
   const readable = (["node", "service"] as const).filter((one) => authorizer.allowsImported(one));
   let reader = importReaders.get(readable.join());
   if (reader === undefined) {
@@ -110,7 +111,7 @@ export function readerOfImports({ accessor, authorizer }: ResolvedToken): Resolv
     reader = createAuthorizer([{ id: "", name: "imported records", rules: { rules } }], "deny");
     importReaders.set(readable.join(), reader);
   }
-  return { accessor, authorizer: reader };
+  return { accessor, authorizer: reader, ...(isUnresolved && { isUnresolved }) };
 }
 
 type Tables = Readonly<Record<AclResource, RuleTable>>;

@@ -4,6 +4,7 @@
  */
 import {
   requireAccess,
+  unresolvedError,
   type AclAccess,
   type AclResource,
   type ResolvedToken,
@@ -98,14 +99,14 @@ export const requires =
  */
 export const filterValue =
   <V extends object>(
-    { authorizer, accessor }: ResolvedToken,
+    caller: ResolvedToken,
     filter: (value: V) => V | Promise<V>,
   ): ReplyFilter<Answer<V>> =>
   ({ value, meta }, cache) => {
-    const filtered = cache.get(value, authorizer, filter);
+    const filtered = cache.get(value, caller.authorizer, filter);
     const toAnswer = (known: FilteredValue): Answer<V> => {
       const answer = { value: known.value as V, meta };
-      return known.isPartial ? withFilterNote({ accessor }, answer) : answer;
+      return known.isPartial ? withFilterNote(caller, answer) : answer;
     };
     return filtered instanceof Promise ? filtered.then(toAnswer) : toAnswer(filtered);
   };
@@ -113,9 +114,13 @@ export const filterValue =
 /**
  * Notes in an answer that the caller may read only a part. Anyone can send requests without a
  * token, and does not learn this.
+ *
+ * @throws {RollcallError} `token/unresolved` if the token could not be resolved, because the caller
+ *   would mistake that outage for an empty list
  */
-export function withFilterNote<R>({ accessor }: Pick<ResolvedToken, "accessor">, reply: R): R {
+export function withFilterNote<R>({ accessor, isUnresolved }: ResolvedToken, reply: R): R {
   if (accessor === ANONYMOUS_ACCESSOR_ID) return reply;
+  if (isUnresolved) throw unresolvedError();
   const { meta } = reply as { readonly meta: QueryMeta };
   return { ...reply, meta: { ...meta, IsFilteredByAcls: true } };
 }

@@ -207,6 +207,7 @@ test("a login in a secondary datacenter creates a local token, with token replic
   await other.stop(other.secondary, other.primary);
 });
 
+const NODES = { Node: "", NodeMetaFilters: {} };
 const UNRESOLVED = "Permission denied: no server could resolve the token";
 test.each<[AclConfig["downPolicy"], known: string, unknown: string]>([
   ["extend-cache", "allowed", UNRESOLVED],
@@ -231,6 +232,23 @@ test.each<[AclConfig["downPolicy"], known: string, unknown: string]>([
     await stop(secondary);
   },
 );
+
+test("without the primary datacenter, a list is not empty just because the token is unresolved", async () => {
+  const { clock, primary, secondary, create, write, stop } = await setUp();
+  const { SecretID } = await create(primary, "p");
+  await write(secondary, SecretID);
+  await stop(primary);
+  const list = (Token: string) =>
+    clock.until(secondary.delegate.call("Catalog.ListNodes", query({ ...NODES, Token })));
+  const listKeys = (Token: string) =>
+    clock.until(secondary.delegate.call("KVS.List", query({ Key: "", Token })));
+
+  await expect(list(MADE_UP)).rejects.toMatchObject({ code: "token/unresolved" });
+  await expect(listKeys(MADE_UP)).rejects.toMatchObject({ code: "token/unresolved" });
+  expect((await listKeys(SecretID)).value.Entries).toHaveLength(1);
+  expect((await list("")).value.Nodes).toEqual([]);
+  await stop(secondary);
+});
 
 test("a blocking query in a secondary datacenter checks the permissions again when it returns", async () => {
   const { clock, primary, secondary, call, create, write, stop } = await setUp();

@@ -231,6 +231,14 @@ export const ACCESS_CONTROL: Rows = {
     reason: "A failed attempt to revoke a token must not suggest that the token is already gone",
     noDetector: BY_REQUESTS,
   },
+  "list-with-unresolved-token": {
+    subject:
+      "A list request in a secondary datacenter that can't resolve the token, because the primary datacenter is unreachable",
+    consul: "The response is an empty list",
+    rollcall: "The response is 403, `no server could resolve the token`",
+    reason: "An outage must not make it look as if all services or keys were gone",
+    noDetector: BY_REQUESTS,
+  },
   "jwt-algorithms": {
     subject: "`JWTSupportedAlgs` on an auth method with static public keys or a key set (JWKS)",
     consul: "The setting has no effect",

@@ -60,6 +60,10 @@ export class AppRun {
     return (this.#endedAt ?? this.#options.platform.clock.now()) - this.#startedAt;
   }
 
+  get hasCheckCommand(): boolean {
+    return this.#process.check !== undefined;
+  }
+
   get status(): AppStatus {
     if (this.end !== undefined) return { state: "ended", reason: `the app ${this.end.text}` };
 

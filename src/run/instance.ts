@@ -55,6 +55,11 @@ export class Instance implements Disposable {
   /** Why the instance stays out of discovery although its app may be healthy. */
   #withdrawal: string | undefined;
   #isDeregistered = false;
+  /**
+   * Whether the process check keeps passing after the app's end, so that only the probes decide. A
+   * wrapper that can't update the registration could otherwise never bring its app into discovery.
+   */
+  #isLeftToProbes = false;
   #meta: Meta;
   /** Why callers can't reach an app that has never passed; "" while that is being tested. */
   #addressProblem: string | undefined;
@@ -111,19 +116,24 @@ export class Instance implements Disposable {
   }
 
   /**
-   * Takes the instance out of discovery, drains it and stops the app.
+   * Takes the instance out of discovery, drains it and stops the app. If the next wrapper might not
+   * be able to register, a healthy instance stays registered, like a service without a wrapper.
    *
    * @param isOnTrial whether the instance must stay registered unless its app is still healthy. A
    *   supervisor that stops a dying instance would otherwise erase the evidence against the
    *   settings
-   * @returns whether the instance was deregistered, and how the app has ended if it was started
+   * @returns whether the stop was orderly, and how the app has ended if it was started
    */
   async stop(isOnTrial: boolean): Promise<{ isOrderly: boolean; end: AppEnd | undefined }> {
     await this.#launching;
     const run = this.#run;
-    const wasHealthy = run === undefined || (run.hasPassed && run.health !== "failing");
+    // A wrapper that can't read its probes has no evidence against the app.
+    const isBlind = !this.#registration.isInSync;
+    const wasHealthy =
+      run === undefined || ((run.hasPassed || isBlind) && run.health !== "failing");
 
-    this.#isDeregistered = !isOnTrial;
+    if (wasHealthy) await this.#leaveToProbesIfNeeded();
+    this.#isDeregistered = !isOnTrial && !this.#isLeftToProbes;
     await this.#stopApp(PLANNED_OUTPUTS.stopping);
 
     const end = run?.end;
@@ -170,6 +180,7 @@ export class Instance implements Disposable {
   async #replaceApp(settings: Settings, saving: Promise<void> | undefined): Promise<void> {
     const { app, prefixes, signal, log } = this.#options;
     const isRestart = this.#run !== undefined;
+    this.#isLeftToProbes = false;
     await saving;
     if (isRestart) await this.#stopApp(PLANNED_OUTPUTS.restarting);
 
@@ -189,6 +200,24 @@ export class Instance implements Disposable {
     this.#withdrawal = this.#addressProblem = undefined;
     this.#loggedHealth = "unknown";
     if (prefixes.length > 0) this.publish({ [RUN_META.version]: settings.version });
+  }
+
+  /** Whether the probes alone can show the health of the app, and have shown it to be healthy. */
+  get #canLeaveToProbes(): boolean {
+    const run = this.#run;
+    const isProbed = this.#hasProbes && this.#withdrawal === undefined;
+    return isProbed && run !== undefined && run.hasPassed && !run.hasCheckCommand;
+  }
+
+  async #leaveToProbesIfNeeded(): Promise<void> {
+    const { service, log } = this.#options;
+    if (!this.#canLeaveToProbes) return;
+    const problem = await this.#registration.findSuccessorProblem();
+    if (problem === undefined) return;
+
+    const advice = `If it won't start again, run: rollcall services deregister -id=${service.ID}`;
+    log(`Warning: leaving the instance registered, so that it can return: ${problem}. ${advice}`);
+    this.#isLeftToProbes = true;
   }
 
   /** Leaves discovery, waits for callers to notice, and stops the app. */
@@ -211,8 +240,8 @@ export class Instance implements Disposable {
   }
 
   async #deregister(): Promise<void> {
-    const isDone = this.#isDeregistered && this.#registration.isInSync;
-    this.#isDeregistered = true;
+    const isDone = this.#isLeftToProbes || (this.#isDeregistered && this.#registration.isInSync);
+    this.#isDeregistered = !this.#isLeftToProbes;
     const saving = this.#file.state.crashes.length > 0 && this.#file.update({ crashes: [] });
     await Promise.all([saving, isDone || this.#registration.flush()]);
   }
@@ -235,6 +264,7 @@ export class Instance implements Disposable {
     const isLoop = !this.#withdrawal && isCrashLoop(this.#crashes, ageMs, this.#options.settleMs);
     const crashes = isLoop ? describeCrashes(this.#crashes) : undefined;
     const meta = { ...this.#meta, [RUN_META.crashes]: crashes };
+    if (this.#isLeftToProbes) return { failure: undefined, meta, probed: run };
     return { failure: this.#withdrawal ?? this.#findFailure(), meta, probed };
   }
 
@@ -288,6 +318,10 @@ export class Instance implements Disposable {
   }
 
   #onChange(): void {
+    const hasEndedByItself = this.#run?.end !== undefined && this.#run.stopLevel === "none";
+    if (hasEndedByItself && this.#canLeaveToProbes && this.#registration.keepsPreviousToken) {
+      this.#isLeftToProbes = true;
+    }
     this.#registration.wake();
     this.#listener.onChange();
   }

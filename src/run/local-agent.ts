@@ -85,6 +85,24 @@ export class LocalAgent implements Disposable {
     return { isRegistered: true };
   }
 
+  /** Resolves if the servers have a leader and know the token. The agent's cache can't tell. */
+  async confirmToken(token: string): Promise<void> {
+    const { ID, Name } = this.#options.service;
+    await this.#api.call({
+      method: "GET",
+      path: `/v1/health/service/${Name}`,
+      query: [
+        ["consistent", ""],
+        ["filter", `Service.ID == "${ID}"`],
+      ],
+      isVisit: true,
+      token,
+      needs: `service:read on ${Name}`,
+      timeoutMs: TIMEOUT_MS,
+      signal: this.#disposal.signal,
+    });
+  }
+
   async register(definition: object, token: string): Promise<void> {
     await this.#call("PUT", "service/register", token, { body: JSON.stringify(definition) });
   }

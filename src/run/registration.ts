@@ -81,6 +81,23 @@ export class Registration implements Disposable {
     void this.#keepSyncing();
   }
 
+  /** Whether the wrapper depends on a token that its file no longer has. */
+  get keepsPreviousToken(): boolean {
+    return this.#tokenWarning.isRaised;
+  }
+
+  /** Returns why a new wrapper might not be able to register the instance, if there is a reason. */
+  async findSuccessorProblem(): Promise<string | undefined> {
+    const { platform, readToken } = this.#options;
+    let problem: string | undefined = "the servers did not respond in time";
+    const confirming = readToken()
+      .then((token) => this.#agent.confirmToken(token))
+      .then(() => (this.keepsPreviousToken ? "the new token doesn't work" : undefined), messageOf)
+      .then((result) => void (problem = result));
+    await waitAtMost(platform.clock, FLUSH_MS, confirming);
+    return problem;
+  }
+
   /** Sends the wanted state soon. */
   wake(): void {
     this.#wake.abort();

@@ -24,7 +24,10 @@ export interface RunOptions extends Timings {
   readonly stateDirectory: string | undefined;
   /** Sends a request to the local agent. It rejects only if there is no response. */
   readonly send: (request: AgentRequest) => Promise<AgentResponse>;
-  /** Returns the current ACL token, or "" for none. It is called every second. */
+  /**
+   * Returns the ACL token that a new wrapper would get, or "" for none. It is called every second,
+   * and rejects while the token's file is unusable.
+   */
   readonly readToken: () => Promise<string>;
   /** Receives a sentence for each event. It can contain any character. */
   readonly log: (line: string) => void;

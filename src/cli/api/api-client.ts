@@ -78,9 +78,13 @@ export class ApiClient implements Disposable {
     return this.#config.tokenFile;
   }
 
-  /** Returns the token that a request would get now, or "" for none. */
+  /**
+   * Returns the token that the command would get if it started again now, or "" for none.
+   *
+   * @throws if its token file is unreadable or invalid, or has been emptied
+   */
   async readToken(): Promise<string> {
-    return (await this.tokenFile?.read(0)) ?? this.#config.headers["X-Consul-Token"] ?? "";
+    return (await this.tokenFile?.readAfresh()) ?? this.#config.headers["X-Consul-Token"] ?? "";
   }
 
   /**
@@ -272,8 +276,12 @@ async function* withAbort(
  *
  * @throws {Failure} `Error connecting to Consul agent: …` if the settings are invalid
  */
-export async function createApiClient(context: CommandContext): Promise<ApiClient> {
-  const config = await prefixErrors("Error connecting to Consul agent", readApiConfig(context));
+export async function createApiClient(
+  context: CommandContext,
+  options?: { readonly toleratesTokenFile: boolean },
+): Promise<ApiClient> {
+  const reading = readApiConfig(context, {}, options);
+  const config = await prefixErrors("Error connecting to Consul agent", reading);
   return new ApiClient(config, context.platform, context.setAdvice);
 }
 

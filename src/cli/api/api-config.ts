@@ -6,7 +6,7 @@ import { invalidConfig, RollcallError } from "../../errors/index.ts";
 import { parseBool, type Query } from "../../encoding/go/index.ts";
 import type { Disk, IpAddress, SocketPath, TlsContext, TlsOptions } from "../../platform/index.ts";
 import { readNamedFile, type CommandContext } from "../command.ts";
-import { TokenFile } from "./token-file.ts";
+import { isSecret, TokenFile } from "./token-file.ts";
 
 export interface ApiConfig {
   /** The agent's URL as error messages show it, such as `http://127.0.0.1:8500`. */
@@ -36,11 +36,13 @@ const DEFAULT_PORTS = { http: 80, https: 443 } as const;
  * Reads the settings for the connection to the agent from the flags and the environment.
  *
  * @param defaults the values of variables that are empty or not set
+ * @param toleratesTokenFile whether a token file that is unreadable or invalid counts as empty
  * @throws {RollcallError} `config/invalid` or `disk/failed`
  */
 export async function readApiConfig(
   context: CommandContext,
   defaults: Readonly<Record<string, string>> = {},
+  { toleratesTokenFile = false } = {},
 ): Promise<ApiConfig> {
   const { flags, platform } = context;
   const env = (variable: string): string =>
@@ -48,7 +50,7 @@ export async function readApiConfig(
   const setting = (flag: string, variable: string): string =>
     flags.has(flag) ? flags.text(flag) : env(variable);
 
-  const credentials = await readCredentials(context, setting);
+  const credentials = await readCredentials(context, setting, toleratesTokenFile);
   const tls = await readTls(context, setting);
   const address = flags.text("http-addr") || env("CONSUL_HTTP_ADDR") || DEFAULT_ADDRESS;
   const ssl = readSwitch(context, "CONSUL_HTTP_SSL", false);
@@ -113,6 +115,7 @@ type Setting = (flag: string, variable: string) => string;
 async function readCredentials(
   context: CommandContext,
   setting: Setting,
+  toleratesTokenFile: boolean,
 ): Promise<Pick<ApiConfig, "headers" | "tokenFile">> {
   const { flags } = context;
   const { disk, host } = context.platform;
@@ -124,9 +127,11 @@ async function readCredentials(
       ? setting("token-file", "CONSUL_HTTP_TOKEN_FILE")
       : flags.text("token-file");
   if (tokenFile !== "") {
-    const reading = readNamedFile(tokenFile, disk);
-    const text = await prefixed(`Error loading token file ${tokenFile} : `, reading);
-    token = Buffer.from(text).toString("utf8").trim() || token;
+    let reading = readNamedFile(tokenFile, disk);
+    if (toleratesTokenFile) reading = reading.catch(() => new Uint8Array());
+    const bytes = await prefixed(`Error loading token file ${tokenFile} : `, reading);
+    const text = Buffer.from(bytes).toString("utf8").trim();
+    if (!toleratesTokenFile || isSecret(text)) token = text || token;
   }
 
   const headers: Record<string, string> = {};

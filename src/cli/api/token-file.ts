@@ -6,6 +6,9 @@ import { readNamedFile, type CliHost } from "../command.ts";
 
 const MAX_AGE_MS = 1000;
 
+/** Whether the trimmed content of a file can be sent as a token. */
+export const isSecret = (text: string): boolean => !/[^ -~]/.test(text);
+
 export class TokenFile {
   readonly #host: CliHost;
   readonly #path: string;
@@ -14,6 +17,7 @@ export class TokenFile {
   #readAtMs: number;
   #isPipe: boolean | undefined;
   #hasWarned = false;
+  #hasHadSecret = false;
 
   /** @param secret the token that the command has just read */
   constructor(host: CliHost, path: string, secret: string) {
@@ -42,17 +46,39 @@ export class TokenFile {
     });
   }
 
+  /**
+   * Returns the secret that the command would get if it started again now.
+   *
+   * @throws if the file is unreadable or invalid, or has been emptied
+   */
+  readAfresh(): Promise<string> {
+    return this.#reads.run(async () => {
+      this.#isPipe ??= await this.#detectPipe();
+      if (this.#isPipe) return this.#secret;
+
+      const text = await this.#readText();
+      if (text === "" && this.#hasHadSecret) throw new Error(`${this.#path} is empty`);
+      this.#hasHadSecret = text !== "";
+      return text || this.#secret;
+    });
+  }
+
+  async #readText(): Promise<string> {
+    const bytes = await readNamedFile(this.#path, this.#host.platform.disk);
+    const text = new TextDecoder().decode(bytes).trim();
+    if (!isSecret(text)) throw new Error(`${this.#path} must contain only the secret`);
+    return text;
+  }
+
   async #detectPipe(): Promise<boolean> {
     const entries = await this.#host.platform.disk.list(dirname(this.#path)).catch(() => []);
     return entries?.find(({ name }) => name === basename(this.#path))?.kind === "other";
   }
 
   async #reload(): Promise<void> {
-    const { platform, stderr } = this.#host;
+    const { stderr } = this.#host;
     try {
-      const text = new TextDecoder().decode(await readNamedFile(this.#path, platform.disk)).trim();
-      if (/[^ -~]/.test(text)) throw new Error(`${this.#path} must contain only the secret`);
-      this.#secret = text || this.#secret;
+      this.#secret = (await this.#readText()) || this.#secret;
       this.#hasWarned = false;
     } catch (error) {
       if (!this.#hasWarned) stderr(`Keeping the previous token: ${messageOf(error)}\n`);

@@ -137,7 +137,7 @@ async function runApp(context: CommandContext): Promise<number> {
   // The default ID can contain a container's address, which may change while its volume stays.
   const instanceId = flags.text("id") || `${service.Name}-${service.Port}`;
 
-  using api = await createApiClient(context);
+  using api = await createApiClient(context, { toleratesTokenFile: true });
   await using _upstreams = await openAppUpstreams(context, api, log);
   using app = new ChildApp(context, {
     argv: [program, ...rest],

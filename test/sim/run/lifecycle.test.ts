@@ -390,7 +390,7 @@ describe("a new token file", () => {
     await cluster.writeTokenFile(text);
     await cluster.clock.run(10_000);
     expect(await statuses(cluster)).toEqual(["passing"]);
-    expect(/keeping the previous token/i.test(wrapper.log)).toBe(text !== "");
+    expect(wrapper.log).toContain("keeping the previous token");
   });
 
   test.each([

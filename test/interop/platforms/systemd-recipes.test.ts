@@ -87,6 +87,10 @@ describe("the guide's unit for rollcall run", () => {
     expect(await onClient("curl -fsS localhost:8080")).toBe("10% off");
   });
 
+  test("saves the settings where only the service's user can read them", async () => {
+    await waitForClient("stat -c '%U %a' /var/lib/orders/run-orders-8080.json", "orders 600");
+  });
+
   test("applies a new token and a new setting without restarting the unit", async () => {
     await operate(
       "rollcall secure add-service orders -rotate",

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # The machines of `SystemdMachines` (systemd-machines.ts). It runs inside a box, and the name of a link to this file selects the command.
 #
-#   boot ADDRESS ROOT DIRECTORY   runs a machine on a copy of ROOT until the box ends; DIRECTORY stores its changes
+#   boot ADDRESS ROOT DIRECTORY   runs a machine on a copy of ROOT until the box ends; DIRECTORY stores its changes for the next boot
+#   cut-power ADDRESS             kills all processes of a machine at once
 #   ssh ADDRESS COMMAND…          runs a command on a machine as root, with the environment of a login
 #   scp ARGUMENT…                 copies files, which can have the form ADDRESS:PATH
 set -euo pipefail
@@ -9,8 +10,9 @@ set -euo pipefail
 # init_of ADDRESS: prints the process ID of the machine's systemd.
 init_of() { pgrep --parent "$(<"/run/machines/$1")" --exact systemd; }
 
-boot() {
-  local address=$1 root=$2 directory=$3 name=machine-${1##*.}
+# create NAME ADDRESS ROOT DIRECTORY: creates the network and the files of a machine.
+create() {
+  local name=$1 address=$2 root=$3 directory=$4
   mkdir -p "$directory"/{changes,work,root} /run/machines
   ip netns add "$name"
   ip link add "$name" type veth peer name eth0 netns "$name"
@@ -23,17 +25,23 @@ boot() {
   chmod 755 "$directory/root"
   echo "$name" >"$directory/root/etc/hostname"
   systemd-id128 new >"$directory/root/etc/machine-id"
+}
+
+boot() {
+  local address=$1 directory=$3 name=machine-${1##*.}
+  [ -e "/run/machines/$address" ] || create "$name" "$@"
   echo $$ >"/run/machines/$address"
   # Machines always have cgroup v2. A host with the controllers of v1 has that hierarchy in `unified`.
   exec unshare --mount --propagation slave bash -ec '
     [ -e /sys/fs/cgroup/cgroup.controllers ] || mount --bind /sys/fs/cgroup/unified /sys/fs/cgroup
-    mkdir "/sys/fs/cgroup/$0"; echo 0 >"/sys/fs/cgroup/$0/cgroup.procs"; exec "$@"' "$name" \
+    mkdir "/sys/fs/cgroup/$0"; echo 0 >"/sys/fs/cgroup/$0/cgroup.procs"; exec "$@"' "$name-$$" \
     env SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1 systemd-nspawn --boot --directory="$directory/root" --machine="$name" --register=no --keep-unit \
     --network-namespace-path="/run/netns/$name" --resolv-conf=off --link-journal=no --console=passive
 }
 
 case ${0##*/} in
 boot) boot "$@" ;;
+cut-power) kill -KILL "$(init_of "$1")" ;;
 ssh)
   init=$(init_of "$1")
   shift

@@ -12,6 +12,7 @@ import {
   eventually,
   run,
   type CommandResult,
+  type Program,
 } from "../harness/index.ts";
 import { findProgram } from "../harness/requirements.ts";
 import { buildExecutable, buildPreviousFiles } from "../packaging/release-files.ts";
@@ -36,6 +37,7 @@ const PREPARE_APT = `echo 'APT::Get::Assume-Yes "true";' >/etc/apt/apt.conf.d/ye
  */
 export class SystemdMachines implements AsyncDisposable {
   readonly box: Box;
+  readonly #containers = new Map<string, Program>();
 
   private constructor(box: Box) {
     this.box = box;
@@ -45,9 +47,10 @@ export class SystemdMachines implements AsyncDisposable {
     const cpuWeight = addresses.length + 1;
     const machines = new SystemdMachines(await Box.start(["nspawn"], { cpuWeight }));
     try {
-      await machines.box.output(`for name in boot ssh scp; do ln -sf ${SCRIPT} /usr/sbin/$name; done
+      await machines.box
+        .output(`for name in boot cut-power ssh scp; do ln -sf ${SCRIPT} /usr/sbin/$name; done
       ip link add machines type bridge; ip address add 10.0.0.254/24 dev machines; ip link set machines up`);
-      await Promise.all(addresses.map((address) => machines.#boot(address)));
+      await Promise.all(addresses.map((address) => machines.boot(address)));
       return machines;
     } catch (error) {
       await machines[Symbol.asyncDispose]();
@@ -55,9 +58,11 @@ export class SystemdMachines implements AsyncDisposable {
     }
   }
 
-  async #boot(address: string): Promise<void> {
+  /** Starts a machine that is new or has been turned off. */
+  async boot(address: string): Promise<void> {
     const root = findProgram("debian-root") ?? "";
     const machine = this.box.startProgram(["boot", address, root, join(this.box.home, address)]);
+    this.#containers.set(address, machine);
     const readState = async (): Promise<string> =>
       machine.isRunning ? (await this.run(address, "systemctl is-system-running")).stdout : "ended";
     const state = await eventually(`${address} has booted`, readState, (text) =>
@@ -65,6 +70,15 @@ export class SystemdMachines implements AsyncDisposable {
     );
     expect(state, machine.output).toBe("running\n");
     await this.output(address, PREPARE_APT);
+  }
+
+  /** Turns a machine off. In a `power cut`, its units get no time to stop. */
+  async turnOff(address: string, how: "shutdown" | "power cut"): Promise<void> {
+    await this.box.run(
+      how === "shutdown" ? `ssh ${address} systemctl poweroff` : `cut-power ${address}`,
+    );
+    const isOff = async () => this.#containers.get(address)?.isRunning === false;
+    await eventually(`${address} is off`, isOff, Boolean);
   }
 
   /** Runs a script of bash on a machine. The script ends at the first command that fails. */

@@ -7,7 +7,11 @@ import { Balancer } from "./balancer.ts";
 /** How an instance answers an attempt. A number is the delay until it accepts, in milliseconds. */
 type Behavior = "refuses" | "silent" | number;
 
-function setUp(behaviors: Record<string, Behavior>, timeoutMs = 10_000) {
+function setUp(
+  behaviors: Record<string, Behavior>,
+  timeoutMs = 10_000,
+  { isCancelable = false } = {},
+) {
   const { clock, random } = simPlatform({ seed: "balancer" });
   const attempts: string[] = [];
   const failures: string[] = [];
@@ -27,7 +31,7 @@ function setUp(behaviors: Record<string, Behavior>, timeoutMs = 10_000) {
       await pause(clock, behavior === "silent" ? Infinity : behavior, signal);
       pendingCount -= 1;
       // An attempt can succeed although it was just canceled.
-      if (behavior === "silent") signal.throwIfAborted();
+      if (behavior === "silent" || isCancelable) signal.throwIfAborted();
       const stream = new PassThrough();
       hosts.set(stream, host);
       return stream;
@@ -139,6 +143,14 @@ test("keeps a slow attempt that succeeds first, and blames neither instance", as
   first.release();
   await connect();
   expect(attempts).toEqual(["slow", "other", "slow", "other"]);
+});
+
+test("spreads connections over instances that are all slow, and blames none", async () => {
+  const { failures, list, connect } = setUp({ a: 700, b: 700 }, 10_000, { isCancelable: true });
+  list({ a: 1, b: 1 });
+  const all = [];
+  for (let i = 0; i < 10; i += 1) all.push(await connect());
+  expect([countOf("a", all), failures]).toEqual([5, []]);
 });
 
 test("avoids a silent instance while its attempt is still pending", async () => {

@@ -6,7 +6,8 @@
  * - After a refusal, the next attempt starts at once. After 300 ms of silence, it starts beside the
  *   pending one (RFC 8305 §5). The first attempt that succeeds ends the others.
  * - An instance that has refused or stayed silent is tried last for ten seconds, unless an attempt
- *   succeeds earlier.
+ *   succeeds earlier. Silence doesn't count if the winner has taken even longer, as on a slow
+ *   link.
  */
 import type { Duplex } from "node:stream";
 import { messageOf } from "../errors/index.ts";
@@ -50,7 +51,15 @@ interface Backend<T> {
   target: T;
   /** Open connections and pending attempts. */
   connectionCount: number;
+  /** The pending attempts that have taken so long that the next one was due. */
+  silentCount: number;
   avoidUntilMs: number;
+}
+
+/** The state that the attempts for one connection share. */
+interface Race {
+  /** When the attempt that has succeeded was started; Infinity until one has. */
+  winnerStartedAtMs: number;
 }
 
 export class Balancer<T extends Target> {
@@ -72,7 +81,12 @@ export class Balancer<T extends Target> {
     this.#listed = new Set(
       targets.map((target) => {
         const key = hostPort(target.address);
-        const backend = this.#known.get(key) ?? { target, connectionCount: 0, avoidUntilMs: 0 };
+        const backend = this.#known.get(key) ?? {
+          target,
+          connectionCount: 0,
+          silentCount: 0,
+          avoidUntilMs: 0,
+        };
         backend.target = target;
         this.#known.set(key, backend);
         return backend;
@@ -91,6 +105,7 @@ export class Balancer<T extends Target> {
    */
   async connect(signal: AbortSignal): Promise<Connection> {
     const tried = new Set<Backend<T>>();
+    const race: Race = { winnerStartedAtMs: Infinity };
     // Unlike a generator, this can continue after its end, when the list has got a new target.
     const next = (): IteratorResult<Backend<T>> => {
       const backend = this.#pick(tried);
@@ -102,7 +117,7 @@ export class Balancer<T extends Target> {
     try {
       return await firstSuccess(
         { [Symbol.iterator]: () => ({ next }) },
-        (backend, canceled) => this.#attempt(backend, canceled),
+        (backend, canceled) => this.#attempt(backend, race, canceled),
         { clock: this.#options.clock, signal, staggerMs: () => this.#staggerMs, discard },
       );
     } catch (error) {
@@ -115,10 +130,10 @@ export class Balancer<T extends Target> {
     return Math.min(STAGGER_MS, this.#options.timeoutMs / 2);
   }
 
-  async #attempt(backend: Backend<T>, signal: AbortSignal): Promise<Connection> {
+  async #attempt(backend: Backend<T>, race: Race, signal: AbortSignal): Promise<Connection> {
     const { clock, dial, onFailure } = this.#options;
     let [isSilent, isReleased] = [false, false];
-    const avoid = (): void => void (backend.avoidUntilMs = clock.now() + AVOID_MS);
+    const startedAtMs = clock.now();
     const release = (): void => {
       if (!isReleased) backend.connectionCount -= 1;
       isReleased = true;
@@ -127,28 +142,33 @@ export class Balancer<T extends Target> {
     backend.connectionCount += 1;
     using _timer = clock.after(this.#staggerMs, () => {
       isSilent = true;
-      avoid();
+      backend.silentCount += 1;
     });
     try {
       const stream = await dial(backend.target, signal);
       backend.avoidUntilMs = 0;
+      race.winnerStartedAtMs = startedAtMs;
       return { stream, release };
     } catch (error) {
       release();
-      // An attempt that was canceled just after its start says nothing of its instance.
-      if (isSilent || !signal.aborted) {
-        avoid();
+      // An attempt that was canceled just after its start says nothing of its instance. Nor does
+      // one that has had less time than the winner.
+      if (!signal.aborted || (isSilent && startedAtMs < race.winnerStartedAtMs)) {
+        backend.avoidUntilMs = clock.now() + AVOID_MS;
         onFailure(backend.target, signal.aborted ? "no response" : messageOf(error));
       }
       throw error;
+    } finally {
+      if (isSilent) backend.silentCount -= 1;
     }
   }
 
   #pick(tried: ReadonlySet<Backend<T>>): Backend<T> | undefined {
     const { clock, random } = this.#options;
     const nowMs = clock.now();
+    const isAvoided = (one: Backend<T>): boolean => one.silentCount > 0 || one.avoidUntilMs > nowMs;
     const order = (a: Backend<T>, b: Backend<T>): number =>
-      Number(a.avoidUntilMs > nowMs) - Number(b.avoidUntilMs > nowMs) ||
+      Number(isAvoided(a)) - Number(isAvoided(b)) ||
       a.connectionCount * b.target.weight - b.connectionCount * a.target.weight;
 
     let best: Backend<T> | undefined;

@@ -27,6 +27,10 @@ test.each(["hard-state", "manifest", "0000000001-0000000000000001.wal"])(
   },
 );
 
+test("allows a new ID if the log's directory has only a placeholder", async () => {
+  expect(await readNodeId(await diskWithLogFiles(".keep"), SERVER)).toBeUndefined();
+});
+
 test("allows a new ID if the log's directory has no files", async () => {
   expect(await readNodeId(await diskWithLogFiles(), SERVER)).toBeUndefined();
 });

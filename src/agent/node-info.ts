@@ -114,7 +114,8 @@ async function hasLostRaftData(disk: Disk, source: NodeIdSource): Promise<boolea
 async function hasLogFiles(disk: Disk, dataDir: string): Promise<boolean> {
   const entries = (await disk.list(join(dataDir, "raft", "wal"))) ?? [];
   // A `wal` on its own file system has the directory `lost+found`, even if it has no log.
-  return entries.some(({ kind }) => kind !== "directory");
+  // Provisioning tools leave placeholders such as `.keep`.
+  return entries.some(({ kind, name }) => kind !== "directory" && !name.startsWith("."));
 }
 
 function lostRaftDataError(disk: Disk, dataDir: string): Error {

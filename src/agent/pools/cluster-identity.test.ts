@@ -82,6 +82,16 @@ testWithSeeds("a moved client does not merge two clusters", async (seed) => {
   await expectCluster(dc, B, [CLIENT]);
 });
 
+test("a client on a slow link joins only one of two clusters", async () => {
+  await using dc = simulatedMachines("slow link");
+  await startClusters(dc, [A[0]], [B[0]]);
+  dc.links.everywhere({ latency: { kind: "fixed", ms: 300 } });
+  await dc.start(CLIENT, "c", joining([A[0], B[0]]));
+  await dc.clock.run(15_000);
+  expect(await dc.members(A[0])).toHaveLength(2);
+  expect(await dc.members(B[0])).toHaveLength(1);
+});
+
 test("a client that is in both pools brings no server from one into the other", async () => {
   await using dc = simulatedMachines("both");
   const [a, b] = [[A[0]], [B[0]]];

@@ -40,6 +40,8 @@ const BOOTSTRAP_SURVEY = { timeoutMs: 3000, addressCount: { min: 1, max: Infinit
  * thousands of members.
  */
 const JOIN_SURVEY = { timeoutMs: 1000, addressCount: { min: 2, max: 5 } };
+/** The limits of a second survey, if no other agent has answered the first one in time. */
+const SLOW_JOIN_SURVEY = { ...JOIN_SURVEY, timeoutMs: 3000 };
 
 export class Pools implements AsyncDisposable {
   readonly lan: Serf;
@@ -179,7 +181,18 @@ export class Pools implements AsyncDisposable {
     const hasCluster = (): boolean => this.identity.cluster.hasCluster;
     if (hasCluster()) return [];
 
-    const lists = await this.lan.survey(addresses, { ...JOIN_SURVEY, signal });
+    const { platform, config } = this.#options;
+    const timeoutAt = platform.clock.now() + JOIN_SURVEY.timeoutMs;
+    let lists = await this.lan.survey(addresses, { ...JOIN_SURVEY, signal });
+    // On a slow link the joins overlap, so each cluster would accept this agent before the agent
+    // knows the other one. Only the survey prevents that, so it gets more time.
+    const hasAnswer = lists.some(({ members }) =>
+      members.some(({ name }) => name !== config.nodeName),
+    );
+    if (!hasAnswer && platform.clock.now() >= timeoutAt) {
+      lists = await this.lan.survey(addresses, { ...SLOW_JOIN_SURVEY, signal });
+    }
+
     const foreign = selectForeignLists(lists).map(({ address }) => address);
     if (foreign.length === 0 || hasCluster()) return [];
     this.#options.logger.warn(

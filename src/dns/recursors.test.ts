@@ -169,6 +169,22 @@ test("tries the next recursor after SERVFAIL, REFUSED, a closed port or a timeou
   expect(lines[0]).toMatchObject({ recursor: "10.9.0.2:5300", error: /refused/ });
 });
 
+test.each([
+  ["NXDOMAIN", 3],
+  ["an empty answer", 0],
+])("does not prefer %s to a slow recursor that has lost a query", async (_, rcode) => {
+  const { platform, recursor, sendQuery } = await start(["10.9.0.1", "10.9.0.2"]);
+  await recursor("10.9.0.1", (name) =>
+    name === "lost.example.com" ? undefined : { addresses: ["7.7.7.7"] },
+  );
+  await recursor("10.9.0.2", () => ({ rcode }));
+  platform.network.links.fault(({ from, to }) =>
+    [from, to].includes("10.9.0.1") ? { delayMs: 300 } : "pass",
+  );
+  expect((await sendQuery("lost.example.com", "A", undefined, 1000)).answer).toEqual([]);
+  expect((await sendQuery("internal.example.com", "A", undefined, 600)).answer).toHaveLength(1);
+});
+
 test("returns SERVFAIL with RA and without AA if no recursor has an answer", async () => {
   const { recursor, sendQuery } = await start(["10.9.0.1"]);
   await recursor("10.9.0.1", () => ({ rcode: 2 }));

@@ -1,7 +1,7 @@
 /**
  * Forwards queries for names outside our zones to the DNS servers in `recursors`, one after the
  * other, until one has an answer. A recursor that has become silent delays the next one only
- * briefly.
+ * briefly, unless the next one has no records for the name.
  *
  * To prevent spoofing, each attempt has a random ID and its own socket and port, which accepts
  * datagrams only from that recursor (RFC 5452 §9.2). A response must repeat the ID and the question
@@ -168,6 +168,7 @@ export class Recursors implements Disposable {
         keyOf: hostPort,
         ask: (recursor, signal) => this.#exchange(recursor, recursion, query, signal),
         isFinal: isConclusive,
+        isNegative: ({ rcode, answers }) => rcode === RCODES.NXDOMAIN || answers.length === 0,
         silenceMs: recursion.timeoutMs,
         staggerMs: STAGGER_MS,
       });

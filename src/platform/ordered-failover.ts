@@ -14,6 +14,11 @@ interface FailoverRequest<Target, Response> {
   readonly ask: (target: Target, signal: AbortSignal | undefined) => Promise<Response | undefined>;
   /** Whether a response makes it needless to ask further targets. */
   readonly isFinal: (response: Response) => boolean;
+  /**
+   * Whether a final response says that there is no result. One lost request makes a target count as
+   * silent, and that target may have a result. So such a response waits for all earlier targets.
+   */
+  readonly isNegative?: (response: Response) => boolean;
   /** The time without any response after which a target counts as silent. */
   readonly silenceMs: number;
   /** The time for which a silent target delays the next one. */
@@ -44,7 +49,7 @@ export class OrderedFailover {
   async ask<Target, Response>(
     request: FailoverRequest<Target, Response>,
   ): Promise<Response | undefined> {
-    const { targets, keyOf, ask, isFinal, silenceMs, staggerMs, signal } = request;
+    const { targets, keyOf, ask, isFinal, isNegative, silenceMs, staggerMs, signal } = request;
     const clock = this.#clock;
     // Most agents have one recursor, and a race costs more than the rest of a query.
     if (targets.length === 1) {
@@ -53,10 +58,17 @@ export class OrderedFailover {
       return response !== undefined && isFinal(response) ? response : undefined;
     }
 
-    const attempt = async (target: Target, lost: AbortSignal): Promise<Response> => {
+    const attempts: Promise<Response>[] = [];
+    const askAfter = async (earlierCount: number, target: Target, lost: AbortSignal) => {
       const response = await this.#askOne(target, request, lost);
-      if (response !== undefined && isFinal(response)) return response;
-      throw NOT_FINAL;
+      if (response === undefined || !isFinal(response)) throw NOT_FINAL;
+      if (earlierCount === 0 || isNegative?.(response) !== true) return response;
+      return Promise.any(attempts.slice(0, earlierCount)).catch(() => response);
+    };
+    const attempt = (target: Target, lost: AbortSignal): Promise<Response> => {
+      const started = askAfter(attempts.length, target, lost);
+      attempts.push(started);
+      return started;
     };
     const delayOf = (target: Target): number => {
       const { sinceMs = clock.now() } = this.#silences.get(keyOf(target)) ?? {};

@@ -1,6 +1,8 @@
 import net from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { errnoError } from "../go-errors.ts";
+import { simPlatform } from "../sim/index.ts";
+import { nodeClock } from "./clock.ts";
 import { dialAny } from "./outgoing-sockets.ts";
 
 const REMOTES = ["10.0.0.1", "10.0.0.2", "10.0.0.3"].map((host) => ({ host, port: 80 }));
@@ -39,4 +41,27 @@ test("an abort cancels all attempts", async () => {
   controller.abort(new Error("i/o timeout"));
   await expect(dialing).rejects.toThrow("i/o timeout");
   expect(sockets.map(({ destroyed }) => destroyed)).toEqual([true, true, true]);
+});
+
+test.each([
+  ["refuses", 0, 1],
+  ["drops packets", 300, 1],
+  ["accepts and never answers", 0, 0],
+])("if the first address %s, connects within %i ms", async (fault, delayMs, winner) => {
+  const { clock } = simPlatform({ seed: 1 });
+  const sockets = [new net.Socket(), new net.Socket()] as const;
+  const after = vi.spyOn(nodeClock, "after").mockImplementation(clock.after.bind(clock));
+  const connect = vi.spyOn(net, "connect").mockImplementation(() => {
+    const socket = sockets[connect.mock.calls.length - 1] ?? expect.fail("a third attempt");
+    clock.after(0, () => {
+      if (socket === sockets[1] || fault === "accepts and never answers") socket.emit("connect");
+      else if (fault === "refuses") socket.emit("error", errnoError("ECONNREFUSED"));
+    });
+    return socket;
+  });
+  onTestFinished(() => [after, connect].forEach((spy) => spy.mockRestore()));
+
+  const startedAt = clock.now();
+  const socket = await clock.until(dialAny(REMOTES, { signal: new AbortController().signal }));
+  expect([clock.now() - startedAt, socket === sockets[winner]]).toEqual([delayMs, true]);
 });

@@ -1,5 +1,5 @@
 /** A simulated network of complete agents, in which one target has one of three faults. */
-import type { Duplex } from "node:stream";
+import { Duplex } from "node:stream";
 import { expect } from "vitest";
 import { startTestAgent, writeFile, type TestAgent } from "../../../src/agent/testkit.ts";
 import { DisposableScope, type IpAddress } from "../../../src/platform/index.ts";
@@ -7,7 +7,9 @@ import { simPlatform, type SimPlatform } from "../../../src/platform/sim/index.t
 import { pem } from "../../../src/tls/testkit.ts";
 
 export const FAULTS = ["refuses", "drops packets", "accepts and never answers"] as const;
-export type Fault = (typeof FAULTS)[number];
+/** A further fault, for places that use TLS. */
+export const SILENT_AFTER_HANDSHAKE = "completes the TLS handshake and never answers";
+export type Fault = (typeof FAULTS)[number] | typeof SILENT_AFTER_HANDSHAKE;
 
 /** A host that has the fault on all of these ports. */
 export const FAULTY = "10.9.9.9";
@@ -31,10 +33,18 @@ interface Dialed extends IpAddress {
   readonly stream: Duplex;
 }
 
+/** Replaces a stream with one that accepts all bytes, and delivers none. */
+function silenced(stream: Duplex): Duplex {
+  stream.destroy();
+  return new Duplex({ read: () => {}, write: (_bytes, _encoding, done) => done() });
+}
+
 export class FaultyNetwork implements AsyncDisposable {
   readonly world = simPlatform({ seed: "failover" });
   readonly clock = this.world.clock;
   readonly fault: Fault;
+  /** When the faulty target was first dialed. */
+  firstFaultAtMs: number | undefined;
   readonly #scope = new DisposableScope();
   readonly #machines = new Map<string, SimPlatform>();
   readonly #dialed: Dialed[] = [];
@@ -67,12 +77,22 @@ export class FaultyNetwork implements AsyncDisposable {
     const hostname = `n${from.replaceAll(".", "-")}`;
     const network = this.world.network.at(from);
     const connect = network.connect.bind(network);
+    const secure = network.secure.bind(network);
+    const faultyStreams = new WeakSet<Duplex>();
     network.connect = async (to, options) => {
       if ("path" in to) return connect(to, options);
-      const host = this.#isFaulty(from, to) ? FAULTY : (this.#aliases.get(to.host) ?? to.host);
+      const isFaulty = this.#isFaulty(from, to);
+      if (isFaulty) this.firstFaultAtMs ??= this.clock.now();
+      const isDiverted = isFaulty && this.fault !== SILENT_AFTER_HANDSHAKE;
+      const host = isDiverted ? FAULTY : (this.#aliases.get(to.host) ?? to.host);
       const stream = await connect({ host, port: to.port }, options);
       this.#dialed.push({ ...to, from, stream });
-      return stream;
+      if (isFaulty) faultyStreams.add(stream);
+      return isFaulty && options.tls !== undefined ? silenced(stream) : stream;
+    };
+    network.secure = async (stream, options) => {
+      const secured = await secure(stream, options);
+      return faultyStreams.has(stream) ? silenced(secured) : secured;
     };
     const machine = { ...simPlatform({ seed: from, hostname, beside: this.world }), network };
     for (const name of TLS_FILES) await writeFile(machine, `/${name}`, pem(name));

@@ -2,11 +2,14 @@
 import { Client } from "@rollcall/client";
 import * as dnsPacket from "dns-packet";
 import { expect } from "vitest";
+import { runCli } from "../../../src/cli/run-cli.ts";
+import { createTestHost } from "../../../src/cli/testkit.ts";
 import { platformRuntime } from "../../../src/embed/platform-runtime.ts";
 import { pemOf, signJwt } from "../../../src/server/login/testkit.ts";
 import { FAULTY, type FaultyNetwork, type Node } from "./faulty-network.ts";
 // Before the simulated clock starts: loading takes real time.
 import "../../../src/agent/auto-config/index.ts";
+import "../../../src/cli/join.ts";
 import "../../../src/server/ca/index.ts";
 import "../../../src/server/login/index.ts";
 import "../../../src/server/peering/index.ts";
@@ -117,6 +120,30 @@ export async function startAutoConfigServer(network: FaultyNetwork, host: string
     auto_config { enabled = true intro_token = "${signJwt({ iat, exp: iat + 3600 })}"
       server_addresses = ${JSON.stringify(addresses)} }`;
   return { server, settingsFor };
+}
+
+/** Times two queries to an agent whose second recursor answers with these addresses. */
+async function timeRecursion(network: FaultyNetwork, addresses: readonly string[]) {
+  const socket = await network.world.network.bindDatagram(
+    { host: REMOTE, port: 53 },
+    (bytes, from) => {
+      // Each record names the question, and has type A, class IN and a TTL of 0.
+      const start = [0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 0, 0, 4];
+      const records = addresses.flatMap((address) => [...start, ...address.split(".").map(Number)]);
+      const response = Uint8Array.from([...bytes, ...records]);
+      socket.send(response.with(2, 0x81).with(7, addresses.length), { ...from });
+    },
+  );
+  const { platform } = await network.start(CLIENT, `recursors = ["${FAULTY}", "${REMOTE}"]`);
+  const questions = [{ type: "A", class: "IN", name: "example.com" }] as const;
+  const query = dnsPacket.encode({ type: "query", id: 1, flags: 0, questions, additionals: [] });
+  return timeTwice(network, async () => {
+    const agent = { host: CLIENT, port: 8600 };
+    const sent = platform.network.exchangeDatagram(agent, query, { signal: NEVER });
+    const response = Buffer.from(await network.clock.until(sent));
+    const answers = addresses.map((data) => ({ data }));
+    expect(dnsPacket.decode(response)).toMatchObject({ rcode: "NOERROR", answers });
+  });
 }
 
 const BETWEEN_AGENTS: Readonly<Record<string, Scenario>> = {
@@ -272,6 +299,31 @@ const AT_STARTUP: Readonly<Record<string, Scenario>> = {
     const server = await network.start(SERVER, "", "-server", `-retry-join=${others[0]}`);
     return [await timeJoin(network, server, "?wan=1")];
   },
+  "The arguments of `rollcall join`": async (network) => {
+    await network.start(SERVER, "", ...ALONE);
+    const client = await network.start(CLIENT, "");
+    const args = ["join", `-http-addr=${CLIENT}:8500`, FAULTY, SERVER];
+    const exitCode = runCli(args, createTestHost(client.platform).host);
+    const delayMs = await network.time(() => network.clock.until(exitCode));
+    expect(await exitCode).toBe(0);
+    return [delayMs];
+  },
+  "The servers that an agent asks about a node name conflict": async (network) => {
+    const [server = expect.fail()] = await startServers(network, "10.0.1.");
+    await network.clock.run(15_000);
+    const client = await network.start(CLIENT, 'node_name = "app"', `-retry-join=${SERVER}`);
+    await network.clock.run(5000);
+    // The agent repairs its address only when a server has confirmed that it has no clone there.
+    const node = { ID: client.agent.nodeId, Node: "app", Address: THIRD };
+    await network.send(server, "PUT", "/v1/catalog/register", node);
+    network.breakNextTarget(CLIENT, 8301);
+    // A new server makes the agent compare its node with the catalog.
+    await network.start("10.0.1.4", "", "-server", `-retry-join=${SERVER}`);
+    await network.timeUntil(async () =>
+      (await network.send(server, "GET", "/v1/catalog/node/app")).includes(CLIENT),
+    );
+    return [network.clock.now() - (network.firstFaultAtMs ?? expect.fail("no server was asked"))];
+  },
   "`auto_encrypt`": async (network) => {
     await network.start(SERVER, `${SERVER_TLS} auto_encrypt { allow_tls = true }`, ...ALONE);
     await network.clock.run(15_000);
@@ -289,21 +341,8 @@ const AT_STARTUP: Readonly<Record<string, Scenario>> = {
 };
 
 const OUTSIDE_THE_CLUSTER: Readonly<Record<string, Scenario>> = {
-  "DNS recursors": async (network) => {
-    const socket = await network.world.network.bindDatagram(
-      { host: REMOTE, port: 53 },
-      (bytes, from) => socket.send(bytes.with(2, 0x81), { ...from }),
-    );
-    const { platform } = await network.start(CLIENT, `recursors = ["${FAULTY}", "${REMOTE}"]`);
-    const questions = [{ type: "A", class: "IN", name: "example.com" }] as const;
-    const query = dnsPacket.encode({ type: "query", id: 1, flags: 0, questions, additionals: [] });
-    return timeTwice(network, async () => {
-      const agent = { host: CLIENT, port: 8600 };
-      const sent = platform.network.exchangeDatagram(agent, query, { signal: NEVER });
-      const response = Buffer.from(await network.clock.until(sent));
-      expect(dnsPacket.decode(response)).toMatchObject({ rcode: "NOERROR" });
-    });
-  },
+  "DNS recursors": (network) => timeRecursion(network, ["192.0.2.1"]),
+  "DNS recursors: a name without records": (network) => timeRecursion(network, []),
   "`serviceFetch` of the Node client": async (network) => {
     const server = await network.start(SERVER, "", ...ALONE);
     await network.clock.run(15_000);

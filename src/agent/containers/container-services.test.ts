@@ -27,9 +27,11 @@ const OTHERS = [
   { ...inNetwork("host"), Id: "hosted" },
 ];
 
+const HOST = { nodeName: "n1", checkAddress: "10.0.0.7", containers: [] };
+
 /** Returns `id name address:port` of each service. */
 const endpointsOf = (given: Container): string[] =>
-  servicesOfContainer(given, "n1", [given, ...OTHERS]).services.map(
+  servicesOfContainer(given, { ...HOST, containers: [given, ...OTHERS] }).services.map(
     ({ ID, Name, Address, Port }) => `${ID} ${Name} ${Address}:${Port}`,
   );
 
@@ -47,6 +49,19 @@ describe("the services of a container", () => {
     [
       "a port published on one address",
       container({ SERVICE_NAME: "web" }, { Ports: [{ ...PUBLISHED, IP: "10.0.0.1" }] }),
+      ["n1:web.1:80 web 10.0.0.1:8080"],
+    ],
+    [
+      "a port published on loopback and on another address",
+      container(
+        { SERVICE_NAME: "web" },
+        {
+          Ports: [
+            { ...PUBLISHED, IP: "127.0.0.1" },
+            { ...PUBLISHED, IP: "10.0.0.1" },
+          ],
+        },
+      ),
       ["n1:web.1:80 web 10.0.0.1:8080"],
     ],
     [
@@ -91,22 +106,42 @@ describe("the services of a container", () => {
         SERVICE_CHECK_INTERVAL: "5s",
         SERVICE_CHECK_TIMEOUT: "soon",
       }),
-      "n1",
-      [],
+      HOST,
     );
     expect(services).toMatchObject([
       {
         Tags: ["a", "b,c"],
         Meta: { region: "eu", "external-source": "docker", "container-id": "0123456789ab" },
-        Checks: [{ HTTP: "http://127.0.0.1:8080/health", Interval: 5 * SECOND, Timeout: 0 }],
+        Checks: [{ HTTP: "http://10.0.0.7:8080/health", Interval: 5 * SECOND, Timeout: 0 }],
       },
     ]);
     expect(problems).toStrictEqual(['SERVICE_CHECK_TIMEOUT: invalid duration "soon"; using 0s']);
   });
 
+  test.each(["TCP", "GRPC", "HTTP", "HTTPS", "TTL", "SCRIPT"])(
+    "have no check if SERVICE_CHECK_%s is false",
+    (kind) => {
+      const label = `SERVICE_CHECK_${kind}`;
+      for (const labels of [
+        { [label]: "false" },
+        { [label]: "" },
+        { [label]: "true", [`SERVICE_80_CHECK_${kind}`]: "False" },
+      ]) {
+        const found = servicesOfContainer(container({ SERVICE_NAME: "web", ...labels }), HOST);
+        expect(found).toMatchObject({ services: [{ Checks: [] }], problems: [] });
+      }
+    },
+  );
+
+  test("have the next kind of check if one is turned off", () => {
+    const labels = { SERVICE_NAME: "web", SERVICE_CHECK_HTTP: "false", SERVICE_CHECK_TCP: "true" };
+    const { services } = servicesOfContainer(container(labels), HOST);
+    expect(services).toMatchObject([{ Checks: [{ HTTP: "", TCP: "10.0.0.7:8080" }] }]);
+  });
+
   test("never have a script, which would run outside of the container", () => {
     const labels = { SERVICE_NAME: "web", SERVICE_CHECK_SCRIPT: "rm -rf /" };
-    const { services, problems } = servicesOfContainer(container(labels), "n1", []);
+    const { services, problems } = servicesOfContainer(container(labels), HOST);
     expect(services).toMatchObject([{ Checks: [] }]);
     expect(problems).toHaveLength(1);
   });
@@ -120,7 +155,7 @@ test.each([
   [{ Status: "starting" }, ["critical"]],
   [{ Status: "unhealthy" }, ["critical"]],
 ])("a container with the health %j has the checks %j", (Health, expected) => {
-  const { services } = servicesOfContainer(container({ SERVICE_NAME: "web" }), "n1", []);
+  const { services } = servicesOfContainer(container({ SERVICE_NAME: "web" }), HOST);
   const checks = services.flatMap(
     (service) => withContainerHealth(service, { Status: "running", Health }).Checks ?? [],
   );

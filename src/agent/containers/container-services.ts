@@ -4,6 +4,7 @@
  * `SERVICE_TAGS`, `SERVICE_CHECK_HTTP`, … With a port between (`SERVICE_8080_NAME`), a label
  * concerns only that port of the container.
  */
+import { isLoopbackIp } from "../../config/index.ts";
 import { SECOND, formatDuration, parseDuration } from "../../encoding/go/index.ts";
 import { CheckDefinition, ServiceDefinition, zeroValue } from "../../model/index.ts";
 import { hostPort } from "../../platform/index.ts";
@@ -12,6 +13,8 @@ import { hostPort } from "../../platform/index.ts";
 export interface Container {
   readonly Id: string;
   readonly Names?: readonly string[] | null;
+  /** Like `Status` in `ContainerState`, but it can be out of date. */
+  readonly State?: string;
   readonly Labels?: Readonly<Record<string, string>> | null;
   readonly Ports?: readonly ContainerPort[] | null;
   /**
@@ -34,13 +37,37 @@ interface ContainerPort {
   readonly Type?: string;
 }
 
-/** The field `State` in the answer to `GET /containers/ID/json`. */
+/** The answer to `GET /containers/ID/json`. */
+export interface Inspection {
+  readonly State: ContainerState;
+  readonly Config?: {
+    readonly StopSignal?: string | number;
+    /** The seconds between the stop signal and SIGKILL. */
+    readonly StopTimeout?: number | null;
+    /** Has keys such as `80/tcp`. */
+    readonly ExposedPorts?: Readonly<Record<string, unknown>> | null;
+  };
+  readonly HostConfig?: {
+    /** The ports to publish, by keys such as `80/tcp`. */
+    readonly PortBindings?: Readonly<Record<string, readonly PortBinding[] | null>> | null;
+    readonly PublishAllPorts?: boolean;
+  };
+}
+interface PortBinding {
+  readonly HostIp?: string;
+  /** A port, a range of ports, or "" for any port. */
+  readonly HostPort?: string;
+}
+
 export interface ContainerState {
   /**
    * The state of the container: `running`, or another word such as `paused`, `restarting` or
    * `exited`.
    */
   readonly Status: string;
+  readonly ExitCode?: number;
+  /** The time of the latest start, in the format of RFC 3339. */
+  readonly StartedAt?: string;
   /**
    * The result of the container's own health check: `starting`, `healthy` or `unhealthy`. Without
    * such a check, it is missing, empty or `none`.
@@ -52,6 +79,17 @@ export interface ContainerServices {
   readonly services: readonly ServiceDefinition[];
   /** The labels of the container that have no effect, each with the reason. */
   readonly problems: readonly string[];
+  /** The ports of the container that have a service, but are published only on loopback. */
+  readonly loopbackPorts: readonly string[];
+}
+
+/** The machine on which the containers run. */
+export interface ContainerHost {
+  readonly nodeName: string;
+  /** The address at which checks probe a service that has the address of the node. */
+  readonly checkAddress: string;
+  /** All running containers, because a container can use the network of another one. */
+  readonly containers: readonly Container[];
 }
 
 /**
@@ -66,6 +104,11 @@ const DEFAULT_CHECK_INTERVAL_NS = 10 * SECOND;
  * Time after which a container's own health counts as unknown if the Engine has not reported it.
  */
 const HEALTH_TTL_NS = 90 * SECOND;
+/**
+ * The address of a restarting container that publishes no port. The name never resolves (RFC 6761),
+ * whereas an empty address would stand for the node.
+ */
+const NO_ADDRESS = "restarting.invalid";
 const ANY_ADDRESSES = new Set(["", "0.0.0.0", "::"]);
 /**
  * Matches the names of labels that have a meaning of their own. All other labels become metadata.
@@ -76,25 +119,55 @@ const RESERVED = /^(?:NAME|ID|TAGS|PORT|IGNORE|CHECK_.*)$/;
 export const isContainerService = (meta: Readonly<Record<string, string>> | null): boolean =>
   meta?.[CONTAINER_META.source] === SOURCE && meta[CONTAINER_META.id] !== undefined;
 
+/** Returns whether a service with this metadata was registered for this container. */
+export const belongsTo = (
+  meta: Readonly<Record<string, string>> | null,
+  { Id }: Container,
+): boolean => meta?.[CONTAINER_META.id] === Id.slice(0, 12);
+
 /** Returns the ID of the check with the container's own health. */
 export const healthCheckIdOf = (serviceId: string): string => `container:${serviceId}`;
 
+/** Returns the status and output of the container's check; undefined if it needs no such check. */
+export function healthOf({
+  Status,
+  ExitCode,
+  Health,
+}: ContainerState):
+  | { readonly status: "passing" | "critical"; readonly output: string }
+  | undefined {
+  if (Status === "restarting") {
+    return {
+      status: "critical",
+      output: `The container exited with code ${ExitCode} and is restarting`,
+    };
+  }
+  const health = Health?.Status ?? "";
+  if (health === "" || health === "none") return undefined;
+  return {
+    status: health === "healthy" ? "passing" : "critical",
+    output: `The container is ${health}`,
+  };
+}
+
 /**
  * Returns the service with a check that has the health of its container; unchanged if the container
- * has no health check.
+ * is running and has no health check.
  */
 export function withContainerHealth(
   service: ServiceDefinition,
-  { Health }: ContainerState,
+  state: ContainerState,
 ): ServiceDefinition {
-  const health = Health?.Status ?? "";
-  if (health === "" || health === "none") return service;
+  const health = healthOf(state);
+  if (health === undefined) return service;
   const check: CheckDefinition = {
     ...zeroValue(CheckDefinition),
     CheckID: healthCheckIdOf(service.ID),
     Name: "Health of the container",
+    // A new output reaches the catalog only after minutes, but notes do so with the registration.
+    Notes: state.Status === "restarting" ? health.output : "",
     TTL: HEALTH_TTL_NS,
-    Status: health === "healthy" ? "passing" : "critical",
+    Status: health.status,
   };
   return { ...service, Checks: [...(service.Checks ?? []), check] };
 }
@@ -102,12 +175,14 @@ export function withContainerHealth(
 /**
  * Returns one service for each named port of a container; none if its labels name no service.
  *
- * @param all the containers of the engine, because a container can use the network of another one
+ * @param restarting the inspection of a container that waits for its restart. Such a container has
+ *   neither ports nor an address, so its settings say which services it has. They lack the checks
+ *   of the labels, so that no result from before the crash counts after the restart.
  */
 export function servicesOfContainer(
   container: Container,
-  nodeName: string,
-  all: readonly Container[],
+  { nodeName, checkAddress, containers }: ContainerHost,
+  restarting?: Inspection,
 ): ContainerServices {
   const labels = new Map(
     Object.entries(container.Labels ?? {})
@@ -115,9 +190,15 @@ export function servicesOfContainer(
       .map(([label, value]) => [label.slice("SERVICE_".length), value]),
   );
   const problems: string[] = [];
-  if (labels.size === 0 || isTrue(labels.get("IGNORE"))) return { services: [], problems };
+  if (labels.size === 0 || isTrue(labels.get("IGNORE"))) {
+    return { services: [], problems, loopbackPorts: [] };
+  }
 
-  const endpoints = endpointsOf(container, labels, ownAddressOf(container, all)).filter(
+  const ports = restarting
+    ? configuredPortsOf(restarting)
+    : (container.Ports ?? []).filter(({ PublicPort }) => PublicPort);
+  const ownAddress = ownAddressOf(container, containers) ?? (restarting && NO_ADDRESS);
+  const endpoints = endpointsOf(ports, labels, ownAddress).filter(
     ({ port }) => !isTrue(labels.get(`${port}_IGNORE`)),
   );
   const named = endpoints.flatMap((endpoint) => {
@@ -127,7 +208,10 @@ export function servicesOfContainer(
     const name = own ?? (endpoints.length > 1 && shared ? `${shared}-${endpoint.port}` : shared);
     return name ? [{ name, endpoint, settings }] : [];
   });
-  if (named.length === 0 && [...labels.keys()].some((label) => /(?:^|_)NAME$/.test(label))) {
+  if (
+    named.length === 0 &&
+    [...labels].some(([label, name]) => /(?:^|_)NAME$/.test(label) && name)
+  ) {
     problems.push(
       "the container publishes no such port: publish it, or set SERVICE_PORT and give the container an address",
     );
@@ -135,7 +219,8 @@ export function servicesOfContainer(
 
   const services = named.map(({ name, endpoint, settings }): ServiceDefinition => {
     const ID = settings.get("ID") || `${nodeName}:${nameOf(container)}:${endpoint.id}`;
-    const check = checkOf(endpoint, settings, problems);
+    const target = hostPort({ host: endpoint.address || checkAddress, port: endpoint.publicPort });
+    const check = checkOf(target, settings, problems);
     return {
       ...zeroValue(ServiceDefinition),
       ID,
@@ -148,10 +233,26 @@ export function servicesOfContainer(
         [CONTAINER_META.source]: SOURCE,
         [CONTAINER_META.id]: container.Id.slice(0, 12),
       },
-      Checks: check === undefined ? [] : [check],
+      Checks: check === undefined || restarting ? [] : [check],
     };
   });
-  return { services, problems };
+  const loopbackPorts = named
+    .filter(({ endpoint }) => isLoopbackIp(endpoint.address))
+    .map(({ endpoint }) => endpoint.id);
+  return { services, problems, loopbackPorts };
+}
+
+/** Returns the ports that a container publishes when it runs. One that the engine chooses is 0. */
+function configuredPortsOf({ Config, HostConfig }: Inspection): ContainerPort[] {
+  const bindings = HostConfig?.PortBindings ?? {};
+  const exposed = HostConfig?.PublishAllPorts ? Config?.ExposedPorts : {};
+  return Object.keys({ ...exposed, ...bindings }).flatMap((key) => {
+    const [port, Type = "tcp"] = key.split("/");
+    const published: readonly PortBinding[] = bindings[key]?.length ? bindings[key] : [{}];
+    return published.map(({ HostIp: IP = "", HostPort }) => {
+      return { IP, PrivatePort: Number(port), PublicPort: Number(HostPort) || 0, Type };
+    });
+  });
 }
 
 interface Endpoint {
@@ -185,15 +286,17 @@ function ownAddressOf(container: Container, all: readonly Container[]): string |
 
 /** Returns the published ports; without any, `SERVICE_PORT` at the container's own address. */
 function endpointsOf(
-  container: Container,
+  published: readonly ContainerPort[],
   labels: ReadonlyMap<string, string>,
   ownAddress: string | undefined,
 ): Endpoint[] {
   const endpoints = new Map<string, Endpoint>();
-  for (const { IP = "", PrivatePort: port, PublicPort, Type = "tcp" } of container.Ports ?? []) {
+  for (const { IP = "", PrivatePort: port, PublicPort = 0, Type = "tcp" } of published) {
     const id = Type === "tcp" ? String(port) : `${port}:${Type}`;
-    // A port that is published for IPv4 and IPv6 is listed twice.
-    if (PublicPort === undefined || PublicPort === 0 || endpoints.has(id)) continue;
+    // A port is listed once for each of its addresses. The first one counts, unless it is a
+    // loopback address and other machines can reach a later one.
+    const first = endpoints.get(id);
+    if (first !== undefined && (!isLoopbackIp(first.address) || isLoopbackIp(IP))) continue;
     const address = ANY_ADDRESSES.has(IP) ? "" : IP;
     endpoints.set(id, { id, port, address, publicPort: PublicPort });
   }
@@ -236,11 +339,11 @@ const metaOf = (settings: ReadonlyMap<string, string>): Record<string, string> =
   );
 
 /**
- * Returns the check that the labels describe. The address is the service's own, so that labels
- * cannot reach others.
+ * Returns the check that the labels describe. The target is the service's own address and port, so
+ * that labels cannot reach others. A label with the value `false` turns off that of the image.
  */
 function checkOf(
-  { address, publicPort }: Endpoint,
+  target: string,
   settings: ReadonlyMap<string, string>,
   problems: string[],
 ): CheckDefinition | undefined {
@@ -253,7 +356,6 @@ function checkOf(
     return initial;
   };
 
-  const target = hostPort({ host: address || "127.0.0.1", port: publicPort });
   const url = (scheme: string, path: string): string =>
     `${scheme}://${target}${path.startsWith("/") ? "" : "/"}${path}`;
   const kinds: Readonly<Record<string, (value: string) => Partial<CheckDefinition>>> = {
@@ -265,12 +367,12 @@ function checkOf(
   };
 
   for (const script of ["CHECK_SCRIPT", "CHECK_CMD"]) {
-    if (settings.has(script)) {
+    if (isTrue(settings.get(script))) {
       problems.push(`SERVICE_${script}: scripts are not supported; use SERVICE_CHECK_HTTP or _TCP`);
     }
   }
 
-  const kind = Object.keys(kinds).find((label) => settings.has(label));
+  const kind = Object.keys(kinds).find((label) => isTrue(settings.get(label)));
   if (kind === undefined) return undefined;
   return {
     ...zeroValue(CheckDefinition),

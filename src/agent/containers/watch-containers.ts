@@ -1,6 +1,6 @@
 /**
  * Registers the containers of the local Docker or Podman engine as services, and deregisters those
- * that have ended.
+ * that have ended or have been told to stop.
  *
  * Each event of the engine causes a comparison of all running containers with the registered
  * services, so a lost event or a restart of either program has no consequence. Registrations are
@@ -15,6 +15,7 @@
  */
 import { messageOf } from "../../errors/index.ts";
 import { daemonAddress } from "../../checks/index.ts";
+import { isAnyAddress, isLoopbackIp } from "../../config/index.ts";
 import { roundTrip } from "../../http-client/index.ts";
 import { sameRecord, type ServiceDefinition } from "../../model/index.ts";
 import {
@@ -28,18 +29,26 @@ import type { LocalServices } from "../local/local-services.ts";
 import type { LocalState } from "../local/local-state.ts";
 import { prepareService } from "../local/prepare-service.ts";
 import {
+  belongsTo,
   healthCheckIdOf,
+  healthOf,
   isContainerService,
   servicesOfContainer,
   withContainerHealth,
   type Container,
+  type ContainerHost,
   type ContainerState,
+  type Inspection,
 } from "./container-services.ts";
+import { StopSignals } from "./stop-signals.ts";
 
 export interface ContainerWatchOptions {
   readonly platform: Platform;
   readonly logger: Logger;
   readonly nodeName: string;
+  /** The address of the node, which lookups return for a service without an address. */
+  readonly advertiseAddr: string;
+  readonly bindAddr: string;
   /**
    * The address of the engine: `unix:///path` or `tcp://host:port`. With "", the environment
    * variable DOCKER_HOST applies, or else Docker's socket.
@@ -48,7 +57,7 @@ export interface ContainerWatchOptions {
   /** Returns the present token for the services. */
   readonly token: () => string;
   readonly services: Pick<LocalServices, "registerService" | "deregisterService" | "updateTtl">;
-  readonly state: Pick<LocalState, "services" | "checks">;
+  readonly state: Pick<LocalState, "services" | "checks" | "checksOfService">;
 }
 
 /**
@@ -76,8 +85,23 @@ const RESPONSE_MAX_BYTES = 32 * 1024 * 1024;
 const OVERLAP_S = 2;
 const EVENTS = {
   type: ["container"],
-  event: ["start", "die", "died", "pause", "unpause", "rename", "health_status"],
+  // A container that is stopped or removed while it waits for a restart has no `die` event.
+  event: "start kill die died stop destroy pause unpause rename health_status".split(" "),
 };
+
+const CANNOT_REGISTER = "Cannot register a container from its labels";
+const ON_LOOPBACK =
+  "A container's port is published only on loopback, so other machines can't reach its service; publish the port on the node's address";
+
+/** One comparison of the containers with the registered services. */
+interface Comparison {
+  readonly host: ContainerHost;
+  /** The IDs of the services that stay registered. */
+  readonly wanted: Set<string>;
+  readonly warnings: Set<string>;
+  /** False if the next comparison should follow soon, even without an event. */
+  isSettled: boolean;
+}
 
 /** The engine does not know the path, for example because it has removed that container. */
 class NotFoundError extends Error {}
@@ -89,13 +113,31 @@ export function watchContainers(options: ContainerWatchOptions): Disposable {
   return { [Symbol.dispose]: () => stopped.abort() };
 }
 
+/**
+ * Returns the address at which checks probe published ports. On loopback, Docker's userland proxy
+ * accepts connections even if nothing listens in the container. So checks use the address that
+ * callers get or, behind NAT, the address at which their connections arrive.
+ */
+async function findCheckAddress({
+  platform: { network },
+  advertiseAddr,
+  bindAddr,
+}: ContainerWatchOptions): Promise<string> {
+  const isOwn = network.interfaces().some(({ address }) => address === advertiseAddr);
+  if (isOwn || isLoopbackIp(advertiseAddr)) return advertiseAddr;
+  if (!isAnyAddress(bindAddr)) return bindAddr;
+  return (await network.sourceAddressFor(advertiseAddr)) ?? "127.0.0.1";
+}
+
 class ContainerWatch {
   readonly #options: ContainerWatchOptions;
+  readonly #stopSignals: StopSignals;
   /** Problems that were logged, so that each is logged once. */
   #reported = new Set<string>();
 
   constructor(options: ContainerWatchOptions) {
     this.#options = options;
+    this.#stopSignals = new StopSignals(options.platform.clock);
   }
 
   async run(signal: AbortSignal): Promise<void> {
@@ -104,20 +146,25 @@ class ContainerWatch {
     while (!signal.aborted) {
       using connection = new Connection(signal);
       try {
+        const checkAddress = await findCheckAddress(this.#options);
+        const readEvents = this.#stopSignals.createReader();
         const sinceS = Math.floor(platform.clock.wallMs() / 1000) - OVERLAP_S;
         const filters = encodeURIComponent(JSON.stringify(EVENTS));
         void this.#request(`/events?since=${sinceS}&filters=${filters}`, {
           signal: connection.signal,
-          onData: () => connection.wake(),
+          onData: (bytes) => {
+            readEvents(bytes);
+            connection.wake();
+          },
         }).then(
           () => connection.end(new Error("the engine closed the event stream")),
           (error: unknown) => connection.end(error),
         );
         while (!connection.signal.aborted) {
-          const isComplete = await this.#compare(connection.signal);
+          const isSettled = await this.#compare(checkAddress, connection.signal);
           if (lastError !== "") logger.info("Reconnected to the container engine");
           lastError = "";
-          await connection.wait(platform, isComplete ? COMPARE_INTERVAL_MS : RETRY_MS);
+          await connection.wait(platform, isSettled ? COMPARE_INTERVAL_MS : RETRY_MS);
         }
         throw connection.signal.reason;
       } catch (error) {
@@ -140,61 +187,93 @@ class ContainerWatch {
   /**
    * Registers and deregisters what has changed.
    *
-   * @returns whether the engine has reported the state of each container
+   * @returns whether the state of each container is known, and changes only with an event
    */
-  async #compare(signal: AbortSignal): Promise<boolean> {
-    const { nodeName, services, state, logger } = this.#options;
+  async #compare(checkAddress: string, signal: AbortSignal): Promise<boolean> {
+    const { nodeName, services, state, logger, platform } = this.#options;
+    const listedMs = platform.clock.now();
     const containers = await this.#read<Container[]>("/containers/json", LIST_TIMEOUT_MS, signal);
-    const wanted = new Set<string>();
-    const problems = new Set<string>();
-    let isComplete = true;
-    const labeled = containers.flatMap((container) => {
-      const found = servicesOfContainer(container, nodeName, containers);
-      const label = { container: container.Names?.[0] ?? container.Id };
-      const report = (problem: unknown): void => this.#report(problems, messageOf(problem), label);
-      const hasLabels = found.services.length > 0 || found.problems.length > 0;
-      return hasLabels ? [{ container, found, report }] : [];
+    this.#stopSignals.retain(new Set(containers.map(({ Id }) => Id)), listedMs);
+    const host = { nodeName, checkAddress, containers };
+    const comparison: Comparison = {
+      host,
+      wanted: new Set(),
+      warnings: new Set(),
+      isSettled: true,
+    };
+    const labeled = containers.filter((container) => {
+      const found = servicesOfContainer(container, host);
+      return found.services.length > 0 || found.problems.length > 0;
     });
 
     for (let start = 0; start < labeled.length; start += INSPECT_BATCH_SIZE) {
       const batch = labeled.slice(start, start + INSPECT_BATCH_SIZE);
-      const states = await Promise.all(
-        batch.map(({ container, report }) => this.#inspect(container, signal).catch(report)),
+      const inspections = await Promise.all(
+        batch.map((container) =>
+          this.#inspect(container, signal).catch((error: unknown) => {
+            this.#warn(comparison, container, CANNOT_REGISTER, { problem: messageOf(error) });
+            return undefined;
+          }),
+        ),
       );
-      for (const [index, { found, report }] of batch.entries()) {
+      for (const [index, container] of batch.entries()) {
         signal.throwIfAborted();
-        const current = states[index];
-        if (current !== undefined && current.Status !== "running") continue;
-        for (const { ID } of found.services) wanted.add(ID);
-        if (current === undefined) {
-          // The container's state is unknown. Its services stay registered, and their checks
-          // decide.
-          isComplete = false;
-          continue;
-        }
-        found.problems.forEach(report);
-        for (const service of found.services) await this.#update(service, current).catch(report);
+        await this.#compareContainer(comparison, container, inspections[index]);
       }
     }
-    this.#reported = problems;
+    this.#reported = comparison.warnings;
 
     const ended = [...state.services]
-      .filter(([id, { service }]) => isContainerService(service.Meta) && !wanted.has(id))
+      .filter(([id, { service }]) => isContainerService(service.Meta) && !comparison.wanted.has(id))
       .map(([id]) => id);
     for (const id of ended) {
       await services.deregisterService(id);
       logger.info("Deregistered a stopped container's service", { service: id });
     }
-    return isComplete;
+    return comparison.isSettled;
   }
 
-  async #inspect({ Id }: Container, signal: AbortSignal): Promise<ContainerState> {
-    const target = `/containers/${Id}/json`;
+  /** Registers the services that a container should have, and adds them to the comparison. */
+  async #compareContainer(
+    comparison: Comparison,
+    container: Container,
+    inspection: Inspection | undefined,
+  ): Promise<void> {
+    const status = inspection?.State.Status;
+    // A container that has restarted since the list was made has ports that the list lacks.
+    if (inspection === undefined || (status === "running" && container.State === "restarting")) {
+      // The container's state is unknown. Its services stay registered, and their checks decide.
+      for (const [id, { service }] of this.#options.state.services) {
+        if (belongsTo(service.Meta, container)) comparison.wanted.add(id);
+      }
+      comparison.isSettled = false;
+      return;
+    }
+    if (status !== "running" && status !== "restarting") return;
+    if (status === "running" && this.#stopSignals.isStopping(container.Id, inspection)) {
+      comparison.isSettled = false;
+      return;
+    }
+
+    const restarting = status === "restarting" ? inspection : undefined;
+    const found = servicesOfContainer(container, comparison.host, restarting);
+    const report = (problem: unknown): void =>
+      this.#warn(comparison, container, CANNOT_REGISTER, { problem: messageOf(problem) });
+    found.problems.forEach(report);
+    for (const port of found.loopbackPorts) {
+      this.#warn(comparison, container, ON_LOOPBACK, { port });
+    }
+    for (const service of found.services) {
+      comparison.wanted.add(service.ID);
+      await this.#update(service, inspection.State).catch(report);
+    }
+  }
+
+  async #inspect({ Id }: Container, signal: AbortSignal): Promise<Inspection> {
     try {
-      return (await this.#read<{ State: ContainerState }>(target, INSPECT_TIMEOUT_MS, signal))
-        .State;
+      return await this.#read<Inspection>(`/containers/${Id}/json`, INSPECT_TIMEOUT_MS, signal);
     } catch (error) {
-      if (error instanceof NotFoundError) return { Status: "removed" };
+      if (error instanceof NotFoundError) return { State: { Status: "removed" } };
       throw error;
     }
   }
@@ -211,17 +290,21 @@ class ContainerWatch {
         `the ID "${service.ID}" belongs to a service that no container has registered: change SERVICE_ID, or deregister that service`,
       );
     }
+
+    const health = healthOf(current);
+    const checkId = healthCheckIdOf(service.ID);
+    // A registration writes the check's present output to the catalog, whereas a later change of
+    // only the output is deferred. So the reason for a failure is stored first.
+    if (health?.status === "critical" && state.checks.get(checkId)?.check.Status === "critical") {
+      await services.updateTtl(checkId, health.status, health.output);
+    }
+
     const definition = { ...withContainerHealth(service, current), Token: token() };
     if (!this.#isRegistered(definition)) {
       await services.registerService(definition, { origin: "api", replaceExistingChecks: true });
       logger.info("Registered a container's service", { service: service.ID });
     }
-    const health = definition.Checks?.find(
-      ({ CheckID }) => CheckID === healthCheckIdOf(service.ID),
-    );
-    if (health === undefined) return;
-    const status = health.Status === "passing" ? "passing" : "critical";
-    await services.updateTtl(health.CheckID, status, `The container is ${current.Health?.Status}`);
+    if (health !== undefined) await services.updateTtl(checkId, health.status, health.output);
   }
 
   /**
@@ -233,6 +316,14 @@ class ContainerWatch {
     const { service, checks } = prepareService(definition);
     const entry = state.services.get(service.ID);
     if (entry?.token !== definition.Token || !sameRecord(entry.registered, service)) return false;
+
+    // Checks come and go with a restart. Those that someone has added through the API can stay.
+    const hasOldCheck = state.checksOfService(service.ID).some(({ check: { CheckID: id } }) => {
+      const isOwn = id === healthCheckIdOf(service.ID) || id.startsWith(`service:${service.ID}`);
+      return isOwn && !checks.some(({ CheckID }) => CheckID === id);
+    });
+    if (hasOldCheck) return false;
+
     return checks.every((check) => {
       const known = state.checks.get(check.CheckID)?.definition;
       // The initial status of a check is not a change, so it is left out of the comparison.
@@ -240,15 +331,17 @@ class ContainerWatch {
     });
   }
 
-  #report(problems: Set<string>, problem: string, label: { readonly container: string }): void {
-    const key = `${label.container}: ${problem}`;
-    if (!this.#reported.has(key) && !problems.has(key)) {
-      this.#options.logger.warn("Cannot register a container from its labels", {
-        ...label,
-        problem,
-      });
-    }
-    problems.add(key);
+  /** Logs a warning about a container, unless this comparison or the previous one has logged it. */
+  #warn(
+    { warnings }: Comparison,
+    { Names, Id }: Container,
+    message: string,
+    details: Readonly<Record<string, string>>,
+  ): void {
+    const fields = { container: Names?.[0] ?? Id, ...details };
+    const key = JSON.stringify(fields);
+    if (!this.#reported.has(key) && !warnings.has(key)) this.#options.logger.warn(message, fields);
+    warnings.add(key);
   }
 
   async #read<T>(target: string, timeoutMs: number, signal: AbortSignal): Promise<T> {
@@ -267,7 +360,10 @@ class ContainerWatch {
    */
   async #request(
     target: string,
-    { signal, onData }: { readonly signal: AbortSignal; readonly onData?: () => void },
+    {
+      signal,
+      onData,
+    }: { readonly signal: AbortSignal; readonly onData?: (bytes: Uint8Array) => void },
   ): Promise<string> {
     const { platform, host } = this.#options;
     const engine = host || dockerHostOf(platform.host);

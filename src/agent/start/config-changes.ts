@@ -51,7 +51,7 @@ export async function startWatchers(
   { watches, notifications }: ApiClients,
   { reload }: ConfigChanges,
 ): Promise<void> {
-  const { autoReload, containers, nodeName } = config();
+  const { autoReload, containers, nodeName, advertiseAddr, bindAddr } = config();
   scope.use(watches).update(config());
   await scope.use(notifications).update("start");
 
@@ -64,6 +64,7 @@ export async function startWatchers(
     const { watchContainers } = await import("../containers/watch-containers.ts");
     const { host } = containers;
     const token = (): string => config().tokens.configFileServiceRegistration;
-    scope.use(watchContainers({ platform, logger, nodeName, host, token, services, state }));
+    const node = { nodeName, advertiseAddr, bindAddr };
+    scope.use(watchContainers({ platform, logger, ...node, host, token, services, state }));
   }
 }

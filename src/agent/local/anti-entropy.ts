@@ -42,7 +42,12 @@ import {
 import { tokenOf, type RegistrationContext } from "./registration-context.ts";
 import { groupsThatFit, withoutTags } from "./registration-size.ts";
 import { SyncSchedule } from "./sync-schedule.ts";
-import { findOutdated, unreportedFailuresOf, withdrawIfWrong } from "./withdraw-if-wrong.ts";
+import {
+  findOutdated,
+  recoveryWaitMs,
+  unreportedFailuresOf,
+  withdrawIfWrong,
+} from "./withdraw-if-wrong.ts";
 import { markDeniedWrappers } from "./wrapper-tokens.ts";
 
 /** Maximum number of refused records that a sync logs. */
@@ -67,6 +72,8 @@ export class AntiEntropy implements Disposable {
   readonly #syncs = new SerialQueue();
   #queued: Promise<boolean> | undefined;
   readonly #outputTimers = new Map<string, Disposable>();
+  /** The services that leave the catalog when their timer fires, unless they have recovered. */
+  readonly #recoveryTimers = new Map<string, Disposable>();
   #isNodeInSync = false;
   /** Removals that the servers refused: the next full sync retries them with the same tokens. */
   readonly #refusedRemovals: { readonly service: Removals; readonly check: Removals } = {
@@ -209,6 +216,7 @@ export class AntiEntropy implements Disposable {
     this.#schedule[Symbol.dispose]();
     for (const timer of this.#outputTimers.values()) timer[Symbol.dispose]();
     this.#outputTimers.clear();
+    for (const timer of this.#recoveryTimers.values()) timer[Symbol.dispose]();
   }
 
   #enqueueFullSync(): Promise<boolean> {
@@ -340,12 +348,26 @@ export class AntiEntropy implements Disposable {
     await this.#syncAll(unsyncedChecks, (id) => this.#registerCheck(info, id));
     await deregisterChecks(safeRemovalsOf(state, checksToRemove));
 
+    const { clock } = this.#options.platform;
     const outdated = await findOutdated(this.#options, this.#blockedServices);
     await this.#syncAll(this.#blockedServices, async (id) => {
-      await withdrawIfWrong(this.#options, id, outdated);
+      const waitMs = outdated.has(id) ? 0 : recoveryWaitMs(state, id, clock.now());
+      if (waitMs === 0) await withdrawIfWrong(this.#options, id, outdated);
+      else this.#reconsiderAfter(waitMs, id);
       this.#blockedServices.delete(id);
     });
     if (!this.#isNodeInSync && !this.#isClosed) await this.#registerNode(info);
+  }
+
+  #reconsiderAfter(waitMs: number, serviceId: string): void {
+    if (this.#isClosed) return;
+    this.#recoveryTimers.get(serviceId)?.[Symbol.dispose]();
+    const timer = this.#options.platform.clock.after(waitMs, () => {
+      this.#recoveryTimers.delete(serviceId);
+      this.#blockedServices.add(serviceId);
+      void this.syncChanges();
+    });
+    this.#recoveryTimers.set(serviceId, timer);
   }
 
   /**

@@ -3,10 +3,14 @@
  * that. Otherwise it would keep receiving traffic.
  */
 import { CONSUL_SERVICE, foldCase } from "../../model/index.ts";
+import type { Instant } from "../../platform/index.ts";
 import { DEFAULT_QUERY, isOutage, type Delegate } from "../../rpc/index.ts";
 import type { CheckEntry, LocalState } from "./local-state.ts";
-import { isLasting, isStorageFull, refusalOf } from "./refusals.ts";
+import { isForbidden, isLasting, isStorageFull, refusalOf } from "./refusals.ts";
 import type { RegistrationContext } from "./registration-context.ts";
+
+/** How long a service whose token is denied may fail before it leaves the catalog. */
+const RECOVERY_MS = 10_000;
 
 /** Returns the critical checks of a service that ACLs or a full storage keep out of the catalog. */
 export function unreportedFailuresOf(state: LocalState, serviceId: string): readonly CheckEntry[] {
@@ -17,6 +21,17 @@ export function unreportedFailuresOf(state: LocalState, serviceId: string): read
       ({ check }) =>
         check.Status === "critical" && isLasting(state.refusedChecks.get(check.CheckID)),
     );
+}
+
+/**
+ * Returns how much longer the agent waits for a failed service to recover, before it withdraws it.
+ * A denied token can't bring the service back, so a mere restart would otherwise hide it for good.
+ */
+export function recoveryWaitMs(state: LocalState, serviceId: string, now: Instant): number {
+  const waits = unreportedFailuresOf(state, serviceId).map(({ check, criticalSince = now }) =>
+    isForbidden(state.refusedChecks.get(check.CheckID)) ? criticalSince + RECOVERY_MS - now : 0,
+  );
+  return waits.length === 0 ? 0 : Math.max(0, Math.min(...waits));
 }
 
 type Context = RegistrationContext & { readonly delegate: Delegate };

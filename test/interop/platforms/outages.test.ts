@@ -139,19 +139,10 @@ const EVENTS: Record<string, () => Promise<void>> = {
   "a power cut without servers": () => withoutServers(SERVERS, () => cluster.reboot("power cut")),
 };
 
-/**
- * See "A restart after its token was deleted can hide a healthy instance" in known-issues.md. The
- * plain app suffers from that only by chance, so these events can't be expected to fail each time.
- */
-const KNOWN_ISSUE_EVENTS = [
-  "restarts with a deleted token",
-  "a token deleted just before a restart",
-];
-
 test.for(Object.entries(EVENTS))(
   "the wrapped app is no worse off after %s",
   { timeout: EVENT_TIMEOUT_MS },
-  async ([name, event], { skip }) => {
+  async ([name, event]) => {
     const { orders, plain } = await cluster.measure(event);
     const pair = (read: (one: Outcome) => number | string) => `${read(orders)} / ${read(plain)}`;
     table[name] = {
@@ -165,10 +156,6 @@ test.for(Object.entries(EVENTS))(
     expect(plain.requestCount - plain.failureCount, "the caller works").toBeGreaterThan(10);
     expect(plain.startMs, "the plain app starts").toBeLessThan(Infinity);
     expect(orders.startMs, logs).toBeLessThanOrEqual(plain.startMs + START_ALLOWANCE_MS);
-    skip(
-      KNOWN_ISSUE_EVENTS.includes(name) && orders.failureCount > plain.failureCount,
-      "known issue",
-    );
     expect(orders.failureCount, logs).toBeLessThanOrEqual(plain.failureCount);
   },
 );

@@ -66,6 +66,9 @@ test("a service whose token was deleted leaves the catalog when it fails, and re
   expect([await agent.countHealthy(), await agent.countRefused()]).toEqual([1, 0]);
 
   await agent.send("PUT", "/v1/agent/check/fail/service:web");
+  await agent.clock.run(9000);
+  expect(await agent.countHealthy()).toBe(1);
+  await agent.clock.run(1100);
   expect(await agent.countHealthy()).toBe(0);
   await agent.clock.run(5 * MINUTE_MS);
   expect([await agent.countHealthy(), await agent.countRefused()]).toEqual([0, 2]);

@@ -75,8 +75,7 @@ test.each(Object.keys(BAD_FILES))("a crashed app returns if the token file %s", 
   expect([second.servedMode, await countListed(cluster)]).toEqual(["v1", 1]);
 });
 
-// See "A restart after its token was deleted can hide a healthy instance" in known-issues.md.
-test.fails("a restarted app is listed after its token was deleted", async () => {
+test("a restarted app is listed after its token was deleted", async () => {
   await using cluster = await startOrdersCluster();
   const first = await start(cluster);
   await deleteToken(cluster);

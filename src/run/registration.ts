@@ -193,19 +193,23 @@ export class Registration implements Disposable {
       this.nodeAddress ??= await this.#agent.readNodeAddress(own.Node, token);
     }
 
-    const stale = this.#report(checks);
+    // An agent responds to another service's token with no checks, and not with an error.
+    const stale = own === undefined && this.#isOnTest(token) ? [] : this.#report(checks);
     const wanted = this.#registrant.wanted();
     if (wanted === undefined) {
       if (own !== undefined) await this.#agent.deregister(token);
       return false;
     }
 
-    // The process check changes first, so that an instance without probes is never passing.
+    // The process check fails before the probes are removed, and passes only once they exist, so
+    // that an instance without probes is never passing.
     const { failure, probed } = wanted;
+    const isProbeMissing = this.#probesAmong(checks).length < this.#probeIds.length;
+    const mayUpdate = own !== undefined && (failure !== undefined || !isProbeMissing);
     const isRenewalDue =
       this.#probeIds.length === 0 && platform.clock.now() - this.#renewedAt >= RENEWAL_MS;
     const isSame = own?.Status === (failure === undefined ? "passing" : "critical");
-    if (own !== undefined && (!isSame || own.Output !== (failure ?? "") || isRenewalDue)) {
+    if (mayUpdate && (!isSame || own.Output !== (failure ?? "") || isRenewalDue)) {
       await this.#agent.updateProcessCheck(failure, token);
       this.#renewedAt = platform.clock.now();
     }
@@ -213,7 +217,7 @@ export class Registration implements Disposable {
     this.#probed = probed;
 
     const hasProbes = probed !== undefined && this.nodeAddress !== undefined;
-    const lacksProbe = hasProbes && this.#probesAmong(checks).length < this.#probeIds.length;
+    const lacksProbe = hasProbes && isProbeMissing;
     const notes = own === undefined ? "" : (failure ?? "");
     const parts = { meta: wanted.meta, notes, hasProbes, nodeAddress: this.nodeAddress };
     const identity = JSON.stringify([token, parts]);

@@ -148,6 +148,21 @@ test("instances stay in lookups when the servers return after a power cut", asyn
   }
 });
 
+test("a failing instance is never listed while it returns to an agent that has lost it", async () => {
+  await using cluster = await startOrders(1);
+  cluster.wrappers[0]!.interpret = () => "sick";
+  await cluster.clock.run(3000);
+  await cluster.requestClient("PUT", "agent/service/deregister/orders-8001");
+  cluster.clients[0]!.crash();
+  await cluster.clock.run(2000);
+  await cluster.clock.until(cluster.clients[0]!.start());
+
+  // Each lookup takes about a millisecond.
+  const endAt = cluster.clock.now() + 3000;
+  while (cluster.clock.now() < endAt) expect(await cluster.passingPorts()).toEqual([]);
+  expect(await cluster.instances()).toHaveLength(1);
+});
+
 test("oversized keys are refused, and the instances keep serving", async () => {
   await using cluster = await startOrders(2);
   for (const count of [3, 5]) {

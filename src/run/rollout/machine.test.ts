@@ -153,6 +153,16 @@ describe("a starting instance", () => {
   });
 });
 
+test("other values count as a change, although a rebuilt cluster has the same indexes", () => {
+  const s = healthy();
+  expect(s.machine.published.result?.outcome).toBe("applied");
+
+  s.keys("B", "rA");
+  expect(s.machine.published.result).toBeUndefined();
+  claim(s);
+  expect(s.catalog()).toBe("launch B");
+});
+
 describe("a claim", () => {
   test("waits until the catalog shows its own nonce, for ten seconds", () => {
     const s = healthy();

@@ -122,7 +122,7 @@ export class RolloutMachine {
   #onKeys(keys: Keys, app: AppStatus): void {
     const isFirst = this.#keysAt === undefined;
     this.#unreadableReason = undefined;
-    if (!isFirst && keys.revision === this.progress.target?.revision) return;
+    if (!isFirst && transitions.areSameKeys(keys, this.progress.target)) return;
 
     this.progress = transitions.withKeys(this.progress, keys);
     this.#keysAt = this.#now;

@@ -62,11 +62,15 @@ export interface Target extends Keys {
 export const isSame = (a: Settings | undefined, b: Settings | undefined): boolean =>
   a?.version === b?.version;
 
+/** A cluster that is rebuilt can give other values the same indexes, and so the same revision. */
+export const areSameKeys = (a: Keys, b: Keys | undefined): boolean =>
+  a.revision === b?.revision && isSame(a.settings, b.settings);
+
 /** Takes note of keys. Attempts belong to one revision, so new keys start without any. */
 export function withKeys(progress: Progress, keys: Keys): Progress {
   const { target: old, trial, running } = progress;
   const { revision, settings, note } = keys;
-  const isKnown = old?.revision === revision && isSame(old.settings, settings);
+  const isKnown = old !== undefined && areSameKeys(keys, old);
   const attempts = isKnown ? old : { failureCount: 0, pauseMs: FIRST_PAUSE_MS, notBefore: 0 };
   let target: Target = { ...attempts, ...keys };
   if (settings === undefined) target = { ...target, result: { outcome: "rejected", reason: note } };

@@ -37,7 +37,9 @@ export async function readCatalog(
     ({ Node, Service }) => Service.ID === own.id && Node.Node === own.node,
   );
   const peers = records.filter((record) => record !== ownRecord).map(peerOf);
-  return { own: ownRecord && peerOf(ownRecord), peers };
+  // Instances that can't see each other would all consider themselves alone, and restart together.
+  const isPartial = response.headers.get("x-consul-results-filtered-by-acls") === "true";
+  return { own: isPartial ? undefined : ownRecord && peerOf(ownRecord), peers };
 }
 
 const isMaintenance = ({ CheckID }: HealthCheck): boolean =>

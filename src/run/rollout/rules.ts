@@ -32,7 +32,10 @@ export interface Peer {
   readonly result: Result | undefined;
 }
 
-/** One consistent read of the service's instances. */
+/**
+ * One consistent read of the service's instances. `own` is undefined if the catalog lacks this
+ * instance, or hides any instance from the token.
+ */
 export type CatalogView = Readonly<{ own: Peer | undefined; peers: readonly Peer[] }>;
 
 /** Why a healthy instance may not take its turn now. */
@@ -80,7 +83,8 @@ export function findObstacle(view: CatalogView, candidate: Candidate): Obstacle 
   });
 
   if (view.own === undefined) {
-    const reason = "it can't find itself in the catalog. Its token needs node:read on all nodes";
+    const reason =
+      "it can't see all instances in the catalog. Its token needs node:read on all nodes";
     return blockedBy(undefined, reason);
   }
 

@@ -62,6 +62,10 @@ export class ChildApp implements App, Disposable {
 
   async start(settings: Settings): Promise<AppProcess> {
     const { argv, delivery, checkCommand: line, socketCount, stopSignal, log } = this.#options;
+    // Saved settings may come from other flags, and Node's error for a bad value would quote it.
+    const problem = this.validate(settings);
+    if (problem !== undefined) throw new RunError(problem);
+
     let env: Record<string, string> = {};
     if (delivery instanceof SettingsDirectory) await delivery.write(settings);
     else env = delivery.variablesOf(settings);

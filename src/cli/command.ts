@@ -113,6 +113,11 @@ export interface Command {
   readonly flags: readonly CommandFlag[];
   /** Whether flags may also follow the first argument. Consul's commands do not allow that. */
   readonly acceptsLateFlags?: boolean;
+  /**
+   * Whether the arguments are another program's command line, so that a `-h` among them is no
+   * request for help. Consul's commands need `--` for that.
+   */
+  readonly passesArguments?: boolean;
   /** A text that is printed before the message of a `Failure`, such as `==> `. */
   readonly failurePrefix?: string;
   /**

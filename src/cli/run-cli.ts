@@ -84,6 +84,7 @@ function flagsIn(argv: readonly string[]): readonly string[] {
 interface Line {
   readonly wantsHelp: boolean;
   readonly wantsVersion: boolean;
+  readonly hasLeadingHelp: boolean;
   /** Whether there are invalid flags before the command. */
   readonly hasLeadingFlags: boolean;
   /** The longest name of a command or group that the arguments begin with. */
@@ -101,6 +102,7 @@ function parseLine(argv: readonly string[]): Line {
   return {
     wantsHelp: words.some((word) => HELP.has(word)),
     wantsVersion: before.some((word) => VERSION.has(word)),
+    hasLeadingHelp: before.some((word) => HELP.has(word)),
     hasLeadingFlags: before.some((word) => !HELP.has(word)),
     name: length === undefined ? undefined : called.slice(0, length).join(" "),
     rest: called.slice(length ?? 0),
@@ -141,7 +143,7 @@ async function dispatch(line: Line, host: CliHost): Promise<number> {
   const group = GROUPS[line.name];
   const row = COMMANDS[line.name];
   const command = await row?.load();
-  if (command !== undefined && !line.hasLeadingFlags && !line.wantsHelp) {
+  if (command !== undefined && !line.hasLeadingFlags && !wantsHelpFor(command, line)) {
     return runCommand(command, line.rest, host);
   }
 
@@ -161,6 +163,17 @@ async function dispatch(line: Line, host: CliHost): Promise<number> {
   await rejectUnknownCommand(line, host, 1);
   host.stderr(help);
   return 1;
+}
+
+function wantsHelpFor(command: Command, { wantsHelp, hasLeadingHelp, rest }: Line): boolean {
+  if (!wantsHelp || hasLeadingHelp || command.passesArguments !== true) return wantsHelp;
+  try {
+    const { args } = parseCommandFlags(command.flags, rest);
+    return rest.slice(0, rest.length - args.length).some((word) => HELP.has(word));
+  } catch {
+    // No command defines `-h`, so it is an error among the flags. So is a mistyped flag.
+    return true;
+  }
 }
 
 /**

@@ -103,6 +103,7 @@ Usage: rollcall run -name=NAME [-port=PORT] [options] -- COMMAND [ARG...]
       "How long the app may take to stop before it is killed. Default: 30s.",
     ),
   ],
+  passesArguments: true,
   run: runApp,
 };
 

@@ -1,4 +1,5 @@
 /** `rollcall kv sync -retry`: gives unchanged settings a new revision, and so a fresh trial. */
+import { RollcallError } from "../../../errors/index.ts";
 import { deadlineSignal } from "../../../platform/index.ts";
 import { RETRY_KEY } from "../../../status/index.ts";
 import type { ApiClient } from "../../api/api-client.ts";
@@ -28,11 +29,20 @@ export async function retryRollouts(
 
   // Writing the same value again would leave the key's modify index unchanged.
   const value = Buffer.from(Buffer.from(platform.random.bytes(8)).toString("hex"));
+
+  // Any service can name a prefix that this token may not write, which must not block the others.
+  const problems: string[] = [];
   for (const prefix of found.length > 0 ? found : [synced]) {
     const key = prefix + RETRY_KEY;
-    await prefixErrors(printable(`Error! Could not write ${key}`), putKey(api, key, value));
-    stdout(`${printable(`Requested a fresh trial of the settings under ${prefix}`)}\n`);
+    try {
+      await putKey(api, key, value);
+      stdout(`${printable(`Requested a fresh trial of the settings under ${prefix}`)}\n`);
+    } catch (error) {
+      if (!(error instanceof RollcallError)) throw error;
+      problems.push(printable(`Error! Could not write ${key}: ${error.message}`));
+    }
   }
+  if (problems.length > 0) throw new Failure(problems.join("\n"));
 }
 
 async function findPrefixes(

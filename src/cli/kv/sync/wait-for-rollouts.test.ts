@@ -83,6 +83,20 @@ test("-retry gives rejected settings a fresh trial, also from a parent folder", 
   expect(served()).toEqual(["crash", "crash"]);
 });
 
+test("-retry reaches its own prefix although another service names a folder above it", async () => {
+  const { lab, clock, first, second, addInstance, sync, served } = await startOrders();
+  expect(await sync("crash")).toEqual(result(1, "add -retry"));
+  addInstance("-name=shop", "-config=config/");
+  await clock.run(5000);
+
+  for (const wrapper of [first, second]) wrapper.interpret = () => "repaired";
+  const rules = `key_prefix "${PREFIX}" { policy = "write" } service_prefix "" { policy = "read" }`;
+  const token = await lab.createToken(`${NODES} ${rules}`);
+  expect(await sync("crash", `-retry -token=${token}`)).toEqual(result(1, "config/.retry"));
+  await clock.run(30_000);
+  expect(served().slice(0, 2)).toEqual(["crash", "crash"]);
+});
+
 test("counts its time limit from the last progress", async () => {
   const { clock, addInstance, sync } = await startOrders();
   for (let count = 0; count < 4; count += 1) addInstance();

@@ -43,6 +43,11 @@ case ${1:-} in
     ;;
 esac
 
+# These commands save their state under HOME by default, which is root's here, and is not on a volume.
+case ${2:-} in
+  run | forward) [ -n "${XDG_STATE_HOME:-}" ] || export STATE_DIRECTORY="${STATE_DIRECTORY:-$data/state}" ;;
+esac
+
 if [ "$(id -u)" != 0 ] || [ -n "${CONSUL_DISABLE_PERM_MGMT+set}" ]; then exec "$@"; fi
 
 uid=${CONSUL_UID:-$(id -u consul)}

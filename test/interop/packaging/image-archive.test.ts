@@ -2,7 +2,7 @@
  * The archive of the container image, without an engine. The tests in test/interop/platforms/ run
  * it on Docker and Kubernetes.
  */
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { VERSION } from "../../../src/model/version.ts";
@@ -31,12 +31,15 @@ const IN_ROOT = [
 async function expectRunAsEntryPoint(agent: Program, entryPoint: readonly string[], root: string) {
   const inNetwork = ["nsenter", `--target=${agent.child.pid}`, "--net"];
   const app =
-    "rollcall run -name=web -port=8080 -check=/passwd -drain=1s -state-dir=/tmp -- httpd -f -p 8080 -h /etc";
+    "rollcall run -name=web -port=8080 -check=/passwd -drain=1s -config=web/ -- httpd -f -p 8080 -h /etc";
+  await run([...inNetwork, "curl", "-sXPUT", "-d", "v1", "127.0.0.1:8500/v1/kv/web/mode"]);
   await using container = new Program([
     ...inNetwork,
     ..."unshare --mount --pid --fork --kill-child sh -ec".split(" "),
     'cd "$0"; mount --bind /dev/null dev/null; mount -t proc proc proc; exec chroot . /usr/bin/env -i "$@"',
     root,
+    // A container engine sets this variable for the container's initial user.
+    "HOME=/root",
     ...entryPoint,
     ...app.split(" "),
   ]);
@@ -54,7 +57,10 @@ async function expectRunAsEntryPoint(agent: Program, entryPoint: readonly string
     async () => container.isRunning,
     (runs) => !runs,
   );
-  expect(container.output).toMatch(/^rollcall: web-8080 is healthy\nrollcall: Draining for 1s\n$/);
+  expect(container.output).toMatch(
+    /^rollcall: Starting the app .*\nrollcall: web-8080 is healthy\nrollcall: Draining for 1s\n$/,
+  );
+  expect(readdirSync(join(root, "consul/data/state"))).toEqual(["run-web-8080.json"]);
   expect([container.child.exitCode, await readChecks()]).toEqual([0, "{}"]);
 }
 

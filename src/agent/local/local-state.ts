@@ -247,7 +247,9 @@ export class LocalState {
   /**
    * Stores the result of a check.
    *
-   * @returns what changed. A changed output is marked later.
+   * @returns what changed. A changed output is marked later. A probe's first failure counts as a
+   *   new status: a probe is also critical before it has run, and only its output tells readers of
+   *   the catalog, such as `rollcall forward`, that it has really failed.
    */
   updateCheck(id: string, status: CheckStatus, output: string): "nothing" | "output" | "status" {
     const entry = this.checks.get(id);
@@ -255,17 +257,19 @@ export class LocalState {
     const { check } = entry;
     if (check.Status === status && check.Output === output) return "nothing";
     const isStatusNew = check.Status !== status;
+    const isFirstFailure = status === "critical" && check.Output === "" && check.Type !== "ttl";
+    const isUrgent = isStatusNew || isFirstFailure;
 
     this.checks.set(id, {
       ...entry,
       check: { ...check, Status: status, Output: output },
       criticalSince: criticalSince(entry.criticalSince, status, this.#clock.now()),
-      isOutputDeferred: !isStatusNew,
+      isOutputDeferred: !isUrgent,
     });
-    if (isStatusNew) this.unsyncedChecks.add(id);
+    if (isUrgent) this.unsyncedChecks.add(id);
     if (isStatusNew) this.callerTokens.check.delete(id);
     this.#notifyOfCheck(check.ServiceID);
-    return isStatusNew ? "status" : "output";
+    return isUrgent ? "status" : "output";
   }
 
   /**

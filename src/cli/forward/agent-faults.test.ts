@@ -16,7 +16,7 @@ async function setUp() {
   const cluster = await startAgentCluster(3, "");
   const { clock } = cluster.world;
   await cluster.leader();
-  await startApp(cluster.world, "db", "10.0.1.1", 5432);
+  const app = await startApp(cluster.world, "db", "10.0.1.1", 5432);
   const [database, caller] = [await cluster.addClient(DATABASE), await cluster.addClient("")];
   for (const { agent } of [database, caller]) await clock.until(agent.joinConfigured("lan"));
   await clock.run(30_000);
@@ -32,7 +32,7 @@ async function setUp() {
     }
     return [...answers];
   };
-  return { ...cluster, clock, database, start, callFor };
+  return { ...cluster, clock, app, database, start, callFor };
 }
 
 test.each(["crashes", "leaves"])("no call fails if the only instance's agent %s", async (fault) => {
@@ -50,6 +50,20 @@ test.each(["crashes", "leaves"])("no call fails if the only instance's agent %s"
   expect(await callFor(30)).toEqual(["db"]);
   expect(forward.output.stdout).toMatch(/Forwarding to healthy instances.*\n$/);
   expect(forward.count("closing new")).toBe(0);
+});
+
+test("drops an instance whose first check after its agent's restart fails", async () => {
+  await using cluster = await setUp();
+  const { clock, database } = cluster;
+  await using forward = await cluster.start();
+  await clock.until(database.agent.leave());
+  await clock.until(Promise.resolve(database[Symbol.asyncDispose]()));
+  await cluster.app[Symbol.asyncDispose]();
+
+  const { agent } = await cluster.restart(database);
+  void agent.joinConfigured("lan");
+  await clock.run(20_000);
+  expect(forward.count("closing new")).toBe(1);
 });
 
 test("a start without a leader and without a saved list uses the last server's", async () => {

@@ -48,7 +48,9 @@ export async function followInstances(options: FollowOptions, signal: AbortSigna
   const publisher = new Publisher(options);
 
   // The saved list can name a former primary, so it is used only if the agent does not answer.
-  const savedList = { state: "saved", instances: await publisher.filter(earlier) } as const;
+  // Filtering fails in a sandbox that hides the machine's addresses. The loop reports that.
+  const usable = await publisher.filter(earlier).catch(() => []);
+  const savedList = { state: "saved", instances: usable } as const;
   const useSaved = (): void => {
     if (!publisher.hasList && savedList.instances.length > 0) publisher.publish(savedList);
   };

@@ -3,8 +3,8 @@
  *
  * These are the passing instances. While there is none, they are the instances that passed last,
  * because an agent that fails or restarts takes its healthy instances out of the lookups. That
- * excludes each instance that is in maintenance, has failed its own check, has lost its tag, or was
- * deregistered.
+ * excludes each instance that is in maintenance, has failed its own check, is no longer selected by
+ * the tag or the prepared query, or was deregistered.
  */
 import type { Query } from "../encoding/go/index.ts";
 import { classifyError, refused, RollcallError } from "../errors/index.ts";
@@ -14,6 +14,7 @@ import {
   decodeQueryResult,
   hasAgent,
   hasTag,
+  isCritical,
   isPassing,
   isRuledOut,
   keyOf,
@@ -29,6 +30,8 @@ const WAIT_S = 30;
 const REQUEST_TIMEOUT_MS = (WAIT_S + 15) * 1000;
 /** How long an instance stays usable after its agent has left the cluster. */
 const LEFT_MAX_MS = 600_000;
+/** How long such an agent has after its return to register the instance again. */
+const RETURNED_MAX_MS = 30_000;
 
 export interface AgentResponse {
   readonly status: number;
@@ -66,8 +69,8 @@ interface Remembered {
   readonly instance: Instance;
   /** Whether this process has seen the instance on a node with an agent. */
   readonly hasAgent: boolean;
-  /** When the instance's node was found to have left the catalog. */
-  readonly leftAtMs?: number;
+  /** When the instance stops being usable, if it has left the catalog together with its node. */
+  readonly expiresAtMs?: number;
 }
 
 interface Lookup {
@@ -111,7 +114,13 @@ export class InstanceReader {
 
     const healthy = lookup.healthy.map((entry) => remember(entry, lookup.service));
     const isFinal = healthy.length > 0 || this.#options.isMesh;
+    const hadInstances = this.#latest.length > 0;
     this.#latest = isFinal ? healthy : await this.#reviewLatest(lookup.all, signal);
+    // An instance that has recovered between a prepared query and the review looks like one that
+    // the query no longer selects. So the query runs once more before the list becomes empty.
+    if (kind !== "service" && !isFinal && hadInstances && this.#latest.length === 0) {
+      return await this.read({ index, allowsStale }, signal);
+    }
 
     const instances = this.#latest.map(({ instance }) => instance);
     const withoutAny = lookup.exists ? "unhealthy" : "unknown";
@@ -152,9 +161,8 @@ export class InstanceReader {
   }
 
   /** @throws {RollcallError} if the ACLs have emptied the result, and there is a list to keep */
-  #requireVisible({ headers }: AgentResponse, entries: readonly Entry[] | null): readonly Entry[] {
-    const isFiltered = headers.get("x-consul-results-filtered-by-acls") === "true";
-    if (isFiltered && (entries ?? []).length === 0 && this.#latest.length > 0) {
+  #requireVisible(response: AgentResponse, entries: readonly Entry[] | null): readonly Entry[] {
+    if (isFiltered(response) && (entries ?? []).length === 0 && this.#latest.length > 0) {
       const text = "the token needs service:read on the service, and node:read on its nodes";
       throw new RollcallError("request/forbidden", text);
     }
@@ -178,37 +186,42 @@ export class InstanceReader {
     for (const previous of this.#latest) {
       const entry = entries.get(keyOf(previous.instance));
       if (entry === undefined) {
-        const leftAtMs = previous.leftAtMs ?? (await this.#detectLeave(previous, signal));
-        const isRecent = leftAtMs !== undefined && clock.now() - leftAtMs < LEFT_MAX_MS;
-        if (isRecent) kept.push({ ...previous, leftAtMs });
+        const expiresAtMs = await this.#findExpiry(previous, signal);
+        if (expiresAtMs > clock.now()) kept.push({ ...previous, expiresAtMs });
         continue;
       }
 
-      // The tags by which a prepared query selects are unknown, so any change of tags counts.
+      // The conditions of a prepared query are unknown, so any change of tags counts. If no check
+      // is critical, the query has left the instance out for another reason, such as its metadata.
       const current = remember(entry, service);
       const isSelected =
         settings.kind === "service"
           ? hasTag(entry, settings.tag)
-          : current.instance.tags.join("\n") === previous.instance.tags.join("\n");
+          : isCritical(entry) &&
+            current.instance.tags.join("\n") === previous.instance.tags.join("\n");
       if (isSelected && !isRuledOut(entry)) kept.push(current);
     }
     return kept;
   }
 
   /**
-   * Returns the current time if a missing instance has disappeared together with its node. A client
-   * agent leaves the cluster when it is stopped, which removes its node from the catalog. If the
-   * node is still there, the instance itself was deregistered.
+   * Returns the time until which an instance that is missing from the catalog stays usable. A
+   * client agent leaves the cluster when it is stopped, which removes its node from the catalog. If
+   * the node is still there, the instance itself was deregistered.
    */
-  async #detectLeave(missing: Remembered, signal: AbortSignal): Promise<number | undefined> {
-    if (!missing.hasAgent) return undefined;
-    const { instance } = missing;
+  async #findExpiry(missing: Remembered, signal: AbortSignal): Promise<number> {
+    if (!missing.hasAgent) return -Infinity;
+    const { instance, expiresAtMs } = missing;
     const response = await this.#get(
       `/v1/catalog/node/${instance.node}`,
       scopeOf(instance),
       signal,
     );
-    return bodyOf(response).trim() === "null" ? this.#options.clock.now() : undefined;
+    const nowMs = this.#options.clock.now();
+    const hasLeft = bodyOf(response).trim() === "null" && !isFiltered(response);
+    if (hasLeft) return expiresAtMs ?? nowMs + LEFT_MAX_MS;
+    // A node that returns is in the catalog before its services are.
+    return Math.min(expiresAtMs ?? -Infinity, nowMs + RETURNED_MAX_MS);
   }
 
   async #get(path: string, query: Query, signal: AbortSignal): Promise<AgentResponse> {
@@ -223,6 +236,9 @@ const remember = (entry: Entry, service: string): Remembered => ({
   instance: toInstance(entry, service),
   hasAgent: hasAgent(entry),
 });
+
+const isFiltered = ({ headers }: AgentResponse): boolean =>
+  headers.get("x-consul-results-filtered-by-acls") === "true";
 
 const scopeOf = ({ peer, datacenter }: Instance): Query =>
   peer === "" ? [["dc", datacenter]] : [["peer", peer]];

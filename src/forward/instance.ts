@@ -77,6 +77,9 @@ export const hasTag = ({ Service }: Entry, tag: string): boolean =>
 export const isPassing = ({ Checks }: Entry): boolean =>
   (Checks ?? []).every(({ Status }) => Status === "passing");
 
+export const isCritical = ({ Checks }: Entry): boolean =>
+  Checks?.some(({ Status }) => Status === "critical") === true;
+
 /** Whether an agent runs on the entry's node. External nodes have none. */
 export const hasAgent = ({ Checks }: Entry): boolean =>
   Checks?.some(({ CheckID }) => CheckID === SERF_HEALTH) === true;

@@ -3,7 +3,7 @@
  *
  * @module-tag ci
  */
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { unresolvedError } from "../../acl/index.ts";
 import { startTestAgent, writeFile } from "../../agent/testkit.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
@@ -147,6 +147,24 @@ describe.each(["primary.db.service", "main.query"])("while %s has no passing ins
       (world) => remove(world).then(() => world.clock.run(640_000)),
     ],
     [
+      "its agent has returned without it",
+      "closed",
+      async (world) => {
+        await remove(world);
+        await world.register("a", { ID: "other", Service: "other" }, AGENT_ALIVE);
+        await world.clock.run(100_000);
+      },
+    ],
+    [
+      "its agent has returned, but not yet registered it",
+      "a",
+      async (world) => {
+        await remove(world);
+        await world.register("a", { ID: "other", Service: "other" }, AGENT_ALIVE);
+        await world.clock.run(20_000);
+      },
+    ],
+    [
       "its check had failed before its agent left",
       "closed",
       (world) => fail(world, own("critical")).then(() => remove(world)),
@@ -171,6 +189,66 @@ describe.each(["primary.db.service", "main.query"])("while %s has no passing ins
 
     await change(world);
     expect(await askMany(world.platform)).toEqual([answer]);
+  });
+});
+
+describe("a prepared query that no longer returns an instance", () => {
+  const primary = { role: "primary" };
+
+  test.each(["the instance's metadata", "the query"])(
+    "drops it if %s has changed",
+    async (what) => {
+      await using world = await setUp();
+      const query = (ServiceMeta: object) => ({
+        Name: "main",
+        Service: { Service: "db", ServiceMeta },
+      });
+      const { ID } = JSON.parse(await world.send("POST", "query", query(primary))) as {
+        ID: string;
+      };
+      await world.register("a", { Meta: primary }, AGENT_ALIVE);
+      await using _forward = await startForward(world.platform, "main.query:9191");
+      expect(await ask(world.platform)).toBe("a");
+
+      if (what === "the query") await world.send("PUT", `query/${ID}`, query({ role: "next" }));
+      else await world.register("a", { Meta: { role: "replica" } }, AGENT_ALIVE);
+      expect(await ask(world.platform)).toBe("closed");
+    },
+  );
+
+  test("drops it if only the query's own token can see why", async () => {
+    await using world = await setUp(ACLS);
+    await world.send("POST", "query", { Name: "main", Token: "root", Service: { Service: "db" } });
+    await world.register("a", {}, AGENT_ALIVE);
+    const { SecretID } = await world.createToken("caller", 'key "x" { policy = "read" }');
+    await using _forward = await startForward(
+      world.platform,
+      "main.query:9191",
+      `-token=${SecretID}`,
+    );
+    expect(await ask(world.platform)).toBe("a");
+    await world.register("a", {}, { CheckID: "_node_maintenance", Status: "critical" });
+    expect(await ask(world.platform)).toBe("closed");
+  });
+
+  test("keeps it if it has recovered just after the query", async () => {
+    const platform = simPlatform({ seed: "recovery" });
+    await startApp(platform, "a", HOSTS.a, 80);
+    const entries = [{ Node: { Node: "a", Address: HOSTS.a }, Service: { Port: 80 } }];
+    const bodies = [
+      { Service: "db", Nodes: entries },
+      { Service: "db", Nodes: [] },
+      entries,
+      { Service: "db", Nodes: entries },
+    ].map((json) => JSON.stringify(json));
+    await platform.network.listen({ host: "127.0.0.1", port: 8500 }, (stream) =>
+      stream.on("data", () => {
+        const body = bodies.shift();
+        if (body) stream.write(`HTTP/1.1 200 OK\r\nContent-Length: ${body.length}\r\n\r\n${body}`);
+      }),
+    );
+    await using forward = await startForward(platform, "main.query:9191");
+    expect([await ask(platform), forward.count("WARN")]).toEqual(["a", 0]);
   });
 });
 
@@ -271,6 +349,19 @@ describe("a start without the agent", () => {
     await writeFile(platform, `/state/upstreams/${file?.name}`, "[{");
     await using damaged = await startForward(platform, "db:9191");
     expect([other, damaged].map(({ count }) => count("(waiting for the agent)"))).toEqual([1, 1]);
+  });
+
+  test("survives if the machine's addresses cannot be listed", async () => {
+    await using world = await setUpSavedList();
+    const { platform } = world;
+    await world.stop();
+    vi.spyOn(platform.network, "interfaces").mockImplementation(() => {
+      throw new Error("uv_interface_addresses returned EAFNOSUPPORT");
+    });
+    await world.apps.a[Symbol.asyncDispose]();
+    await world.apps.b[Symbol.asyncDispose]();
+    await using forward = await startForward(platform, "db:0.0.0.0:80");
+    expect(forward.count("Cannot read the instances")).toBe(1);
   });
 
   test("and without a list fails connections after ten seconds, and keeps trying", async () => {

@@ -147,7 +147,7 @@ describe("a starting instance", () => {
   test("continues its probation after an orderly stop", () => {
     const first = inTurn();
     first.tick(1, running());
-    first.machine.suspendProbation();
+    first.machine.noteOrderlyStop();
     const s = script(first.machine.progress);
     expect([s.keys("B"), s.tick(1, ENDED)]).toEqual(["launch B", "launch A"]);
   });
@@ -284,6 +284,13 @@ describe("a peer's result or claim", () => {
     expect(s.tick(2)).toBe("launch B");
   });
 
+  test("keeps an instance from a trial that was failing long ago, before an orderly stop", () => {
+    const { machine } = script({ ...SAVED, failingSince: 0 });
+    machine.noteOrderlyStop();
+    const s = script(machine.progress);
+    expect([s.keys("B"), s.catalog([FAILED])]).toEqual(["read-catalog", "launch A"]);
+  });
+
   test("decides whether a crashed app gets the new settings, or ends the wrapper", () => {
     const outcomes = [{}, FAILED].map((peer) => {
       const s = healthy();
@@ -336,7 +343,7 @@ test("a first trial drops its claim when it passes", () => {
 
 test("a stop in a trial that hasn't passed still counts at the next start", () => {
   const { machine } = inTurn();
-  machine.suspendProbation();
+  machine.noteOrderlyStop();
   expect(script(machine.progress).machine.published.result?.outcome).toBe("failed");
 });
 

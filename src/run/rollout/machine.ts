@@ -114,9 +114,10 @@ export class RolloutMachine {
     return this.#effects.splice(0);
   }
 
-  /** Takes note of an orderly stop of a healthy app, which is no evidence against its settings. */
-  suspendProbation(): void {
-    if (this.progress.trial?.hasPassed) this.progress = { ...this.progress, trial: undefined };
+  /** An orderly stop is no evidence against the settings, and ends any time of failing. */
+  noteOrderlyStop(): void {
+    const trial = this.progress.trial?.hasPassed ? undefined : this.progress.trial;
+    this.progress = { ...this.progress, trial, failingSince: undefined };
   }
 
   #onKeys(keys: Keys, app: AppStatus): void {

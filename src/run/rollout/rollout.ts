@@ -74,9 +74,9 @@ export class Rollout {
     this.#timer = platform.clock.after(delayMs, () => this.step({ kind: "tick" }));
   }
 
-  /** Saves that the app was healthy when it was stopped. */
+  /** Saves that the instance has stopped in an orderly way. */
   noteOrderlyStop(): Promise<void> {
-    this.#machine.suspendProbation();
+    this.#machine.noteOrderlyStop();
     return this.#parts.file.update({ progress: this.#machine.progress });
   }
 

@@ -200,6 +200,7 @@ describe("web UI", () => {
     const url = `http://${at}:8500/v1/kv/app/color`;
     expect((await fetch(url, { method: "PUT", headers, body: "green" })).status).toBe(200);
     await page.goto(`http://${at}:8500/ui/dc1/acls/tokens/create`);
+    await page.getByLabel("Description").waitFor();
     faults.push(...(await accessibilityFaults(page)));
     await page.getByLabel("Description").fill("ci");
     await page.getByRole("checkbox", { name: "team-pay" }).check();

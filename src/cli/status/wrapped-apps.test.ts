@@ -188,8 +188,9 @@ test.for(["deleted", "left without its policy"])(
     }
     expect(await problems()).toContain("warning orders: Its token is denied on c1");
 
+    // The agent gives an instance that it couldn't add back ten seconds to recover.
     wrappers[0]!.interpret = () => "sick";
-    await pass(10_000);
+    await pass(12_000);
     expect(await listed()).toBe(1);
   },
 );

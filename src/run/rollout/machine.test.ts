@@ -210,6 +210,20 @@ describe("a claim", () => {
   });
 });
 
+test("a peer that blocks a rollout stays a problem while it tries the settings itself", () => {
+  const s = healthy();
+  s.keys("B");
+  const sick = { isHealthy: false, isServing: false };
+  const culpritAfter = (ms: number, peer: Partial<Peer>) => {
+    s.tick(ms);
+    s.catalog([peer]);
+    return s.machine.published.problem?.culprit;
+  };
+  expect([culpritAfter(1000, sick), culpritAfter(30_000, sick)]).toEqual([undefined, "peer"]);
+  expect(culpritAfter(1000, { ...sick, trying: { revision: "rB", nonce: "x" } })).toBe("peer");
+  expect(culpritAfter(1000, {})).toBeUndefined();
+});
+
 describe("a trial", () => {
   test.each<[string, AppStatus, string]>([
     ["an exit", ENDED, "launch A"],

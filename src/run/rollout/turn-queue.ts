@@ -56,6 +56,7 @@ export class TurnQueue {
 
   /** @param obstacle undefined if the instance has none, or no longer waits */
   noteObstacle(obstacle: Obstacle | undefined, now: number): void {
+    const reported = this.problem;
     this.problem = undefined;
     if (obstacle === undefined) {
       this.#obstacle = undefined;
@@ -74,7 +75,10 @@ export class TurnQueue {
       turn: turnMsOf(timings),
       forever: Infinity,
     };
-    if (now - this.#obstacle.since >= limits[patience]) {
+    // A broken peer is by turns failing and trying, which must not interrupt the report.
+    const isKnownCulprit = reported?.kind === "blocked" && reported.culprit === peer?.name;
+    const limitMs = isKnownCulprit && patience !== "forever" ? 0 : limits[patience];
+    if (now - this.#obstacle.since >= limitMs) {
       this.problem = { kind, culprit: peer?.name, reason };
     }
   }

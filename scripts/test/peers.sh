@@ -141,25 +141,6 @@ WRAPPER
 }
 provide haproxy get_haproxy
 
-get_redis() {
-  # Includes the libraries that minimal systems lack.
-  unpack bookworm redis-tools libatomic1 libjemalloc2 liblzf1 libssl3
-  rm -rf "$cache/redis"
-  mkdir -p "$cache/redis"
-  cp -a "$home"/root/usr/lib/*-linux-*/lib*.so* "$home/root/usr/bin/redis-cli" "$cache/redis/"
-  # The server and this tool are one program, which acts by its name.
-  cp "$home/root/usr/bin/redis-check-rdb" "$cache/redis/redis-server"
-  cat >"$home/root/redis" <<'WRAPPER'
-#!/bin/sh
-files=$(dirname "$0")/../redis
-exec env LD_LIBRARY_PATH="$files" "$files/$(basename "$0")" "$@"
-WRAPPER
-  chmod +x "$home/root/redis"
-  save redis redis-server
-  save redis redis-cli
-}
-provide redis-cli get_redis
-
 get_dnsmasq() {
   # Includes the libraries that minimal systems lack.
   unpack bookworm dnsmasq-base libdbus-1-3 libidn2-0 libunistring2 libnetfilter-conntrack3 libnfnetlink0 \
@@ -307,6 +288,7 @@ WRAPPER
   chmod +x "$home/root/redis"
   for program in redis-cli redis-server; do save redis $program; done
 }
+provide redis-cli get_redis
 provide redis-server get_redis
 
 # get_from_pypi PROGRAM PACKAGE...: a Python module that runs as a program.

@@ -17,10 +17,9 @@ test.each([
 });
 
 test("the documentation has all arguments, and valid examples", () => {
-  const page = readFileSync(
-    new URL("../../../docs/deploy/cloud-auto-join.md", import.meta.url),
-    "utf8",
-  );
+  const read = (path: string) =>
+    readFileSync(new URL(`../../../docs/${path}.md`, import.meta.url), "utf8");
+  const page = read("deploy/cloud-auto-join") + read("reference/cloud-providers");
   for (const [name, { required, optional }] of Object.entries(PROVIDERS)) {
     const [, ...sections] = page.split(/^## /m);
     const section = sections.find((text) => text.includes(`provider=${name} `)) ?? "";

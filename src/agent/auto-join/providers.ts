@@ -1,6 +1,6 @@
 /**
  * The providers of `retry_join = ["provider=…"]`, with the names of their arguments in Consul. To
- * add one, add a row here and to docs/deploy/cloud-auto-join.md.
+ * add one, add a row here and to docs/reference/cloud-providers.md.
  */
 import {
   parseArguments,

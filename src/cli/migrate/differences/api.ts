@@ -60,7 +60,7 @@ export const API = {
   "query-headers": {
     text: "The `X-Consul-Query-Backend` header is always `blocking-query`, and `use_streaming_backend` has no effect. Some responses include blocking query headers, such as `X-Consul-Index`, that Consul omits",
     reason:
-      "Instead of Consul's streaming, agents receive changes through Rollcall's own [feeds](../deploy/sizing.md#large-services), even from other datacenters. If the servers that own a service run Consul, or a token can't read all nodes, agents fall back to blocking queries. Each change then sends the whole instance list, except between two datacenters that run this version",
+      "Instead of Consul's streaming, agents receive changes through Rollcall's own [feeds](../reference/large-services.md), even from other datacenters. If the servers that own a service run Consul, or a token can't read all nodes, agents fall back to blocking queries. Each change then sends the whole instance list, except between two datacenters that run this version",
     noDetector: BY_REQUESTS,
   },
   "agent-self": {

@@ -354,6 +354,22 @@ get_debian_root() {
 }
 [ "${FULL_SIZE:-}" != 1 ] || provide debian-root get_debian_root
 
+get_debian_shop() {
+  # The same system with the packages of examples/shop. Their own units stay off, as its README says.
+  cp -a "$cache/bin/debian-root/." "$home/root"
+  cp /etc/resolv.conf /etc/hosts "$home/root/etc/" --remove-destination --backup --suffix=.own
+  DEBIAN_FRONTEND=noninteractive unshare --mount --pid --fork --mount-proc="$home/root/proc" chroot "$home/root" sh -ec '
+    printf "#!/bin/sh\nexit 101\n" >/usr/sbin/policy-rc.d; chmod +x /usr/sbin/policy-rc.d
+    apt-get update -qq
+    apt-get install -y -qq --no-install-recommends -o Dpkg::Options::=--force-unsafe-io \
+      nginx postgresql redis-server gunicorn celery python3-flask python3-psycopg2 python3-redis
+    systemctl disable nginx postgresql redis-server
+    apt-get clean; rm /usr/sbin/policy-rc.d /var/lib/apt/lists/*_* /etc/resolv.conf /etc/hosts
+    for file in /etc/*.own; do mv "$file" "${file%.own}"; done' >&2
+  mv "$home/root" "$cache/bin/debian-shop"
+}
+[ "${FULL_SIZE:-}" != 1 ] || provide debian-shop get_debian_shop
+
 # unpack_from_conda PACKAGE...: extracts the packages into $home/root.
 unpack_from_conda() {
   rmdir "$home/root"

@@ -60,10 +60,10 @@ const TREES = ["container-runtime", "docker-20", "docker-26", "kubernetes"];
 
 const BOX_SCRIPT = fileURLToPath(new URL("../platforms/box.sh", import.meta.url));
 /**
- * The same for the machines with systemd: the tree with systemd-nspawn, and the system that it
+ * The same for the machines with systemd: the tree with systemd-nspawn, and the systems that it
  * boots.
  */
-const SYSTEMD_TREES = ["nspawn", "debian-root"];
+const SYSTEMD_TREES = ["nspawn", "debian-root", "debian-shop"];
 
 /** `@module-tag` accepts no dot in a name. */
 const OTHER_REQUIREMENTS: Readonly<Record<string, () => boolean>> = {

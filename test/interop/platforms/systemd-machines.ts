@@ -38,14 +38,22 @@ const PREPARE_APT = `echo 'APT::Get::Assume-Yes "true";' >/etc/apt/apt.conf.d/ye
 export class SystemdMachines implements AsyncDisposable {
   readonly box: Box;
   readonly #containers = new Map<string, Program>();
+  readonly #system: string;
 
-  private constructor(box: Box) {
+  private constructor(box: Box, system: string) {
     this.box = box;
+    this.#system = system;
   }
 
-  static async start(addresses: readonly string[]): Promise<SystemdMachines> {
-    const cpuWeight = addresses.length + 1;
-    const machines = new SystemdMachines(await Box.start(["nspawn"], { cpuWeight }));
+  /**
+   * @param system the tree of scripts/test/peers.sh that the machines boot
+   * @param cpuWeight see `Box.start`
+   */
+  static async start(
+    addresses: readonly string[],
+    { system = "debian-root", cpuWeight = addresses.length + 1 } = {},
+  ): Promise<SystemdMachines> {
+    const machines = new SystemdMachines(await Box.start(["nspawn"], { cpuWeight }), system);
     try {
       await machines.box
         .output(`for name in boot cut-power ssh scp; do ln -sf ${SCRIPT} /usr/sbin/$name; done
@@ -60,7 +68,7 @@ export class SystemdMachines implements AsyncDisposable {
 
   /** Starts a machine that is new or has been turned off. */
   async boot(address: string): Promise<void> {
-    const root = findProgram("debian-root") ?? "";
+    const root = findProgram(this.#system) ?? "";
     const machine = this.box.startProgram(["boot", address, root, join(this.box.home, address)]);
     this.#containers.set(address, machine);
     const readState = async (): Promise<string> =>

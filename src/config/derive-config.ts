@@ -85,6 +85,7 @@ export async function deriveConfig({
   if (settings.number("http_config.max_header_bytes") <= 0) {
     putAt(copied, "http.maxHeaderBytes", keyRow("http_config.max_header_bytes")?.default);
   }
+  putAt(copied, "raft.takesEarlySnapshots", !settings.has("raft_snapshot_threshold"));
   warnOfIneffectiveAddresses(settings, findings);
   putAt(copied, "dns.recursion.recursors", [...new Set(expand.list("recursors"))]);
   putAt(copied, "gatewayFederation.primaryGateways", expand.list("primary_gateways"));

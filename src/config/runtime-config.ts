@@ -321,6 +321,8 @@ export interface RuntimeConfig {
     readonly multiplier: number;
     /** Number of new log entries that trigger a snapshot. */
     readonly snapshotThreshold: number;
+    /** Whether a small state gets snapshots sooner. False if the operator set that number. */
+    readonly takesEarlySnapshots: boolean;
     readonly snapshotIntervalMs: number;
     /** Number of log entries to keep after a snapshot. */
     readonly trailingLogs: number;

@@ -658,7 +658,7 @@ export interface Settings {
   readonly primary_gateways_interval?: string;
   /** How often a server checks whether its Raft log has enough new entries for a snapshot (`raft_snapshot_threshold`). Default: "30s". */
   readonly raft_snapshot_interval?: string;
-  /** Number of new Raft log entries that triggers a snapshot, which lets the server delete older entries. Default: 16384. */
+  /** Number of new Raft log entries that triggers a snapshot, which lets the server delete older entries. Unless you set this key, a server with less than 4 MB of data takes snapshots sooner, after as few as 256 entries, so that it restarts faster. Default: 16384. */
   readonly raft_snapshot_threshold?: number;
   /** Number of log entries to keep after a snapshot, so that followers can catch up without it. Default: 10240. */
   readonly raft_trailing_logs?: number;

@@ -36,6 +36,11 @@ export interface RaftOptions<Result> extends Omit<
   readonly stateMachine: StateMachine<Result>;
   readonly snapshotIntervalMs: number;
   readonly snapshotThreshold: number;
+  /**
+   * Whether to take a snapshot before `snapshotThreshold`, once the new entries have outgrown the
+   * last snapshot. This shortens the restart of a server with a small state. Default: false.
+   */
+  readonly takesEarlySnapshots?: boolean;
   /** Time between two passes that read all stored files. Default: a day. */
   readonly verifyIntervalMs?: number;
   /** Whether a server supports pre-votes: hashicorp/raft does since 1.7. Defaults to true. */

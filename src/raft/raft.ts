@@ -195,7 +195,7 @@ class RaftServer<Result> implements Raft<Result> {
     this.#options = options;
     this.#core = core;
     this.#votingPartner = votingPartner;
-    const { clock, scheduler, wal, snapshots, stateMachine, transport, logger, random } = options;
+    const { clock, wal, snapshots, transport } = options;
     this.#refusals = new RepeatLimit(clock);
     this.#eventLog = new EventLog({ ...options, addressOf: (id) => this.#peer(id)?.address });
 
@@ -226,14 +226,10 @@ class RaftServer<Result> implements Raft<Result> {
 
     this.#receiver = new SnapshotReceiver({ ...options, gate: this.#gate });
     this.#snapshotter = new Snapshotter({
-      clock,
-      scheduler,
-      random,
-      logger,
-      snapshots,
-      stateMachine,
+      ...options,
       intervalMs: options.snapshotIntervalMs,
       threshold: options.snapshotThreshold,
+      takesEarly: options.takesEarlySnapshots ?? false,
       applied: () => (this.#tracker.isStateCorrect ? this.#applier.applied : BEFORE_FIRST),
       log: core.state.log,
       onTaken: (snapshot) => this.#step({ kind: "snapshotTaken", snapshot }),

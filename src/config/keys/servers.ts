@@ -26,7 +26,7 @@ export const SERVER_KEYS: readonly KeyRow[] = [
     "How long this agent waits for a server to respond, excluding blocking queries. If `0s`, it waits as long as the connection stays up.",
     { reloads: true, debugName: "RPCClientTimeout" }),
   copied("raft_snapshot_threshold", "int", 16384, "raft.snapshotThreshold",
-    "Number of new Raft log entries that triggers a snapshot, which lets the server delete older entries.",
+    "Number of new Raft log entries that triggers a snapshot, which lets the server delete older entries. Unless you set this key, a server with less than 4 MB of data takes snapshots sooner, after as few as 256 entries, so that it restarts faster.",
     { debugName: "RaftSnapshotThreshold" }),
   copied("raft_snapshot_interval", "duration", "30s", "raft.snapshotIntervalMs",
     "How often a server checks whether its Raft log has enough new entries for a snapshot (`raft_snapshot_threshold`).",

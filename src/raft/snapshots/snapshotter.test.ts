@@ -2,9 +2,9 @@ import { expect, test } from "vitest";
 import { noLogger, type Clock, type Instant } from "../../platform/index.ts";
 import { afterPromises, yieldToEventLoop } from "../../platform/node/event-loop.ts";
 import { Scheduler } from "../../platform/scheduler.ts";
-import { SimRandom } from "../../platform/sim/index.ts";
+import { simPlatform, SimRandom } from "../../platform/sim/index.ts";
 import { memorySnapshotStore, type StateMachine, type StoredSnapshot } from "../index.ts";
-import { Snapshotter } from "./snapshotter.ts";
+import { Snapshotter, type SnapshotterOptions } from "./snapshotter.ts";
 
 /**
  * A clock that advances only by `work`. Timers without delay run as soon as the event loop is free.
@@ -64,7 +64,11 @@ function machine(clock: BusyClock): StateMachine<void> {
   };
 }
 
-function snapshotterOf(clock: BusyClock, onTaken: (snapshot: StoredSnapshot) => void) {
+function snapshotterOf(
+  clock: BusyClock,
+  onTaken: (snapshot: StoredSnapshot) => void,
+  options: Partial<SnapshotterOptions> = {},
+) {
   const configuration = { servers: [] };
   const snapshots = memorySnapshotStore();
   const snapshotter = new Snapshotter({
@@ -76,9 +80,11 @@ function snapshotterOf(clock: BusyClock, onTaken: (snapshot: StoredSnapshot) => 
     stateMachine: machine(clock),
     intervalMs: 1000,
     threshold: 1,
+    takesEarly: false,
     applied: () => ({ index: 5, term: 2 }),
     log: { configurationIndex: 1, configurationAt: () => ({ index: 1, configuration }) },
     onTaken,
+    ...options,
   });
   return { snapshots, snapshotter };
 }
@@ -107,4 +113,26 @@ test("concurrent calls share one snapshot, and a later one is refused if there i
   const [first, second] = await Promise.all([snapshotter.take(), snapshotter.take()]);
   expect(second).toBe(first);
   await expect(snapshotter.take()).rejects.toMatchObject({ reason: "nothingToSnapshot" });
+});
+
+test.each([
+  // size of the state in bytes, and the indexes of the first snapshots
+  [100, [256, 512, 768]],
+  [256 * 512, [256, 768, 1280]],
+  [256 * 5000, [256, 1280, 2304]],
+])("a state of %i bytes gets early snapshots at %j", async (sizeBytes, expected) => {
+  const { clock, scheduler } = simPlatform({ seed: "early", hostname: "n1" });
+  const taken: number[] = [];
+  let index = 0;
+  using _snapshotter = snapshotterOf(new BusyClock(), (snapshot) => taken.push(snapshot.index), {
+    clock,
+    scheduler,
+    stateMachine: { ...machine(new BusyClock()), snapshot: () => [new Uint8Array(sizeBytes)] },
+    threshold: 1024,
+    takesEarly: true,
+    applied: () => ({ index, term: 2 }),
+  }).snapshotter;
+
+  for (; index <= 2304; index += 64) await clock.run(3000);
+  expect(taken.slice(0, 3)).toEqual(expected);
 });

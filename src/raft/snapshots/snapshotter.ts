@@ -15,6 +15,14 @@ import type { Index, Position } from "../core/entry.ts";
 import type { RaftLog } from "../core/raft-log.ts";
 import { writeSnapshot } from "./snapshot-stream.ts";
 
+/** The fewest new entries for an early snapshot. Applying fewer adds little to a restart. */
+const EARLY_ENTRIES_MIN = 256;
+/**
+ * The size of a typical entry. Entries are counted instead of their bytes, because the time to
+ * apply a log depends mostly on its length.
+ */
+const TYPICAL_ENTRY_BYTES = 256;
+
 export interface SnapshotterOptions {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
@@ -29,6 +37,8 @@ export interface SnapshotterOptions {
   readonly intervalMs: number;
   /** The number of entries that must be applied after a snapshot before the next one is due. */
   readonly threshold: number;
+  /** Whether a snapshot is also due before `threshold`, once the log has outgrown the state. */
+  readonly takesEarly: boolean;
   /** Returns `BEFORE_FIRST` while the state must not be stored. */
   readonly applied: () => Position;
   readonly log: Pick<RaftLog, "configurationAt" | "configurationIndex">;
@@ -86,10 +96,23 @@ export class Snapshotter implements Disposable {
     });
   }
 
+  /**
+   * Returns the number of new entries at which a snapshot is due. A restart loads a small state
+   * faster than it applies a long log. An early snapshot takes nothing from a slow follower,
+   * because the log keeps its trailing entries.
+   */
+  #dueCount(): number {
+    const { snapshots, threshold, takesEarly } = this.#options;
+    if (this.#isRequired) return 1;
+    if (!takesEarly) return threshold;
+
+    const outgrownCount = (snapshots.newest?.sizeBytes ?? 0) / TYPICAL_ENTRY_BYTES;
+    return Math.min(threshold, Math.max(EARLY_ENTRIES_MIN, outgrownCount));
+  }
+
   async #takeIfDue(): Promise<void> {
-    const { applied, snapshots, threshold, logger } = this.#options;
-    const count = applied().index - (snapshots.newest?.index ?? 0);
-    if (count < (this.#isRequired ? 1 : threshold)) return;
+    const { applied, snapshots, logger } = this.#options;
+    if (applied().index - (snapshots.newest?.index ?? 0) < this.#dueCount()) return;
     try {
       await this.take();
     } catch (error) {

@@ -71,6 +71,7 @@ export interface RaftConsensusOptions {
   readonly settings: {
     readonly multiplier: number;
     readonly snapshotThreshold: number;
+    readonly takesEarlySnapshots?: boolean;
     readonly snapshotIntervalMs: number;
     readonly trailingLogs: number;
   };
@@ -200,6 +201,7 @@ export class RaftConsensus implements Consensus {
       contactMs: HEARTBEAT_INTERVAL_MS,
       snapshotIntervalMs: settings.snapshotIntervalMs,
       snapshotThreshold: settings.snapshotThreshold,
+      takesEarlySnapshots: settings.takesEarlySnapshots ?? false,
       trailingLogs: settings.trailingLogs,
       supportsPreVote: options.supportsPreVote,
       addressOf: options.addressOf,

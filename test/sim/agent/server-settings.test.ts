@@ -56,6 +56,22 @@ test("raft_snapshot_threshold and raft_snapshot_interval determine when a snapsh
   }
 });
 
+test("a small state gets an early snapshot, unless raft_snapshot_threshold is set", async () => {
+  const rows = [
+    { hcl: "", writes: 300, count: 1 },
+    { hcl: "", writes: 200, count: 0 },
+    { hcl: "raft_snapshot_threshold = 16384", writes: 300, count: 0 },
+    { hcl: 'raft_snapshot_interval = "1h"', writes: 300, count: 0 },
+  ];
+  for (const { hcl, writes, count } of rows) {
+    await using running = await startSingleServer(hcl);
+    await write(running, writes, "x");
+    await running.platform.clock.run(70_000);
+    const snapshots = await running.platform.disk.list("/data/raft/snapshots");
+    expect(snapshots ?? []).toHaveLength(count);
+  }
+});
+
 test(
   "raft_trailing_logs is the number of log entries kept before a snapshot, in whole segments",
   { tags: "ci" },

@@ -7,7 +7,7 @@ import { getAsset, isSea } from "node:sea";
 import { fileURLToPath } from "node:url";
 import { runCli, type CliHost } from "./cli/index.ts";
 import {
-  adaptHeapToBudget,
+  adaptV8ToAgent,
   exitIfDiskHangs,
   exitProcess,
   nodePlatform,
@@ -75,7 +75,7 @@ const host: CliHost = {
   },
   isInteractive,
   onKey,
-  adaptHeapToBudget,
+  adaptV8ToAgent,
   onSignal: (name, fire) => {
     process.on(name, fire);
     return { [Symbol.dispose]: () => void process.off(name, fire) };

@@ -62,8 +62,8 @@ export interface CliHost {
    * program has closed the pipe. By default, the process waits, and exits if the pipe is closed.
    */
   readonly ignoreReader: () => void;
-  /** Passes `limits.memory_max_bytes` to the garbage collector of this process. */
-  readonly adaptHeapToBudget?: (budgetBytes: number) => void;
+  /** Passes the agent's role and `limits.memory_max_bytes` to the V8 settings of this process. */
+  readonly adaptV8ToAgent?: (agent: Readonly<{ isServer: boolean; budgetBytes: number }>) => void;
   /** Exits immediately, without waiting for pending work. */
   readonly exit: (code: number) => void;
   /**

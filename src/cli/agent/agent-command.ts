@@ -166,7 +166,7 @@ async function runLogged(
 
   output.print("==> Starting Rollcall agent...");
   log.info("Memory limit", { bytes: platform.host.memoryLimitBytes });
-  context.adaptHeapToBudget?.(loaded.config.limits.memoryMaxBytes);
+  context.adaptV8ToAgent?.({ isServer: config.server, budgetBytes: config.limits.memoryMaxBytes });
   try {
     const onLeave = (): void => stopRequest.send("leave request");
     const onFailure = (message: string): void => {

@@ -72,3 +72,17 @@ test.each([
   const state = { ...sizes, budgetBytes: budgetMb * MB, cpuMs: 1000, hasSmallQuota: false };
   expect(growthPercentOf(state)).toBe(percent);
 });
+
+test.each([
+  // heap and budget in MB, growth in percent
+  [40, 0, 60],
+  [40, 64, 25],
+  [100, 0, 50],
+])(
+  "a light client's heap of %i MB with a budget of %i MB grows by %i percent",
+  (usedMb, budgetMb, percent) => {
+    const sizes = { usedBytes: usedMb * MB, bufferBytes: MB, limitBytes: 4096 * MB };
+    const state = { ...sizes, budgetBytes: budgetMb * MB, cpuMs: 0, hasSmallQuota: false };
+    expect(growthPercentOf({ ...state, isLightClient: true })).toBe(percent);
+  },
+);

@@ -31,6 +31,11 @@ const GROWTH_STEP_PERCENT = 50;
 const BUFFER_GROWTH_BYTES = 512 * 1024 * 1024;
 /** The size up to which the growth of an idle heap is left to V8, whose limit needs less memory. */
 const SMALL_HEAP_BYTES = 64 * 1024 * 1024;
+/**
+ * The growth of such a heap in a client agent, which avoids a quarter of its full collections. A
+ * server gained no CPU time from it.
+ */
+const CLIENT_GROWTH_PERCENT = 60;
 /** The size above which an idle heap keeps its free pages, and may double. */
 export const LARGE_HEAP_BYTES = 128 * 1024 * 1024;
 /**
@@ -66,6 +71,8 @@ export interface HeapState {
   readonly cpuMs: number;
   /** Whether a control group limits the process to a small part of a core. */
   readonly hasSmallQuota: boolean;
+  /** Whether the process is a client agent that has never been under a lasting load. */
+  readonly isLightClient?: boolean;
 }
 
 /** Returns the growth until the next full collection; 0 leaves it to V8. */
@@ -84,7 +91,11 @@ export function growthPercentOf(state: HeapState): number {
     return 100 * Math.min(factor, factorMax, SMALL_QUOTA_FACTOR_MAX);
   }
 
-  if (cpuMs <= BUSY_MS && usedBytes <= SMALL_HEAP_BYTES) return 0;
+  if (cpuMs <= BUSY_MS && usedBytes <= SMALL_HEAP_BYTES) {
+    return state.isLightClient === true
+      ? Math.min(CLIENT_GROWTH_PERCENT, budgetPercentOf(state))
+      : 0;
+  }
   const wantedPercent = (100 * GROWTH_BYTES * Math.min(1, cpuMs / FULL_LOAD_MS)) / usedBytes;
   const steps = Math.max(1, Math.round(wantedPercent / GROWTH_STEP_PERCENT));
   return Math.min(steps * GROWTH_STEP_PERCENT, 100 * factorMax, budgetPercentOf(state));

@@ -2,4 +2,4 @@ export { nodePlatform } from "./node-platform.ts";
 export { startChild } from "./start-child.ts";
 export { notifySystemd } from "./systemd-notify.ts";
 export { exitIfDiskHangs, exitProcess, startThreadPool } from "./thread-pool.ts";
-export { adaptHeapToBudget, tuneV8 } from "./v8-settings.ts";
+export { adaptV8ToAgent, tuneV8 } from "./v8-settings.ts";

@@ -76,3 +76,47 @@ test("a development agent and a short command change no flag", async () => {
   expect(await listFlags(Infinity, "agent", "-dev")).toEqual({});
   expect(await listFlags(0.1, "kv", "get")).toEqual({});
 });
+
+/** Prints the best compiler that a hot function reaches after each list of intervals' CPU times. */
+const COMPILERS = `
+  const [, file, role, ...phases] = process.argv;
+  const { adaptHeapToLoad, adaptV8ToAgent } = require(file);
+  adaptV8ToAgent({ isServer: role === "server", budgetBytes: 0 });
+  const quota = { hasSmallQuota: role === "limited client" };
+  if (quota.hasSmallQuota) require("node:v8").setFlagsFromString("--no-turbofan");
+
+  function hot(factor) {
+    let sum = 0;
+    for (let i = 0; i < 20; i += 1) sum += factor * i;
+    return sum;
+  }
+  const numbers = Array.from({ length: 200_000 }, (_, i) => i);
+  for (const phase of phases) {
+    for (const cpuMs of phase.split(",")) {
+      process.cpuUsage = () => ({ user: 1000 * cpuMs, system: 0 });
+      adaptHeapToLoad(quota);
+    }
+    numbers.forEach(hot);
+    console.log(%ActiveTierIsTurbofan(hot) ? "turbofan" : "maglev");
+  }
+`;
+
+test.for([
+  ["client", "maglev maglev turbofan"],
+  ["limited client", "maglev maglev maglev"],
+  ["server", "turbofan turbofan turbofan"],
+] as const)("a %s that is idle, briefly busy and then loaded uses %s", async ([role, expected]) => {
+  const flags = ["--allow-natives-syntax", "--no-concurrent-recompilation"];
+  const phases = ["0,0", "900,900,0,900,0", "900,900,900"];
+  const { stdout, stderr } = await run([
+    AGENT_NODE,
+    ...flags,
+    "-e",
+    COMPILERS,
+    MODULE,
+    role,
+    ...phases,
+  ]);
+  expect(stderr).toBe("");
+  expect(stdout.trim().replaceAll("\n", " ")).toBe(expected);
+});

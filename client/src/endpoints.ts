@@ -5498,7 +5498,7 @@ export interface ServerReport {
   readonly DataDir: string;
   /** The certificates that the server uses. */
   readonly Expiries: readonly CertificateExpiry[] | null;
-  /** Services that lost their last instance in the past hour but are still being looked up on this server. Includes only services that your token can read. */
+  /** Services that lost their last instance but are still being looked up on this server. Includes only services that your token can read. */
   readonly LostServices: readonly LostService[] | null;
   /** Expired or soon-to-expire tokens that were used on this server in the past hour. */
   readonly ExpiringTokens: readonly ExpiringToken[] | null;
@@ -6649,12 +6649,14 @@ export interface Usage {
 }
 
 export interface UsageEdge {
-  /** `service` if the servers can tell which service made the lookups, because their token has the identity of exactly one service, or their node runs exactly one service. `node` if the servers can't tell or your token can't read these records. */
+  /** `service` if the servers can tell which service made the lookups, because their token may register only that service by name, or their node runs no other candidate. `node` if the servers can't tell or your token can't read these records. */
   readonly FromKind: string;
   /** The name of the service or node that made the lookups. Nodes use the same format as `Node` in `Uses`, so this can also be an IP address or `(hidden)`. */
   readonly From: string;
   /** The name of the service that was looked up. */
   readonly To: string;
+  /** `DNS` if the server recognized the last lookup as a DNS query, otherwise `API`. */
+  readonly Via: string;
   /** The time of the last lookup, to the minute. */
   readonly LastUse: string;
   /** True if the caller is currently watching for changes with a blocking query or a subscription. */
@@ -6710,6 +6712,8 @@ export interface Use {
   readonly IsPrefix: boolean;
   /** The node whose agent sent the calls, or the sender's IP address if no single agent has that address. Shows `(many)` if a server merged several nodes to save memory, `(unknown)` if no server recorded the node, and `(hidden)` if your token doesn't have `node:read` for it. */
   readonly Node: string;
+  /** The service that made the calls, by the same rules as `FromKind` in `Edges`. Empty if the servers can't tell. */
+  readonly Service: string;
   /** The accessor ID of the token that made the calls. Empty if ACLs are disabled, `(many)` if a server merged usage from several deleted tokens, and `(hidden)` if your token doesn't have `acl:read`. */
   readonly AccessorID: string;
   /** The description of the token in `AccessorID`, or `(deleted)` if that token no longer exists. Empty if `AccessorID` doesn't identify a single token. */

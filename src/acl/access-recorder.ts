@@ -127,6 +127,10 @@ class RecordingAuthorizer implements Authorizer {
     return this.#authorizer.explain(resource, name, access);
   }
 
+  get ownServices(): readonly string[] {
+    return this.#authorizer.ownServices;
+  }
+
   #recordIf(
     isAllowed: boolean,
     resource: AclResource,

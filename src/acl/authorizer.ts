@@ -71,6 +71,8 @@ export interface Authorizer {
   /** Returns all possible readable keys that begin with the prefix, sorted. */
   readableKeysUnder(prefix: string): readonly KeyInterval[];
   explain(resource: AclResource, name: string, access: AclAccess): Decision;
+  /** The services that a rule for their exact name allows to register, as the rules spell them. */
+  readonly ownServices: readonly string[];
 }
 
 /** The token of a request, with its permissions. */
@@ -164,6 +166,7 @@ function addDerivedIntentions({ service, intention }: Tables): void {
 }
 
 class RuleAuthorizer implements Authorizer {
+  readonly ownServices: readonly string[];
   /** The rules for the intentions of `*`, after their first use. */
   #wildcardRules: Readonly<Record<"read" | "write", SourcedRule | undefined>> | undefined;
   readonly #rules: RulesByResource;
@@ -176,6 +179,9 @@ class RuleAuthorizer implements Authorizer {
     const { exact, prefix } = tables.service;
     this.#writesService = [...exact.values(), ...prefix.values()].some(
       ({ rank }) => rank === RANKS.write,
+    );
+    this.ownServices = [...exact.values()].flatMap(({ rank, rule }) =>
+      rank === RANKS.write && "name" in rule ? rule.name : [],
     );
     const defaultRank = defaultPolicy === "allow" ? RANKS.write : RANKS.deny;
     const rules = byResource(

@@ -101,6 +101,8 @@ export interface CommandContext extends CliHost {
   readonly args: readonly string[];
   /** Flags and arguments as given, without the command's name. */
   readonly argv: readonly string[];
+  /** Whether the command's reads only inspect; see `Command.readsForApp`. */
+  readonly isVisit?: boolean;
   /** Sets or clears the text that follows the error if the command fails. */
   readonly setAdvice?: (advice: string | undefined) => void;
 }
@@ -118,6 +120,11 @@ export interface Command {
    * request for help. Consul's commands need `--` for that.
    */
   readonly passesArguments?: boolean;
+  /**
+   * Whether the command reads services or keys for an app or a script that depends on them. The
+   * reads of all other commands are visits, which `rollcall usage` doesn't count as uses.
+   */
+  readonly readsForApp?: boolean;
   /** A text that is printed before the message of a `Failure`, such as `==> `. */
   readonly failurePrefix?: string;
   /**

@@ -220,7 +220,8 @@ async function runCommand(
   const setAdvice = (text: string | undefined): void => void (advice = text);
   let exitCode: number;
   try {
-    exitCode = await command.run({ ...host, ...line, argv, setAdvice });
+    const isVisit = command.readsForApp !== true;
+    exitCode = await command.run({ ...host, ...line, argv, setAdvice, isVisit });
   } catch (error) {
     exitCode = reportError(error, host, command.failurePrefix);
   }

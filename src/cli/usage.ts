@@ -125,13 +125,24 @@ function formatUnused(report: UsageReport, since: string): string[] {
   ];
 }
 
+/** What would turn a node in the graph into a service, by how the node has looked up. */
+const CALLER_HINTS = {
+  API: "To see services instead of nodes, give each service its own token (rollcall secure add-service), and run this command with acl:read.",
+  DNS: "DNS lookups carry no token, so tokens won't identify those callers. To see them as services, have them call through rollcall run -upstream.",
+};
+
 function formatGraph(report: UsageReport): string[] {
   const rows = (report.Edges ?? []).map((edge) => [
     `${edge.FromKind} ${edge.From}`,
     edge.To,
     ...timesOf(edge, report),
   ]);
-  return [...tableOf(["From", "Looks up", "Last use", "Days used"], rows), ...footerOf(report)];
+  const unnamed = (report.Edges ?? []).filter(({ FromKind }) => FromKind === "node");
+  return [
+    ...tableOf(["From", "Looks up", "Last use", "Days used"], rows),
+    ...new Set(unnamed.map(({ Via }) => CALLER_HINTS[Via === "DNS" ? "DNS" : "API"])),
+    ...footerOf(report),
+  ];
 }
 
 /**

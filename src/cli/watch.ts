@@ -34,6 +34,7 @@ const PARAMETERS = [
 
 export const watch: Command = {
   name: "watch",
+  readsForApp: true,
   usage: `
 Usage: rollcall watch [options] [child...]
 

@@ -260,6 +260,8 @@ export interface HttpContext {
   readonly memory: MemoryBudget;
   readonly config: () => RuntimeConfig;
   readonly delegate: Delegate;
+  /** Like `delegate`, but fails within a few seconds if no server responds at all. */
+  readonly statusDelegate?: Delegate;
   readonly cache: AgentCache;
   readonly recorder: CallRecorder;
   readonly snapshots: Snapshots;

@@ -8,7 +8,6 @@ export * from "./reports/backup-status.ts";
 export { CATALOG_OVERVIEW, CatalogOverview, overviewOf } from "./reports/catalog-overview.ts";
 export * from "./reports/catalog-summary.ts";
 export * from "./acl/blake2b.ts";
-export * from "./acl/service-description.ts";
 export * from "./catalog/catalog.ts";
 export * from "./catalog/catalog-meanings.ts";
 export * from "./catalog/check-meanings.ts";

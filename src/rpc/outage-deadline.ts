@@ -1,7 +1,7 @@
 /**
- * Ends the calls of DNS before resolvers give up, if no server responds at all. While any server
- * responds to a ping, a call waits as all others do: it can still succeed after an election, or on
- * another server.
+ * Ends calls before their callers give up, such as DNS resolvers, if no server responds at all.
+ * While any server responds to a ping, a call waits as all others do: it can still succeed after an
+ * election, or on another server.
  */
 import { RollcallError } from "../errors/index.ts";
 import { afterRunningFor, waitAtMost, type Clock } from "../platform/index.ts";
@@ -14,8 +14,8 @@ const PING_AFTER_MS = 700;
  */
 const CURRENT_SERVER_MS = 300;
 /**
- * The time after which a call fails if no server responds. It is longer than the agent cache waits
- * before it uses a saved result.
+ * The default time after which a call fails if no server responds. It is longer than the agent
+ * cache waits before it uses a saved result.
  */
 const DEADLINE_MS = 1900;
 /**
@@ -33,6 +33,7 @@ export function withOutageDeadline(
   delegate: Delegate,
   clock: Clock,
   pings: () => readonly (() => Promise<void>)[],
+  deadlineMs = DEADLINE_MS,
 ): Delegate {
   let pingedAt = -Infinity;
   let respondedAt = -Infinity;
@@ -54,11 +55,11 @@ export function withOutageDeadline(
           if (respondedAt >= startedAt || abandonedCount >= ABANDONED_MAX) return;
           abandonedCount += 1;
           void ended.then(() => (abandonedCount -= 1));
-          reject(new RollcallError("net/dial", `No server has responded within ${DEADLINE_MS} ms`));
+          reject(new RollcallError("net/dial", `No server has responded within ${deadlineMs} ms`));
         };
         let timer = clock.after(PING_AFTER_MS, () => {
           if (pingedAt < startedAt) void pingServers();
-          timer = afterRunningFor(clock, DEADLINE_MS - PING_AFTER_MS, expire);
+          timer = afterRunningFor(clock, deadlineMs - PING_AFTER_MS, expire);
         });
         void ended.then(() => timer[Symbol.dispose]());
       }),

@@ -2,6 +2,7 @@
  * The rules that turn responses of the HTTP API into verdicts. The web UI, the command line
  * and the notifications share them, so they run in browsers too.
  */
+export * from "./current-overview.ts";
 export * from "./datacenters.ts";
 export { demoDirectoryName, type DatacenterFacts, type Fact, type Facts } from "./facts.ts";
 export { worstLevel, type Level, type Outcome, type Problem } from "./findings.ts";
@@ -12,6 +13,8 @@ export {
   byExplanation,
   classifyProcessOutput,
   formatCrash,
+  isPlannedCheck,
+  PLANNED_MAX_MS,
   PLANNED_OUTPUTS,
   runCheckId,
 } from "./process-checks.ts";

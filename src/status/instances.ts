@@ -3,7 +3,8 @@
  */
 import type { CheckServiceNode, HealthCheck } from "@rollcall/client";
 import { NO_FAULTS } from "./member-faults.ts";
-import { CRASHES_META } from "./process-checks.ts";
+import { CRASHES_META, isPlannedCheck } from "./process-checks.ts";
+import type { ServiceHealth } from "./services-overview.ts";
 import { compareStatus, isUnreachable, statusOfChecks, type Status } from "./status.ts";
 
 export interface Instance {
@@ -77,6 +78,23 @@ export function withSidecars(
 }
 
 /**
+ * Gives the status `restarting` to the instances that are out of discovery on purpose.
+ *
+ * @param service its current health, which alone tells a planned restart from one that is stuck
+ */
+export function markRestarts(
+  instances: readonly Instance[],
+  service: Pick<ServiceHealth, "counts"> | undefined,
+): readonly Instance[] {
+  if (!service?.counts.restarting) return instances;
+  return instances.map((one) =>
+    one.status === "critical" && one.record.Checks?.some(isPlannedCheck)
+      ? { ...one, status: "restarting" }
+      : one,
+  );
+}
+
+/**
  * Describes how many sidecar proxies of a service are critical. Returns "" if no sidecar is
  * critical.
  */
@@ -133,6 +151,7 @@ export function describeInstances(
     ["critical", "failing"],
     ["warning", "reporting a warning"],
     ["maintenance", "in maintenance"],
+    ["restarting", "restarting"],
   ] as const) {
     const count = with_(status);
     if (count === 0) continue;

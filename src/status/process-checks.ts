@@ -11,6 +11,9 @@ export const PLANNED_OUTPUTS = {
   stopping: "The app is stopping",
 } as const;
 
+/** The longest restart that is no problem. A killed wrapper never reports the end of one. */
+export const PLANNED_MAX_MS = 180_000;
+
 /** `RUN_META.crashes`. It is defined here, so the UI's first page needs no code for rollouts. */
 export const CRASHES_META = "run-crashes";
 

@@ -11,7 +11,7 @@ import {
   type Problem,
 } from "./findings.ts";
 import { UNREACHABLE_RUNBOOK } from "./link-topics.ts";
-import { noLeaderTitle, serverMembers, serversTitle } from "./servers.ts";
+import { NO_SERVER, noLeaderTitle, serverMembers, serversTitle } from "./servers.ts";
 
 export type Server = Record<"Name" | "Address" | "Role" | "Condition" | "Reason", string>;
 
@@ -153,8 +153,7 @@ function judgeOwnCluster(facts: Facts): Findings {
   if (!hasNoLeader) {
     return { Summary: "", Problems: [unreadFact("servers:unknown", health), ...faults] };
   }
-  const text =
-    leader.error === undefined ? "Writes are failing" : "This agent cannot reach any server";
+  const text = leader.error === undefined ? "Writes are failing" : NO_SERVER;
   return {
     Summary: servers === undefined ? "No leader" : noLeaderTitle(servers),
     Problems: [

@@ -1,6 +1,9 @@
 /** The servers of the datacenter: how many may fail, and what to do without a leader. */
 import type { Member, OperatorHealthReply } from "@rollcall/client";
 
+/** The problem of an agent whose servers are all down, or cut off from it. */
+export const NO_SERVER = "This agent cannot reach any server";
+
 const count = (n: number): string => (n === 1 ? "1 server" : `${n} servers`);
 
 /** Returns the summary, such as `3 servers, tolerates 1 failure`. */
@@ -50,5 +53,5 @@ export function noLeaderTitle(servers: readonly ServerMember[]): string {
   if (reachable >= quorum) {
     return `No leader, although gossip reaches ${reachable} of ${count(servers.length)}`;
   }
-  return `No leader: ${reachable} of ${count(servers.length)} ${reachable === 1 ? "is" : "are"} reachable, but quorum requires ${quorum}`;
+  return `No leader: ${reachable} of ${count(servers.length)} ${reachable === 1 || servers.length === 1 ? "is" : "are"} reachable, but quorum requires ${quorum}`;
 }

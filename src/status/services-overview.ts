@@ -38,6 +38,8 @@ export interface ServiceHealth {
    * time at which the first of them left discovery, or 0 if that is unknown.
    */
   readonly plannedSinceMs: number | undefined;
+  /** Why a rollout of settings has stopped, such as "rejected by …", or "". */
+  readonly rolloutProblem: string;
 }
 
 export interface NodeProblem {
@@ -82,8 +84,10 @@ export function overviewOf(
   const healths = services.map((service) => {
     const health = healthOf(service, partsOf(service), causes);
     const reason = doubts.get(service.Name);
-    return reason === undefined || isProblem(health.status)
-      ? health
+    if (reason === undefined) return health;
+    // A restart must not hide the doubt.
+    return isProblem(health.status)
+      ? { ...health, plannedSinceMs: undefined }
       : { ...health, status: "warning" as const, reason, reasonWithoutOutput: reason };
   });
   const all = new Map(healths.map((health) => [health.name, health]));
@@ -191,13 +195,6 @@ export function effectText({ reason, services, down }: NodeProblem): string {
     .join(". ");
 }
 
-/** The longest restart that is no problem. A killed wrapper never reports the end of one. */
-const PLANNED_MAX_MS = 180_000;
-
-/** Whether a service lacks instances only because they have just begun to restart or stop. */
-export const isRestarting = ({ plannedSinceMs = 0 }: ServiceHealth, nowWallMs: number): boolean =>
-  plannedSinceMs > 0 && Math.abs(nowWallMs - plannedSinceMs) < PLANNED_MAX_MS;
-
 /**
  * Orders services by their health, worst first. Services without a passing instance come before all
  * others.
@@ -213,7 +210,7 @@ export function worstFirst(a: ServiceHealth, b: ServiceHealth): number {
   );
 }
 
-const isProblem = (status: Status): boolean => status === "critical" || status === "warning";
+export const isProblem = (status: Status): boolean => status === "critical" || status === "warning";
 export const sinceMsOf = (check: FailingCheck | undefined): number =>
   // oxlint-disable-next-line no-restricted-globals -- Parsing reads no clock.
   typeof check?.Since === "string" ? Date.parse(check.Since) : 0;
@@ -271,6 +268,7 @@ function healthOf(
     critical: Critical,
     warning: Warning,
     maintenance: Maintenance,
+    restarting: 0,
     passing: Passing,
     none: Unchecked,
   };
@@ -301,6 +299,7 @@ function healthOf(
     sinceMs: sinceMsOf(cause),
     isCrashing: Boolean(service.Crashes),
     plannedSinceMs: isPlanned ? Math.min(...planned.map(sinceMsOf)) : undefined,
+    rolloutProblem: service.RolloutProblem?.replaceAll(/\s+/g, " ") ?? "",
   };
 }
 

@@ -3,6 +3,7 @@
  * and one with its token.
  */
 import type { CatalogSummary } from "@rollcall/client";
+import { currentOverview, lossesOf } from "./current-overview.ts";
 import { NEEDS_LEADER, type Facts } from "./facts.ts";
 import {
   gone,
@@ -18,7 +19,7 @@ import {
 import { deniedTexts, unsyncedTexts } from "./member-faults.ts";
 import { FAULT_RUNBOOKS, faultsOf } from "./members-topic.ts";
 import {
-  isRestarting,
+  isProblem,
   overviewOf,
   overviewTitle,
   worstFirst,
@@ -39,14 +40,13 @@ const overviews = new WeakMap<CatalogSummary, Overview>();
 export function judgeServices(facts: Facts, expect: Expectations): Findings {
   const { catalog } = facts;
   if (catalog.error !== undefined) return unread("services", catalog);
-  const overview = overviews.get(catalog.value) ?? overviewOf(catalog.value);
-  overviews.set(catalog.value, overview);
+  const ofChecks = overviews.get(catalog.value) ?? overviewOf(catalog.value);
+  overviews.set(catalog.value, ofChecks);
+  const overview = currentOverview(ofChecks, { nowWallMs: facts.nowWallMs });
   const healthOf = (name: string) => overview.all.get(name) ?? sidecarHealth(catalog.value, name);
 
   const { attention, onFailingNodes, maintenance } = overview;
-  const impaired = [...attention, ...onFailingNodes, ...maintenance]
-    .filter((health) => !isRestarting(health, facts.nowWallMs))
-    .toSorted(worstFirst);
+  const impaired = [...attention, ...onFailingNodes, ...maintenance].toSorted(worstFirst);
   // A token that sees only some instances cannot count them.
   const missed = Object.entries(catalog.isPartial ? {} : expect).flatMap(([name, least]) =>
     judgeExpectation(name, healthOf(name), least),
@@ -77,7 +77,7 @@ export function judgeServices(facts: Facts, expect: Expectations): Findings {
       }
       if (!id.startsWith("services/")) return undefined;
       const health = healthOf(name);
-      if (health !== undefined && isRestarting(health, facts.nowWallMs)) return UNKNOWN;
+      if (health?.counts.restarting) return UNKNOWN;
       return (health === undefined ? gone : resolved)(countText(name, health));
     },
   };
@@ -121,7 +121,7 @@ function judgeService(health: ServiceHealth): Problem[] {
     const text = `${name}: all instances are in maintenance mode, so lookups return nothing`;
     return [serviceProblem(name, "warning", text, MISSING_RUNBOOK)];
   }
-  if (status === "maintenance") return [];
+  if (!isProblem(status)) return [];
   // An instance that keeps crashing counts as a warning, but callers can't rely on it.
   const isDown = passing === 0 && (counts.warning === 0 || health.isCrashing);
   const level = isDown ? "critical" : "warning";
@@ -136,7 +136,7 @@ function judgeExpectation(
 ): Problem[] {
   if ((health?.passing ?? 0) >= least) return [];
   const text = `${countText(name, health)}, ${least} expected`;
-  if (health?.status === "critical" || health?.status === "warning") {
+  if (health !== undefined && (isProblem(health.status) || health.counts.restarting > 0)) {
     return [checkProblem(health, "critical", text)];
   }
   const count = health?.counts.maintenance ?? 0;
@@ -146,15 +146,9 @@ function judgeExpectation(
 
 /** Returns a problem for each service that has lost its last instance, and is still looked up. */
 function judgeLosses({ reports }: Facts): Problem[] {
-  // Each server reports the lookups that it has received.
-  const losses = (reports.value?.Servers ?? []).flatMap((report) => report.LostServices ?? []);
   const runbook = "docs/runbooks/bad-check.md#no-instance-is-left";
-  return [...new Map(losses.map(({ Name, SecondsAgo }) => [Name, SecondsAgo]))].map(
-    ([name, agoS]) => {
-      const when = agoS < 60 ? "less than a minute" : `${Math.floor(agoS / 60)} min`;
-      const text = `${name}: lost its last instance ${when} ago but is still being looked up`;
-      return serviceProblem(name, "critical", text, runbook);
-    },
+  return [...lossesOf(reports)].map(([name, reason]) =>
+    serviceProblem(name, "critical", `${name}: ${reason}`, runbook),
   );
 }
 

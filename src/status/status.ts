@@ -2,13 +2,22 @@
 import type { FailingCheck, HealthCheck } from "@rollcall/client";
 import { isProcessCheck } from "./process-checks.ts";
 
-export const STATUSES = ["critical", "warning", "maintenance", "passing", "none"] as const;
+/** No check is `restarting`. `currentOverview` puts it in place of a planned `critical`. */
+export const STATUSES = [
+  "critical",
+  "warning",
+  "maintenance",
+  "restarting",
+  "passing",
+  "none",
+] as const;
 export type Status = (typeof STATUSES)[number];
 
 export const STATUS_WORDS: Readonly<Record<Status, string>> = {
   critical: "critical",
   warning: "warning",
   maintenance: "in maintenance",
+  restarting: "restarting",
   passing: "passing",
   none: "no checks",
 };

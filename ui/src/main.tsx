@@ -17,7 +17,7 @@ import { applyPreferences } from "./app/preferences.ts";
 import { observeChanges } from "./changes/recent-changes.ts";
 import { observeKeys } from "./app/shortcuts.ts";
 import { shareToken } from "./api/token.ts";
-import { watchStatus } from "./cluster/watch-status.ts";
+import { say } from "./components/messages.tsx";
 import { contentOf } from "./app/pages.tsx";
 import { titleOf } from "./app/trail.ts";
 
@@ -44,7 +44,11 @@ observeVisibility();
 observeKeys();
 observeCutCells();
 startCatalog();
-watchStatus();
+// The first paint doesn't need the rules of `rollcall status`. Without them, no page turns green.
+void import("./cluster/watch-status.ts").then(
+  ({ watchStatus }) => watchStatus(),
+  () => say("Part of the UI failed to download. Reload the page.", { isError: true }),
+);
 observeChanges();
 keepDrafts();
 effect(() => {

@@ -26,6 +26,8 @@ export interface Calls {
   readonly agentDelegate: Delegate;
   /** Calls the servers for DNS queries, with `acl.tokens.dns`. */
   readonly dnsDelegate: Delegate;
+  /** Like `delegate`, but fails before `rollcall status` gives up if no server responds. */
+  readonly statusDelegate: Delegate;
   readonly cache: AgentCache;
   /** Counts and logs a response that contains unhealthy instances, because no others are left. */
   readonly reportFailOpen: ReportFailOpen;
@@ -36,6 +38,9 @@ export interface Calls {
   readonly permissions: PermissionSource | undefined;
   readonly describeToken: DescribeToken;
 }
+
+/** The web UI waits four seconds for the name of the leader, and `rollcall status` five. */
+const STATUS_DEADLINE_MS = 3500;
 
 /** Wraps the delegate of the server or client, as `AGENT_CALL_PATH` lists. */
 export function createCalls(base: Base, { role, rpcRate, recorder }: Cluster): Calls {
@@ -61,8 +66,10 @@ export function createCalls(base: Base, { role, rpcRate, recorder }: Cluster): C
   const client = role.kind === "client" ? role : undefined;
   const dnsParts = { ...parts, cache, reportFailOpen, client };
 
+  const delegate = chainWrappers(AGENT_CALL_PATH.api, parts, common);
   return {
-    delegate: chainWrappers(AGENT_CALL_PATH.api, parts, common),
+    delegate,
+    statusDelegate: client?.withOutageDeadline(delegate, STATUS_DEADLINE_MS) ?? delegate,
     tokenlessDelegate: internal,
     agentDelegate: chainWrappers(AGENT_CALL_PATH.agent, parts, internal),
     dnsDelegate: chainWrappers(AGENT_CALL_PATH.dns, dnsParts, common),

@@ -67,7 +67,7 @@ export async function openDnsPorts(
 export async function openHttpPorts(
   { options, scope, platform, logger, metrics: meter, memory, tls, config }: Base,
   { role, rpcRate, recorder }: Cluster,
-  { delegate, cache, permissions, reportFailOpen }: Calls,
+  { delegate, statusDelegate, cache, permissions, reportFailOpen }: Calls,
   { agent, audit }: Pick<HttpContext, "agent" | "audit">,
 ): Promise<HttpServer> {
   const http = await startHttpServer({
@@ -77,6 +77,7 @@ export async function openHttpPorts(
     memory,
     config,
     delegate,
+    statusDelegate,
     cache,
     permissions,
     recorder,

@@ -222,7 +222,7 @@ export class ApiClient implements Disposable {
   }
 
   async #openOnce(
-    { method, body = "", token, isVisit, signal }: ApiRequest,
+    { method, body = "", token, isVisit = this.#config.isVisit, signal }: ApiRequest,
     target: string,
   ): Promise<HttpResponse> {
     const proxy = await (this.#proxy ??= findApiProxy(this.#config, this.#platform));

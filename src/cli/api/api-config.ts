@@ -27,6 +27,8 @@ export interface ApiConfig {
   readonly query: Query;
   /** Whether reads get the parameter `stale`, so that any server may answer them. */
   readonly stale: boolean;
+  /** Whether requests are visits, unless they say otherwise. */
+  readonly isVisit?: boolean;
 }
 
 const DEFAULT_ADDRESS = "127.0.0.1:8500";
@@ -63,6 +65,7 @@ export async function readApiConfig(
     ...parseApiAddress(address, { ssl, tls }),
     certificates: tls.context ?? {},
     ...credentials,
+    ...(context.isVisit === true && { isVisit: true }),
     query: query.filter(([, value]) => value !== ""),
     stale: flags.bool("stale"),
   };

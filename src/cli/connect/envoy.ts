@@ -69,6 +69,7 @@ const decodeSelf = jsonDecoder(
 
 export const connectEnvoy: Command = {
   name: "connect envoy",
+  readsForApp: true,
   usage: `
 Usage: rollcall connect envoy [options] [-- envoy options]
 

@@ -40,6 +40,7 @@ const decodeServices = jsonDecoder(
 
 export const connectProxy: Command = {
   name: "connect proxy",
+  readsForApp: true,
   usage: `
 Usage: rollcall connect proxy [options]
 

@@ -13,6 +13,7 @@ const DRAIN_S = 10;
 
 export const forward: Command = {
   name: "forward",
+  readsForApp: true,
   usage: `
 Usage: rollcall forward [options] NAME:PORT...
 

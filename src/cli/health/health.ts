@@ -167,6 +167,7 @@ const STATUS_STYLES: Readonly<Record<Status, Style>> = {
   critical: "red",
   warning: "yellow",
   maintenance: "magenta",
+  restarting: "plain",
   passing: "green",
   none: "plain",
 };

@@ -14,6 +14,7 @@ const quote = jsonEncoder(text());
 
 export const kvExport: Command = {
   name: "kv export",
+  readsForApp: true,
   usage: `
 Usage: rollcall kv export [KEY_OR_PREFIX]
 

@@ -10,6 +10,7 @@ import { alignTabs } from "../output/table.ts";
 
 export const kvGet: Command = {
   name: "kv get",
+  readsForApp: true,
   usage: `
 Usage: rollcall kv get [options] [KEY_OR_PREFIX]
 

@@ -36,6 +36,7 @@ const WRAPPER_COMMAND = /(?:^|[\s/\\])(?:rollcall|consul)(?:\.exe)? run\s/;
 
 export const lock: Command = {
   name: "lock",
+  readsForApp: true,
   usage: `
 Usage: rollcall lock [options] prefix child...
 

@@ -17,6 +17,7 @@ import { openAppUpstreams } from "./upstreams.ts";
 
 export const run: Command = {
   name: "run",
+  readsForApp: true,
   usage: `
 Usage: rollcall run -name=NAME [-port=PORT] [options] -- COMMAND [ARG...]
 

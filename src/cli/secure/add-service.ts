@@ -3,14 +3,14 @@
  *
  * A token exists before its secret reaches the file, because running instances read that file.
  */
-import { descriptionOfService, parseQueryName, validateUuid } from "../../model/index.ts";
+import { parseQueryName, validateUuid } from "../../model/index.ts";
 import type { Policy } from "../acl/policy-kind.ts";
 import { Failure, prefixErrors, type Command, type CommandContext } from "../command.ts";
 import { flag, type CommandFlags } from "../flags.ts";
 import { AclConnection, connectionFlags } from "./acl-connection.ts";
 import { findClusterDirectory, readOptionalFile } from "./cluster-directory.ts";
 import { createSecret } from "./cluster-files.ts";
-import { writeServicePolicy, type ServiceAccess } from "./service-policy.ts";
+import { descriptionOfService, writeServicePolicy, type ServiceAccess } from "./service-policy.ts";
 
 /** With its `service-` prefix, such a name is also a valid policy name. */
 const SERVICE_NAME = /^[a-z\d][\w-]{0,119}$/i;

@@ -1,5 +1,4 @@
 /** The ACL policy that `rollcall secure add-service` gives a service. */
-import { descriptionOfService } from "../../model/index.ts";
 import type { Policy } from "../acl/policy-kind.ts";
 import { Failure } from "../command.ts";
 import { overlaps } from "../kv/rollout-reader.ts";
@@ -13,6 +12,10 @@ export interface ServiceAccess {
   /** The services and prepared queries that the service may look up. An empty list allows all. */
   readonly calls: readonly string[];
 }
+
+/** The description of a service's policy and tokens. By it, the command never takes over others. */
+export const descriptionOfService = (service: string): string =>
+  `Service ${service}, from rollcall secure add-service`;
 
 const rule = (resource: string, name: string, access = "read"): string =>
   `${resource} "${name}" { policy = "${access}" }\n`;

@@ -61,7 +61,7 @@ function toolsFor(agent: TestAgent & { host?: string }) {
 }
 
 test(
-  "names a service without instances for an hour while a client agent watches it",
+  "names a service without instances while a client agent watches it",
   { tags: "ci" },
   async () => {
     await using cluster = await startAgentCluster(3, "");
@@ -87,8 +87,8 @@ test(
 
     await clock.run(125_000);
     expect(await leader.problems("Services")).toContain(`${LOST} 2 min ago`);
-    clock.jumpWall(HOUR_MS);
-    expect(await leader.problems("Services")).toBe("");
+    clock.jumpWall(2 * HOUR_MS);
+    expect(await leader.problems("Services")).toContain(`${LOST} 2 h ago`);
     expect(await leader.problems("Services", "-expect=payments=1,consul=3")).toBe(
       "services/payments critical payments: no instances are registered, 1 expected",
     );
@@ -188,6 +188,13 @@ test("a lost service is a problem only until its lookups end, or an instance ret
 
   await dig();
   await register();
+  expect(await problems("Services")).toBe("");
+
+  // After an hour without lookups, the service counts as retired.
+  await deregister();
+  clock.jumpWall(HOUR_MS);
+  await problems("Services");
+  await dig();
   expect(await problems("Services")).toBe("");
 });
 

@@ -12,7 +12,11 @@ const peersBody = jsonBody(ADDRESSES);
 
 async function getLeader(request: HttpRequest): Promise<HttpResponse> {
   const { Datacenter } = queryOptions(request);
-  return respond(leaderBody(await request.context.delegate.call("Status.Leader", { Datacenter })));
+  // Until gossip marks dead servers as failed, a call waits for seconds for one of them to return.
+  // A person who checks the cluster would get a timeout instead of the reason.
+  const { delegate, statusDelegate = delegate } = request.context;
+  const chosen = request.isVisit ? statusDelegate : delegate;
+  return respond(leaderBody(await chosen.call("Status.Leader", { Datacenter })));
 }
 
 async function listPeers(request: HttpRequest): Promise<HttpResponse> {

@@ -62,7 +62,7 @@ export const ServerReport = struct("ServerReport", {
   Expiries: list(Expiry, { description: "The certificates that the server uses." }),
   LostServices: list(LostService, {
     description:
-      "Services that lost their last instance in the past hour but are still being looked up on this server. Includes only services that your token can read.",
+      "Services that lost their last instance but are still being looked up on this server. Includes only services that your token can read.",
   }),
   ExpiringTokens: list(ExpiringToken, {
     description: "Expired or soon-to-expire tokens that were used on this server in the past hour.",

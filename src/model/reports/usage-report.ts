@@ -93,6 +93,10 @@ const Use = struct("Use", {
     description:
       "The node whose agent sent the calls, or the sender's IP address if no single agent has that address. Shows `(many)` if a server merged several nodes to save memory, `(unknown)` if no server recorded the node, and `(hidden)` if your token doesn't have `node:read` for it.",
   }),
+  Service: text({
+    description:
+      "The service that made the calls, by the same rules as `FromKind` in `Edges`. Empty if the servers can't tell.",
+  }),
   AccessorID: text({
     description:
       "The accessor ID of the token that made the calls. Empty if ACLs are disabled, `(many)` if a server merged usage from several deleted tokens, and `(hidden)` if your token doesn't have `acl:read`.",
@@ -119,13 +123,16 @@ export type Use = Static<typeof Use>;
 const UsageEdge = struct("UsageEdge", {
   FromKind: text<"service" | "node">({
     description:
-      "`service` if the servers can tell which service made the lookups, because their token has the identity of exactly one service, or their node runs exactly one service. `node` if the servers can't tell or your token can't read these records.",
+      "`service` if the servers can tell which service made the lookups, because their token may register only that service by name, or their node runs no other candidate. `node` if the servers can't tell or your token can't read these records.",
   }),
   From: text({
     description:
       "The name of the service or node that made the lookups. Nodes use the same format as `Node` in `Uses`, so this can also be an IP address or `(hidden)`.",
   }),
   To: text({ description: "The name of the service that was looked up." }),
+  Via: text<"DNS" | "API">({
+    description: "`DNS` if the server recognized the last lookup as a DNS query, otherwise `API`.",
+  }),
   LastUse: time({ description: "The time of the last lookup, to the minute." }),
   IsWatching: bool({
     description:

@@ -1,11 +1,11 @@
 /** The content of reports. hidden-usage.test.ts tests what they hide. */
 import { expect, test } from "vitest";
+import { createAuthorizer } from "../../acl/index.ts";
 import {
   AclRole,
   DAY_MS,
   ZERO_POLICY,
   ZERO_TOKEN,
-  descriptionOfService,
   zeroValue,
   type AclToken,
   type Command,
@@ -242,10 +242,30 @@ test("an edge starts at the service of the token's role, or else at the only one
   ]);
 });
 
-test("an edge starts at the service of a token from secure add-service", () => {
-  const commands = [setToken({ Description: descriptionOfService("shop") })];
-  const { Edges } = reportOn("graph", "", { commands, rows: [{ subject: "service db" }] });
-  expect(Edges).toMatchObject([{ FromKind: "service", From: "shop", To: "db" }]);
+test.each<[writable: string[], row: Partial<Row>, from: string]>([
+  [["shop", "shop-sidecar-proxy"], {}, "service shop"],
+  [["shop", "web"], {}, "service web"],
+  [["shop", "jobs"], {}, "node n1"],
+  [[], {}, "node n1"],
+  [["shop"], { isDns: true }, "node n1"],
+])("a token that may register %j makes the edge of %j start at %s", (writable, row, from) => {
+  const authorizer = createAuthorizer(
+    writable.map((name) => ({
+      id: name,
+      name,
+      rules: { rules: [{ resource: "service", match: "exact", name, level: "write" }] },
+    })),
+    "deny",
+  );
+  const { Edges } = reportOn("graph", "", {
+    commands: [
+      register({ ID: "cache", Service: "cache" }),
+      setToken({ Description: "Service bank, from rollcall secure add-service" }),
+    ],
+    rows: [{ subject: "service db", ...row }],
+    authorizerOf: () => authorizer,
+  });
+  expect(Edges?.map(({ FromKind, From }) => `${FromKind} ${From}`)).toEqual([from]);
 });
 
 test("lists tokens of the same command by their accessors, and not by their secrets", () => {

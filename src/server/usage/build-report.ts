@@ -70,6 +70,8 @@ export const buildReport = (
 const minuteOf = (wallMs: number): string =>
   `${formatTime(timeAt(wallMs)).slice(0, 16).replace("T", " ")} UTC`;
 
+const lookupOf = ({ agent, subject }: Row): string => `${agent}\0${subject}`;
+
 const later = (a: Row | undefined, b: Row | undefined): Row | undefined =>
   a === undefined || (b !== undefined && b.lastMs > a.lastMs) ? b : a;
 
@@ -108,6 +110,10 @@ class ReportBuilder {
    * what the caller may not see become one item.
    */
   readonly #shown = new Map<string, LastUse>();
+  /** The lookups that an edge from a service stands for, as `lookupOf` returns them. */
+  readonly #explained = new Set<string>();
+  /** The rows of deleted tokens, which become edges only after all others. */
+  readonly #orphans: Row[] = [];
 
   constructor(query: UsageRequest, sources: ReportSources, authorizer: Authorizer | undefined) {
     this.#query = query;
@@ -148,6 +154,11 @@ class ReportBuilder {
         yield;
       }
     }
+    // After a token rotation, the old token's rows would add an unknown caller beside the service.
+    for (const row of this.#orphans) {
+      if (!this.#explained.has(lookupOf(row))) this.#add(this.#viewer.edge(row), row);
+      yield;
+    }
     if (Question === "graph" && this.#isInPeriod(this.#latest.get("other service"))) {
       this.#gaps.push("A server has merged rows to save memory, so edges may be missing.");
     }
@@ -165,14 +176,13 @@ class ReportBuilder {
           ? []
           : shown.map(([key, use]) => ({
               ...(JSON.parse(key) as Use),
-              Via: use.isDns ? "DNS" : "API",
-              ...this.#timesOf(use),
+              ...this.#lastCallOf(use),
             })),
       Edges:
         Question === "graph"
           ? shown.map(([key, use]) => ({
               ...(JSON.parse(key) as UsageEdge),
-              ...this.#timesOf(use),
+              ...this.#lastCallOf(use),
             }))
           : [],
       Now: timeAt(nowMs),
@@ -200,10 +210,11 @@ class ReportBuilder {
     return use !== undefined && use.lastMs + 3 * RESOLUTION_MS >= startMs;
   }
 
-  #timesOf(use: LastUse): Pick<Use, "LastUse" | "IsWatching" | "DaysUsed"> {
+  #lastCallOf(use: LastUse): Pick<Use, "Via" | "LastUse" | "IsWatching" | "DaysUsed"> {
     const days = BigInt.asUintN(this.#periodDays, daysBefore(dayOf(this.#sources.nowMs), use));
     const DaysUsed = Math.max(1, days.toString(2).replaceAll("0", "").length);
-    return { LastUse: timeAt(use.lastMs), IsWatching: use.watchRound > 0, DaysUsed };
+    const Via = use.isDns ? "DNS" : "API";
+    return { Via, LastUse: timeAt(use.lastMs), IsWatching: use.watchRound > 0, DaysUsed };
   }
 
   #index(row: Row): void {
@@ -216,7 +227,15 @@ class ReportBuilder {
   }
 
   #show(row: Row): void {
-    const shown = this.#query.Question === "graph" ? this.#viewer.edge(row) : this.#viewer.use(row);
+    if (this.#query.Question !== "graph") return this.#add(this.#viewer.use(row), row);
+    if (this.#viewer.hasDeletedToken(row)) return void this.#orphans.push(row);
+
+    const edge = this.#viewer.edge(row);
+    if (edge?.FromKind !== "node") this.#explained.add(lookupOf(row));
+    this.#add(edge, row);
+  }
+
+  #add(shown: object | undefined, row: Row): void {
     if (shown === undefined) return;
     const key = JSON.stringify(shown);
     this.#shown.set(key, mergeUses(this.#shown.get(key) ?? row, row));

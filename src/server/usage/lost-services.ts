@@ -16,7 +16,7 @@ import {
   type Tables,
 } from "../state/index.ts";
 
-/** The time after which a service without instances counts as removed on purpose. */
+/** The time without lookups after which a service without instances counts as retired. */
 const REMEMBERED_MS = 3_600_000;
 /** The time for which one lookup shows that a program still needs the service. */
 const LOOKUP_LASTS_MS = 60_000;
@@ -25,7 +25,7 @@ const LOOKUP_LASTS_MS = 60_000;
  * callers ask again, so lookups count only from this time after the loss on.
  */
 const SETTLE_MS = 1000;
-/** Beyond this number of losses within an hour, the oldest ones are dropped. */
+/** Beyond this number of losses, the oldest ones are dropped. */
 const LOSSES_MAX = 8192;
 /**
  * The length of a name that counts as one loss. A longer name counts as several, because no quota
@@ -98,18 +98,20 @@ export class LostServices implements PreparingObserver {
    * @param watchedNames returns the lost services for which calls wait right now
    */
   list(watchedNames: () => Iterable<string>): LostService[] {
+    if (this.#losses.values().length === 0) return [];
+
     const nowMs = this.#clock.wallMs();
-    for (const { name, lostAtWallMs } of this.#losses.values()) {
-      const isOver = nowMs - lostAtWallMs >= REMEMBERED_MS || this.#exists(name);
-      if (isOver) this.#losses.delete(foldCase(name));
+    const watched = new Set([...watchedNames()].map((name) => foldCase(name)));
+    const isWatched = ({ name }: Loss): boolean => watched.has(foldCase(name));
+    for (const loss of this.#losses.values()) {
+      const idleMs = nowMs - Math.max(loss.lostAtWallMs, loss.lookedUpAtWallMs);
+      const isRetired = idleMs >= REMEMBERED_MS && !isWatched(loss);
+      if (isRetired || this.#exists(loss.name)) this.#losses.delete(foldCase(loss.name));
     }
 
     const losses = this.#losses.values();
-    if (losses.length === 0) return [];
-
-    const watched = new Set([...watchedNames()].map((name) => foldCase(name)));
-    const isNeeded = ({ name, lookedUpAtWallMs }: Loss): boolean =>
-      watched.has(foldCase(name)) || nowMs - lookedUpAtWallMs < LOOKUP_LASTS_MS;
+    const isNeeded = (loss: Loss): boolean =>
+      isWatched(loss) || nowMs - loss.lookedUpAtWallMs < LOOKUP_LASTS_MS;
     return losses.filter(isNeeded).map(({ name, lostAtWallMs }) => ({
       Name: name,
       SecondsAgo: Math.max(0, Math.floor((nowMs - lostAtWallMs) / 1000)),

@@ -6,7 +6,7 @@ import type { Authorizer } from "../../acl/index.ts";
 import {
   CONSUL_SERVICE,
   foldCase,
-  serviceOfDescription,
+  type AclToken,
   type Use,
   type UsageEdge,
 } from "../../model/index.ts";
@@ -15,14 +15,19 @@ import { kindAndName, MANY, VISIT, type Row } from "./usage-table.ts";
 
 export const HIDDEN = "(hidden)";
 
+const SIDECAR_SUFFIX = "-sidecar-proxy";
+
 interface ViewerOptions {
   readonly view: () => ReadView;
   readonly requiresKeyList: boolean;
+  /** Returns the permissions of a token, or undefined if it has expired. */
+  readonly authorizerOf: (token: AclToken) => Authorizer | undefined;
 }
 
 export class RowViewer {
   readonly #options: ViewerOptions;
   readonly #authorizer: Authorizer | undefined;
+  readonly #servicesByNode = new Map<string, readonly string[]>();
 
   /**
    * Creates the viewer for one caller.
@@ -89,6 +94,7 @@ export class RowViewer {
       Name,
       IsPrefix: kind === "prefix" && Name !== HIDDEN,
       Node: this.agent(agent),
+      Service: this.#serviceOf(row) ?? "",
       AccessorID: !this.mayRead("acl", "") ? HIDDEN : accessor === MANY ? "(many)" : accessor,
       TokenDescription: isNamed ? (token?.Description ?? "(deleted)") : "",
     };
@@ -101,36 +107,65 @@ export class RowViewer {
   edge(row: Row): Pick<UsageEdge, "FromKind" | "From" | "To"> | undefined {
     const [, To] = kindAndName(row.subject);
     if (!this.mayRead("service", To)) return undefined;
-    const From = this.#serviceOfToken(row.accessor) ?? this.#serviceOfAgent(row.agent);
+    const From = this.#serviceOf(row);
     if (From === undefined) return { FromKind: "node", From: this.agent(row.agent), To };
     return foldCase(From) === foldCase(To) ? undefined : { FromKind: "service", From, To };
   }
 
-  #serviceOfToken(accessor: string): string | undefined {
-    const { acl } = this.#options.view();
-    const token = this.mayRead("acl", "") ? acl.token(accessor) : undefined;
-    if (token === undefined) return undefined;
-    const roles = (token.Roles ?? []).flatMap(({ ID }) => acl.role(ID) ?? []);
-    const identities = [token, ...roles].flatMap((one) => one.ServiceIdentities ?? []);
-    const name =
-      onlyOf(identities.map(({ ServiceName }) => ServiceName)) ??
-      serviceOfDescription(token.Description);
-    return name !== undefined && this.mayRead("service", name) ? name : undefined;
+  /** Whether the token of a row no longer exists, as far as the caller may know that. */
+  hasDeletedToken({ accessor }: Row): boolean {
+    return accessor !== "" && this.mayRead("acl", "") && !this.#options.view().acl.token(accessor);
   }
 
-  #serviceOfAgent(agent: string): string | undefined {
+  /**
+   * Returns the service that made the calls of a row, if there is only one candidate. A token that
+   * several services share stands for the one on the row's node.
+   */
+  #serviceOf({ accessor, agent, isDns }: Row): string | undefined {
+    // A DNS query has the token of the agent, whichever app has sent it.
+    const ofToken = isDns ? [] : this.#servicesOfToken(accessor);
+    if (!ofToken.every((name) => this.mayRead("service", name))) return undefined;
+    if (ofToken.length === 0) return onlyOf(this.#servicesOfAgent(agent));
+
+    const isOfToken = (name: string) => ofToken.some((one) => foldCase(one) === foldCase(name));
+    return onlyOf(ofToken) ?? onlyOf(this.#servicesOfAgent(agent).filter(isOfToken));
+  }
+
+  /**
+   * Returns a token's service identities, or else the services that it may register by name. Only
+   * permissions count, because a description or a policy's name could claim any service.
+   */
+  #servicesOfToken(accessor: string): readonly string[] {
+    const { acl } = this.#options.view();
+    const token = this.mayRead("acl", "") ? acl.token(accessor) : undefined;
+    if (token === undefined) return [];
+
+    const roles = (token.Roles ?? []).flatMap(({ ID }) => acl.role(ID) ?? []);
+    const identities = [token, ...roles].flatMap((one) => one.ServiceIdentities ?? []);
+    if (identities.length > 0) return identities.map(({ ServiceName }) => ServiceName);
+
+    return (this.#options.authorizerOf(token)?.ownServices ?? []).map((name) =>
+      name.endsWith(SIDECAR_SUFFIX) ? name.slice(0, -SIDECAR_SUFFIX.length) : name,
+    );
+  }
+
+  #servicesOfAgent(agent: string): readonly string[] {
     const [kind, node] = kindAndName(agent);
     // The result would tell whether the node also runs a hidden service.
     const readsServices = this.#authorizer?.allowsAll("service", "read") ?? true;
-    if (kind !== "node" || !readsServices || !this.mayRead("node", node)) return undefined;
-    const services = this.#options
-      .view()
-      .servicesOfNode(node)
-      .map(({ Service }) => Service);
-    const own = services.filter(
-      ({ Kind, Service }) => Kind !== "connect-proxy" && Service !== CONSUL_SERVICE,
-    );
-    return onlyOf(own.map(({ Service }) => Service));
+    if (kind !== "node" || !readsServices || !this.mayRead("node", node)) return [];
+
+    let names = this.#servicesByNode.get(node);
+    if (names === undefined) {
+      const own = this.#options
+        .view()
+        .servicesOfNode(node)
+        .map(({ Service }) => Service)
+        .filter(({ Kind, Service }) => Kind !== "connect-proxy" && Service !== CONSUL_SERVICE);
+      names = [...new Set(own.map(({ Service }) => Service))];
+      this.#servicesByNode.set(node, names);
+    }
+    return names;
   }
 }
 

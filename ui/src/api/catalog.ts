@@ -7,12 +7,15 @@ import { computed, signal } from "@preact/signals";
 import { agentSettings } from "./agent-settings.ts";
 import { page } from "../app/location.ts";
 import { wallMs } from "../browser.ts";
+import { ownFacts } from "../cluster/cluster-status.ts";
 import { client, datacenter } from "./connection.ts";
 import { LiveQuery, polled, type ReadOptions } from "./live-query.ts";
 import {
+  currentOverview,
   faultReason,
   FAULTS_FILTER,
   faultsForService,
+  lossesOf,
   memberFaultsOf,
   NO_FAULTS,
   overviewOf,
@@ -85,9 +88,15 @@ export const faultsNote = computed(() => {
     ? ""
     : `${subject}. To check, open the UI on an agent in ${dc}.`;
 });
-export const overview = computed(() => {
+const overviewOfChecks = computed(() => {
   const { value } = catalog.value;
   return value && clusterFaults.value && overviewOf(value, clusterFaults.value);
+});
+/** The health of all services. Each reading of the facts also lets a stuck restart run out. */
+export const overview = computed(() => {
+  const [ofChecks, facts] = [overviewOfChecks.value, ownFacts.value];
+  const losses = facts ? lossesOf(facts.reports) : new Map<string, string>();
+  return ofChecks && currentOverview(ofChecks, { nowWallMs: wallMs(), losses });
 });
 /** Names of the nodes with failing checks of their own, or with a fault. */
 export const brokenNodes = computed(() => {

@@ -64,6 +64,10 @@ async function connectionState(): Promise<ConnectionState> {
     return leader === undefined ? "no-leader" : "connected";
   } catch (error) {
     if (error instanceof NoAnswerError) return (await agentResponds()) ? "connected" : "no-agent";
+    const isOwn = datacenter.peek() === agentSettings.datacenter;
+    // Any server can name the leader, so the agent's own error means that it reaches none.
+    if (isOwn && error instanceof ApiError && error.status === 500) return "no-leader";
+
     // For example an unknown datacenter. The page shows the error.
     const reason = reasonOf(error);
     return reason === "no-leader" || reason === "no-servers" ? "no-leader" : "connected";

@@ -5,7 +5,7 @@ import logo from "../../rollcall.svg";
 import { agentSettings } from "../api/agent-settings.ts";
 import { brokenNodes, catalog, datacenters, loadDatacenters, overview } from "../api/catalog.ts";
 import { datacenter } from "../api/connection.ts";
-import { clusterStatus, isKnownProblem } from "../cluster/cluster-status.ts";
+import { clusterStatus, isClusterProblem } from "../cluster/cluster-status.ts";
 import { manualHref } from "../components/first-step.tsx";
 import { Icon } from "../components/icon.tsx";
 import { stateOf } from "../map/service-state.ts";
@@ -132,7 +132,7 @@ function problemsOf(section: string): Readonly<{ count: number; isCritical: bool
   // Services and members have their own counts.
   const topics = (clusterStatus.value?.topics ?? [])
     .filter(({ Name }) => Name !== "Services" && Name !== "Members")
-    .filter(isKnownProblem);
+    .filter(({ Problems }) => Problems.some(isClusterProblem));
   return { count: topics.length, isCritical: topics.some(hasCriticalStatus) };
 }
 

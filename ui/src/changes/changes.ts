@@ -103,7 +103,12 @@ const isCheckResult = ({ Kind, CheckID = "" }: StateChange): boolean =>
 export function authorName(change: StateChange): string {
   const { Author } = change;
   if (!Author || Author.IsCallerUnknown || isCheckResult(change)) return "";
-  return Author.Description || (Author.AccessorID && `token ${Author.AccessorID.slice(0, 8)}`);
+  // The rest of such a description is the same for all services, and would hide the name.
+  const description = Author.Description.replace(
+    /^Service (\S+), from rollcall secure add-service$/,
+    "$1",
+  );
+  return description || (Author.AccessorID && `token ${Author.AccessorID.slice(0, 8)}`);
 }
 
 /** Returns `by deploy from app-12`, or the part of it that is known. */

@@ -3,7 +3,14 @@
  * computes it.
  */
 import { signal } from "@preact/signals";
-import type { Level, Problem, Status, Topic } from "../../../src/status/index.ts";
+import type {
+  DatacenterFacts,
+  Facts,
+  Level,
+  Problem,
+  Status,
+  Topic,
+} from "../../../src/status/index.ts";
 
 export interface ClusterStatus {
   readonly level: Level;
@@ -17,6 +24,11 @@ export interface ClusterStatus {
 /** The verdict on the datacenter of the open page. Undefined while there is no current one. */
 export const clusterStatus = signal<ClusterStatus | undefined>(undefined);
 
+/** The facts behind that verdict, without those of other datacenters. */
+export const ownFacts = signal<Facts | undefined>(undefined);
+/** The leader and the replication of each datacenter that has responded or timed out, by name. */
+export const datacenterFacts = signal<ReadonlyMap<string, DatacenterFacts>>(new Map());
+
 /** The icon of each level. */
 export const ICONS: Readonly<Record<Level, Status>> = {
   critical: "critical",
@@ -27,6 +39,10 @@ export const ICONS: Readonly<Record<Level, Status>> = {
 
 export const isKnownProblem = ({ Status: level }: { readonly Status: Level }): boolean =>
   level === "critical" || level === "warning";
+
+/** Whether a problem is one of the cluster itself, and not of a service that runs on it. */
+export const isClusterProblem = (problem: Problem): boolean =>
+  isKnownProblem(problem) && problem.Service === undefined;
 
 const SERVER_TOPICS = new Set(["Servers", "Disks", "Certificates"]);
 

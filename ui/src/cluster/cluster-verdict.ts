@@ -1,6 +1,6 @@
 /** The heading of the Cluster page, and its text for a chat. */
-import { worstLevel, type Level } from "../../../src/status/index.ts";
-import { isKnownProblem, type ClusterStatus } from "./cluster-status.ts";
+import type { Level } from "../../../src/status/index.ts";
+import { isClusterProblem, isKnownProblem, type ClusterStatus } from "./cluster-status.ts";
 
 export interface ClusterVerdict {
   readonly level: Level;
@@ -18,7 +18,7 @@ export function clusterVerdict(status: ClusterStatus | undefined, dc: string): C
   const topics = status.topics.filter(
     ({ Name }) => Name !== "Services" && !status.ignored.includes(Name),
   );
-  const problems = topics.flatMap(({ Problems }) => Problems).filter(isKnownProblem);
+  const problems = topics.flatMap(({ Problems }) => Problems).filter(isClusterProblem);
   const worst = problems.find(({ Status }) => Status === "critical") ?? problems[0];
   if (worst !== undefined) {
     const count = problems.length === 1 ? "a problem" : `${problems.length} problems`;
@@ -26,25 +26,22 @@ export function clusterVerdict(status: ClusterStatus | undefined, dc: string): C
   }
   if (status.isPending) return checking;
 
-  const level = worstLevel(topics);
-  if (level !== "ok") {
-    const names = topics
-      .filter(({ Status }) => Status !== "ok")
-      .map(({ Name }) => Name.toLowerCase());
+  const names = topics.filter(({ IsUnknown }) => IsUnknown).map(({ Name }) => Name.toLowerCase());
+  if (names.length > 0) {
     return {
-      level,
+      level: "unknown",
       title: `The status of ${dc} is partly unknown`,
       detail: `Could not check ${LIST.format(names)}.`,
     };
   }
 
   const hasFailingServices = status.topics.some(
-    (topic) => topic.Name === "Services" && isKnownProblem(topic),
+    (topic) => ["Services", "Rollouts"].includes(topic.Name) && isKnownProblem(topic),
   );
   const detail = hasFailingServices
     ? "Its servers and agents are working, but some services need attention."
     : "Its servers and agents are working.";
-  return { level, title: `The ${dc} cluster is healthy`, detail };
+  return { level: "ok", title: `The ${dc} cluster is healthy`, detail };
 }
 
 export const reportOf = ({ level, topics }: ClusterStatus, dc: string): string =>

@@ -21,14 +21,9 @@ import { ProblemList } from "./problem-list.tsx";
 import { Loading, Notice } from "../components/states.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { token } from "../api/token.ts";
-import {
-  datacenterFacts,
-  datacenterNames,
-  NO_DATACENTERS,
-  repeat,
-  whileActive,
-} from "./watch-status.ts";
+import { datacenterNames, NO_DATACENTERS, repeat, whileActive } from "./watch-status.ts";
 import { PageHeader } from "../components/page-header.tsx";
+import { datacenterFacts } from "./cluster-status.ts";
 import { ClusterTabs } from "./cluster-tabs.tsx";
 import "./datacenters-page.css";
 

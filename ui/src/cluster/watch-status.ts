@@ -4,17 +4,11 @@
  * that does not respond delays no other fact.
  */
 import { computed, effect, signal, untracked } from "@preact/signals";
-import {
-  judgeCluster,
-  worstLevel,
-  type DatacenterFacts,
-  type Fact,
-  type Facts,
-} from "../../../src/status/index.ts";
+import { judgeCluster, worstLevel, type Fact, type Facts } from "../../../src/status/index.ts";
 import { agentSettings } from "../api/agent-settings.ts";
 import { isTabActive, pause, wallMs } from "../browser.ts";
 import { catalog } from "../api/catalog.ts";
-import { clusterStatus, type ClusterStatus } from "./cluster-status.ts";
+import { clusterStatus, datacenterFacts, ownFacts, type ClusterStatus } from "./cluster-status.ts";
 import { client, connection, datacenter } from "../api/connection.ts";
 import { createFactReader, READING_MAX_MS } from "./fact-reader.ts";
 import { token } from "../api/token.ts";
@@ -28,9 +22,6 @@ export const NO_DATACENTERS: Facts["datacenters"] = { value: [], isPartial: fals
 
 /** The names of all datacenters, sorted. Undefined before the first response. */
 export const datacenterNames = signal<Fact<readonly string[]> | undefined>(undefined);
-/** The leader and the replication of each datacenter that has responded or timed out, by name. */
-export const datacenterFacts = signal<ReadonlyMap<string, DatacenterFacts>>(new Map());
-export const ownFacts = signal<Facts | undefined>(undefined);
 
 /**
  * Runs `work` while the tab is active and the agent responds. Starts it again after a change of the

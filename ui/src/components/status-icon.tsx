@@ -21,6 +21,7 @@ const SHAPES: Readonly<Record<Status, () => JSX.Element>> = {
       <path d="M6.2 5.5v5M9.8 5.5v5" />
     </>
   ),
+  restarting: () => <path d="M14 9.2a6.1 6.1 0 1 1-.8-4.4M13.8 1.6v3.6h-3.6" />,
   passing: () => (
     <>
       <circle cx="8" cy="8" r="6.6" />

@@ -1,5 +1,6 @@
 /** Which service calls which, as far as their recorded lookups show it. */
 import type { ServiceState, UsageReport } from "@rollcall/client";
+import { parseTimeMs } from "../browser.ts";
 import { agoText } from "../usage/usage.ts";
 
 /** Stands for all callers that are known only by their node. No service has an empty name. */
@@ -11,6 +12,8 @@ export interface Call {
   readonly from: string;
   readonly to: string;
   readonly isWatching: boolean;
+  /** Whether all of the lookups were DNS queries. */
+  readonly isDns: boolean;
   /** The time of the last lookup, such as `3 min ago`. */
   readonly lastUse: string;
 }
@@ -22,10 +25,19 @@ export interface CallGraph {
   dependenciesOf(service: string): readonly Call[];
 }
 
-/** Builds the graph. A sidecar counts as its service, and the servers are left out. */
+/** How long the map shows calls to a service that has left the catalog. */
+const REMOVED_MS = 300_000;
+
+/**
+ * Builds the graph. A sidecar counts as its service. The servers are left out, and so are the
+ * services that were removed and are no longer looked up.
+ *
+ * @param isPartial whether `services` may lack registered services
+ */
 export function callGraphOf(
   report: Pick<UsageReport, "Edges" | "Now">,
   services: readonly ServiceState[],
+  { isPartial = false } = {},
 ): CallGraph {
   const edges = (report.Edges ?? []).toSorted((a, b) => (a.LastUse < b.LastUse ? -1 : 1));
   // Lookups ignore the case of names.
@@ -35,12 +47,15 @@ export function callGraphOf(
   const nameOf = (name: string): string => names.get(name.toLowerCase()) ?? name;
 
   const pairs = new Map<string, Call>();
-  for (const { FromKind, From, To, IsWatching, LastUse } of edges) {
+  for (const { FromKind, From, To, Via, IsWatching, LastUse } of edges) {
+    const isIdle = !IsWatching && parseTimeMs(report.Now) - parseTimeMs(LastUse) > REMOVED_MS;
+    if (isIdle && !isPartial && !names.has(To.toLowerCase())) continue;
     const [from, to] = [FromKind === "service" ? nameOf(From) : OTHER_CALLERS, nameOf(To)];
     if (from === to || from === SERVERS_SERVICE || to === SERVERS_SERVICE) continue;
     const pair = `${from}\0${to}`;
     const isWatching = IsWatching || pairs.get(pair)?.isWatching === true;
-    pairs.set(pair, { from, to, isWatching, lastUse: agoText(LastUse, report) });
+    const isDns = Via === "DNS" && pairs.get(pair)?.isDns !== false;
+    pairs.set(pair, { from, to, isWatching, isDns, lastUse: agoText(LastUse, report) });
   }
 
   const calls = [...pairs].toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([, call]) => call);

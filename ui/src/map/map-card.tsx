@@ -33,7 +33,11 @@ export interface Subject {
 export const linkProps = (href: string | undefined) => (href === undefined ? {} : { href });
 
 export const healthOf = (service: string) => overview.value?.all.get(service);
-const countText = ({ passing, total }: Health): string => `${passing} of ${total}`;
+
+function countText({ status, passing, total }: Health): string {
+  if (status === "restarting") return "Restarting";
+  return total === 0 ? "No instances" : `${passing} of ${total}`;
+}
 
 export function serviceSubject(service: string): Subject {
   const health = healthOf(service);
@@ -41,7 +45,7 @@ export function serviceSubject(service: string): Subject {
     return { name: "Other callers", health, href: undefined, count: "" };
   }
   const href = hrefOf({ name: "service", dc: datacenter.value, service });
-  const missing = catalog.value.isPartial ? "Unknown" : "0 of 0";
+  const missing = catalog.value.isPartial ? "Unknown" : "Not registered";
   return { name: service, health, href, count: health ? countText(health) : missing };
 }
 
@@ -130,4 +134,5 @@ const MARKS: Readonly<Record<string, string>> = {
   critical: "m5 5 6 6m0-6-6 6",
   warning: "M8 5l3.5 6h-7z",
   maintenance: "M6 5v6m4-6v6",
+  restarting: "M11 8a3 3 0 1 1-3-3",
 };

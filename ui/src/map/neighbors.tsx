@@ -19,7 +19,7 @@ import {
 } from "./map-card.tsx";
 import { useCalls, type Calls } from "./read-calls.ts";
 import { useFailovers } from "./read-failover.ts";
-import { compareHealth, stateOf } from "./service-state.ts";
+import { compareHealth, isWorking } from "./service-state.ts";
 
 const CARDS_MAX = 4;
 const PITCH = 48;
@@ -172,7 +172,7 @@ function Column({ title, x, all, center, shownMax, nothing, linkTo, onExpand }: 
       [to.x, to.y],
     ];
   };
-  const isRestHealthy = rest.every(({ service }) => stateOf(healthOf(service)) === "healthy");
+  const isRestHealthy = rest.every(({ service }) => isWorking(healthOf(service)));
   const only = all.length === 1 ? all[0] : undefined;
 
   return (

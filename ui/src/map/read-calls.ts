@@ -25,7 +25,7 @@ export function useCalls(): Calls {
   );
   const services = catalog.value.value?.Services ?? [];
   const graph = useMemo(
-    () => callGraphOf(report ?? { Edges: [], Now: "" }, report ? services : []),
+    () => callGraphOf(report ?? { Edges: [], Now: "" }, report ? services : [], catalog.value),
     [report, services.length],
   );
 

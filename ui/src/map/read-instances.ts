@@ -3,12 +3,13 @@ import type { CheckServiceNode } from "@rollcall/client";
 import {
   faultsForService,
   instanceOf,
+  markRestarts,
   NO_FAULTS,
   withSidecars,
   worstOf,
   type Instance,
 } from "../../../src/status/index.ts";
-import { catalog, faults } from "../api/catalog.ts";
+import { catalog, faults, overview } from "../api/catalog.ts";
 import { usePolled } from "../api/use-polled.ts";
 
 /** A change of the catalog summary is read at once. This only finds replaced instances. */
@@ -34,13 +35,13 @@ export function useInstances(services: readonly string[]) {
     { everyMs: POLL_MS, reloadKey: JSON.stringify([services, Services, failing]) },
   );
   if (error) return undefined;
-  return new Map(value?.map(([service, instances]) => [service, markStale(service, instances)]));
+  return new Map(value?.map(([service, instances]) => [service, mark(service, instances)]));
 }
 
-/** Gives a warning to the instances whose check results do not reach the catalog. */
-function markStale(service: string, instances: readonly Instance[]): readonly Instance[] {
+/** Marks planned restarts, and warns of instances whose check results do not reach the catalog. */
+function mark(service: string, instances: readonly Instance[]): readonly Instance[] {
   const { unsynced } = faultsForService(faults.value ?? NO_FAULTS, service);
-  return instances.map((one) =>
+  return markRestarts(instances, overview.value?.all.get(service)).map((one) =>
     unsynced.has(one.node) ? { ...one, status: worstOf([one.status, "warning"]) } : one,
   );
 }

@@ -2,6 +2,7 @@
 import { ChevronRight } from "lucide-static";
 import { useRef } from "preact/hooks";
 import type { ServiceHealth } from "../../../src/status/index.ts";
+import { agentSettings } from "../api/agent-settings.ts";
 import { datacenter } from "../api/connection.ts";
 import { hrefOf, queryValue, setQueryValue } from "../app/location.ts";
 import { Card } from "../components/card.tsx";
@@ -117,7 +118,7 @@ export function ServiceMap(model: MapModel) {
       )}
       {doubt !== "" && <MapNote text={doubt} />}
       {!hasCallers && !calls.isLoading && calls.doubt === "" && (
-        <MapNote text="Arrows appear once Rollcall can tell callers apart. Give each service a token with its own service identity.">
+        <MapNote text={`Arrows appear once Rollcall can tell callers apart. ${adviceFor(calls)}`}>
           <a
             class="more-link"
             href={manualHref("docs/operate/usage.md#what-depends-on-what")}
@@ -129,6 +130,16 @@ export function ServiceMap(model: MapModel) {
       )}
     </Card>
   );
+}
+
+/** Returns what would give names to the callers. */
+function adviceFor({ graph: { calls } }: Calls): string {
+  const token = agentSettings.hasAcls
+    ? "its own token from rollcall secure add-service"
+    : "its own token, which requires ACLs";
+  return calls.length > 0 && calls.every(({ isDns }) => isDns)
+    ? `Your callers use DNS, which carries no token, so tokens alone won't help. Have each service call through rollcall run -upstream, with ${token}.`
+    : `Give each service ${token}.`;
 }
 
 function AllServices({ isList, ...model }: MapModel & { readonly isList: boolean }) {

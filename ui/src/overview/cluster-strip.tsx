@@ -10,8 +10,7 @@ import {
 import { datacenters } from "../api/catalog.ts";
 import { usePolled } from "../api/use-polled.ts";
 import { hrefOf } from "../app/location.ts";
-import { clusterStatus, ICONS } from "../cluster/cluster-status.ts";
-import { datacenterFacts, ownFacts } from "../cluster/watch-status.ts";
+import { clusterStatus, datacenterFacts, ownFacts, ICONS } from "../cluster/cluster-status.ts";
 import { MoreLink } from "../components/card.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { coordinatesOf, medianMs, roundTripText } from "../nodes/round-trip.ts";

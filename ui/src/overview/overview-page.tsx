@@ -18,7 +18,7 @@ import { Failure, Loading, NothingVisible } from "../components/states.tsx";
 import { SERVERS_SERVICE, type CallGraph } from "../map/calls.ts";
 import { useCalls, type Calls } from "../map/read-calls.ts";
 import { ServiceMap, useMapModel } from "../map/service-map.tsx";
-import { compareHealth, stateOf } from "../map/service-state.ts";
+import { compareHealth, isWorking } from "../map/service-state.ts";
 import { ChangesCard } from "./changes-card.tsx";
 import { ClusterStrip } from "./cluster-strip.tsx";
 import { ProblemsCard } from "./problems-card.tsx";
@@ -63,7 +63,6 @@ function Content({ dc, health, calls }: Readonly<{ dc: string; health: Overview;
         services: Services ?? [],
         checks: FailingChecks ?? [],
         topics: topics ?? [],
-        nowMs: wallMs(),
       }),
     [health, topics],
   );
@@ -132,7 +131,7 @@ function Content({ dc, health, calls }: Readonly<{ dc: string; health: Overview;
 function servicesOf({ all }: Overview) {
   const services = [...all.values()].filter(({ name }) => name !== SERVERS_SERVICE);
   const impaired = services
-    .filter((one) => stateOf(one) !== "healthy")
+    .filter((one) => !isWorking(one))
     .toSorted((a, b) => compareHealth(a, b) || worstFirst(a, b));
   return { services, impaired };
 }
@@ -170,10 +169,10 @@ function useRecoveries(health: Overview) {
 
   const recoveries = useMemo(() => {
     const nodes = new Map(catalog.value.value?.Nodes?.map(({ Node, Status }) => [Node, Status]));
-    return recoveriesOf(changes ?? [], ({ kind, name }) => {
+    return recoveriesOf(changes ?? [], wallMs(), ({ kind, name }) => {
       if (kind === "node") return Number(nodes.get(name) === "passing");
       const service = health.all.get(name);
-      return service && stateOf(service) === "healthy" ? service.total : 0;
+      return service && isWorking(service) ? service.total : 0;
     });
   }, [changes, health]);
   return recoveries.filter(({ endMs }) => endMs > wallMs() - DAY_MS);

@@ -10,9 +10,9 @@ import { manualHref } from "../components/first-step.tsx";
 import { Icon } from "../components/icon.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { duration } from "../components/time.ts";
-import { keysReadBy } from "../usage/keys-read-by.ts";
-import type { OpenProblem } from "./problems.ts";
-import type { Recovery } from "./recoveries.ts";
+import { changesReadBy } from "../usage/changes-read-by.ts";
+import { capitalize, type OpenProblem } from "./problems.ts";
+import { selectRecoveries, type Recovery } from "./recoveries.ts";
 import { agoOf, clockOf } from "./verdict.ts";
 
 const PROBLEMS_SHOWN = 4;
@@ -32,7 +32,7 @@ interface ProblemsCardProps {
 
 export function ProblemsCard({ problems, recoveries, isClear, doubts }: ProblemsCardProps) {
   const [shownMax, setShownMax] = useState(PROBLEMS_SHOWN);
-  const resolved = recoveries.slice(0, Math.max(0, ROWS_MIN - problems.length));
+  const resolved = selectRecoveries(recoveries, ROWS_MIN - problems.length);
   const restCount = Math.min(PAGE_SIZE, problems.length - shownMax);
   return (
     <Card
@@ -68,7 +68,7 @@ export function ProblemsCard({ problems, recoveries, isClear, doubts }: Problems
           <h3>Resolved in the last 24 hours</h3>
           <ul>
             {resolved.map((one) => (
-              <RecoveryRow key={one.kind + one.name} {...one} nowMs={wallMs()} />
+              <RecoveryRow key={one.kind + one.name + one.endMs} {...one} nowMs={wallMs()} />
             ))}
           </ul>
         </>
@@ -125,21 +125,19 @@ function EarlierChange({ service, sinceMs }: Readonly<{ service: string; sinceMs
       const request = { ...options, ...period, kind: "key", limit: 1000 };
       const { Changes } = (await api.call("GET /v1/history", request)).value;
       const changes = (Changes ?? []).filter(({ Time }) => Time);
-      const keys = changes.map(({ Name }) => Name);
-      const read = await keysReadBy(api, { service, keys }, options);
-      return changes.find(({ Name }) => read.has(Name));
+      return (await changesReadBy(api, { service, changes }, options))[0];
     },
     { everyMs: EARLIER_MAX_MS },
   );
   if (change === undefined) return null;
 
-  const { Name, Time, Count } = change;
+  const { Name, Action, Time, Count } = change;
   const path = Count ? Name.replace(/[^/]*$/, "") : Name;
   return (
     <p class="overview-earlier">
       <Icon of={History} />
       <span>
-        Changed {duration(Math.max(1000, sinceMs - parseTimeMs(Time ?? "")))} earlier:{" "}
+        {capitalize(Action)} {duration(Math.max(1000, sinceMs - parseTimeMs(Time ?? "")))} earlier:{" "}
         <a href={hrefOf({ name: "kv", dc: datacenter.value, path })}>{Name}</a>
       </span>
     </p>

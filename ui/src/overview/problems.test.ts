@@ -1,6 +1,12 @@
 import type { ServiceState } from "@rollcall/client";
 import { expect, test } from "vitest";
-import { NO_FAULTS, overviewOf, type Level, type Problem } from "../../../src/status/index.ts";
+import {
+  currentOverview,
+  NO_FAULTS,
+  overviewOf,
+  type Level,
+  type Problem,
+} from "../../../src/status/index.ts";
 import { problemsOf } from "./problems.ts";
 import { verdictOf } from "./verdict.ts";
 
@@ -11,7 +17,7 @@ test("lists each problem once, the worst first, and causes before their effects"
     { Node: "n1", Address: "", Status: "unreachable", Services: ["api", "db"] },
     { Node: "s2", Address: "", Status: "unreachable", Services: ["consul"], IsServer: true },
   ];
-  const overview = overviewOf({
+  const ofChecks = overviewOf({
     Services: [
       { Name: "db", Critical: 1, ByNode: 1 },
       { Name: "api", Critical: 1, ByNode: 1, Passing: 1 },
@@ -22,6 +28,8 @@ test("lists each problem once, the worst first, and causes before their effects"
     Nodes: nodes,
     FailingChecks: [],
   });
+  const losses = new Map([["old", "lost its last instance"]]);
+  const overview = currentOverview(ofChecks, { nowWallMs: 0, losses });
   const Problems = [
     problem("backups:failed", "warning", "The last backup failed. The disk is full"),
     problem("servers:too-few", "warning", "Losing one server would cause an outage"),
@@ -38,7 +46,6 @@ test("lists each problem once, the worst first, and causes before their effects"
 
   const problems = problemsOf({
     dc: "dc1",
-    nowMs: 0,
     overview,
     impaired,
     nodes,
@@ -48,9 +55,9 @@ test("lists each problem once, the worst first, and causes before their effects"
   });
   expect(problems.map(({ title }) => title)).toEqual([
     "s1 is stalled",
-    "old is down in dc1",
     "Node n1 is unreachable",
     "db is down in dc1",
+    "old is down in dc1",
     "The last backup failed",
     "s2 is unreachable",
     "web is degraded",
@@ -73,7 +80,6 @@ function listProblems(services: ServiceState[], Problems: Problem[], faults = NO
     services,
     checks: [],
     topics,
-    nowMs: 0,
   });
 }
 

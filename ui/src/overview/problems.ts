@@ -7,7 +7,6 @@ import {
   compareStatus,
   effectText,
   isMaintenanceCheck,
-  isRestarting,
   reasonOf,
   rolloutProblemsOf,
   sinceMsOf,
@@ -44,7 +43,6 @@ export interface ProblemSources {
   readonly services: readonly ServiceSummary[];
   readonly checks: readonly FailingCheck[];
   readonly topics: readonly Topic[];
-  readonly nowMs: number;
 }
 
 /** Advice on the setup can stay open for months, so it must not hide a new failure. */
@@ -56,7 +54,6 @@ export function problemsOf(sources: ProblemSources): readonly OpenProblem[] {
   const nodes = overview.nodes.flatMap((node) => nodeProblem(node, dc));
   const explained = new Set(overview.onFailingNodes);
   const services = impaired
-    .filter((health) => !isRestarting(health, sources.nowMs))
     .filter((health) => !explained.has(health) || stateOf(health) === "down")
     .flatMap((health) => serviceProblem(health, sources));
 
@@ -64,7 +61,7 @@ export function problemsOf(sources: ProblemSources): readonly OpenProblem[] {
   const isListed = ({ ID, Text, Service = "" }: Problem): boolean =>
     listed.has(ID) ||
     ID.startsWith("rollouts/") ||
-    (ID.startsWith("services/") && overview.all.has(Service)) ||
+    ID.startsWith("services/") ||
     // A denied token is already the reason of a service that has no failing check.
     Text === `${Service}: ${overview.all.get(Service)?.reason}`;
   const cluster = topics.flatMap((topic) =>
@@ -107,9 +104,7 @@ function clusterProblem(problem: Problem, dc: string, summary = ""): OpenProblem
     const title = id.startsWith("rollouts/")
       ? `The ${service} rollout has stopped`
       : `${service} cannot update the catalog`;
-    return id.startsWith("services/")
-      ? [{ ...common, page, service, detail, state: "down", title: `${service} is down in ${dc}` }]
-      : [{ ...common, page, service, detail, title }];
+    return [{ ...common, page, service, detail, title }];
   }
 
   const text = id === "servers:no-leader" ? `${summary}. ${Text}` : Text;
@@ -119,8 +114,8 @@ function clusterProblem(problem: Problem, dc: string, summary = ""): OpenProblem
   return [{ ...common, title, detail, page: { name: "cluster", dc } }];
 }
 
-const capitalize = (text: string): string =>
-  text.replace(/^[a-z](?=[a-z]* )/, (one) => one.toUpperCase());
+export const capitalize = (text: string): string =>
+  text.replace(/^[a-z](?=[a-z]*(?: |$))/, (one) => one.toUpperCase());
 
 function nodeProblem(problem: NodeProblem, dc: string): OpenProblem[] {
   const { node, title, reason, sinceMs } = problem;
@@ -165,7 +160,7 @@ function serviceProblem(health: ServiceHealth, { dc, checks }: ProblemSources): 
     const sinceMs = Math.min(health.sinceMs, ...times);
     return [{ ...common, status: "warning", title: `${service} is degraded`, detail, sinceMs }];
   }
-  const sinceMs = starts.size === total ? Math.max(...times) : total === 1 ? health.sinceMs : 0;
+  const sinceMs = starts.size === total ? Math.max(0, ...times) : total === 1 ? health.sinceMs : 0;
   return [{ ...common, status: "critical", title: `${service} is down in ${dc}`, detail, sinceMs }];
 }
 

@@ -5,6 +5,7 @@
 import type { StateChange } from "@rollcall/client";
 import { isMaintenanceCheck } from "../../../src/status/index.ts";
 import { parseTimeMs } from "../browser.ts";
+import { plannedRestartsOf } from "../changes/planned-restarts.ts";
 
 export interface Recovery {
   readonly kind: "service" | "node";
@@ -23,19 +24,22 @@ type Subject = Pick<Recovery, "kind" | "name">;
 const STARTUP_MS = 120_000;
 
 /**
- * Returns the last problem of each service and node that is healthy now, latest first.
+ * Returns the past problems of each service and node that is healthy now, latest first. Planned
+ * restarts are no problems.
  *
  * @param changes those of checks and instances, latest first
  * @param sizeOf returns a healthy service's number of instances, 1 for a healthy node, and else 0
  */
 export function recoveriesOf(
   changes: readonly StateChange[],
+  nowMs: number,
   sizeOf: (subject: Subject) => number,
 ): readonly Recovery[] {
+  const planned = new Set(plannedRestartsOf(changes, nowMs).flatMap((one) => one.changes));
   const subjects = new Map<string, Subject & { own: StateChange[] }>();
   for (const change of changes) {
     const { Service, Node = "", CheckID = "", Time, Count } = change;
-    if (Time === null || Count || isMaintenanceCheck({ CheckID })) continue;
+    if (Time === null || Count || planned.has(change) || isMaintenanceCheck({ CheckID })) continue;
     const [kind, name] = Service ? (["service", Service] as const) : (["node", Node] as const);
     const subject = subjects.get(kind + name) ?? { kind, name, own: [] };
     subjects.set(kind + name, subject);
@@ -45,16 +49,18 @@ export function recoveriesOf(
   return [...subjects.values()]
     .flatMap(({ own, ...subject }) => {
       const size = sizeOf(subject);
-      const times = size > 0 && lastProblem(own, size);
-      return times ? { ...subject, ...times } : [];
+      return size > 0
+        ? [...pastProblems(own, size)].map((times) => ({ ...subject, ...times }))
+        : [];
     })
     .toSorted((a, b) => b.endMs - a.endMs);
 }
 
-function lastProblem(changes: readonly StateChange[], size: number) {
+function* pastProblems(changes: readonly StateChange[], size: number) {
   let total = size;
   let failing: readonly Readonly<{ instance: string; check: string; isCritical: boolean }>[] = [];
   let found: Omit<Recovery, keyof Subject> | undefined;
+  let isStartup = false;
 
   for (const { Kind, Action, Node, ServiceID, CheckID: check = "", Before, Time } of changes) {
     const atMs = parseTimeMs(Time ?? "");
@@ -78,10 +84,21 @@ function lastProblem(changes: readonly StateChange[], size: number) {
     }
     if (found === undefined) continue;
     if (isDown && !found.wasDown) found = { ...found, wasDown: true, toMs: atMs };
-    if (found.wasDown ? isDown : failing.length > 0) continue;
+    if (found.fromMs === undefined && (found.wasDown ? !isDown : failing.length === 0)) {
+      found = { ...found, fromMs: atMs };
+      isStartup = Action === "created" && found.endMs - atMs <= STARTUP_MS;
+    }
+    // The degraded time before an outage belongs to the same problem.
+    if (failing.length > 0) continue;
 
-    if (Action !== "created" || found.endMs - atMs > STARTUP_MS) return { ...found, fromMs: atMs };
+    if (!isStartup) yield found;
     found = undefined;
   }
-  return found;
+  if (found !== undefined && !(isStartup && found.fromMs !== undefined)) yield found;
+}
+
+/** Selects the problems to show. A later, lesser one must not replace the latest outage. */
+export function selectRecoveries(all: readonly Recovery[], count: number): readonly Recovery[] {
+  const chosen = [...new Set([...all.filter(({ wasDown }) => wasDown).slice(0, 1), ...all])];
+  return chosen.slice(0, Math.max(0, count)).toSorted((a, b) => b.endMs - a.endMs);
 }

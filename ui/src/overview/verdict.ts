@@ -1,5 +1,5 @@
 /** The heading of Overview, which names the worst problem. It is green only if all is known. */
-import type { Status } from "../../../src/status/index.ts";
+import { NO_SERVER, type Status } from "../../../src/status/index.ts";
 import type { ConnectionState } from "../api/connection.ts";
 import { dayOf, duration, timeOfDay } from "../components/time.ts";
 import type { FailoverAnswer } from "../map/failover.ts";
@@ -36,6 +36,10 @@ export function verdictOf(sources: VerdictSources): Verdict {
   if (connection === "no-agent") {
     const detail = "The agent is not responding. This page shows the last known state.";
     return { status: "none", title: "The current state is unknown", detail };
+  }
+  if (problems.some(({ title, detail }) => `${title} ${detail}`.includes(NO_SERVER))) {
+    const detail = "Changes can't be saved. This page shows the last known state of the services.";
+    return { status: "critical", title: NO_SERVER, detail };
   }
   if (connection === "no-leader") {
     const detail = "Writes are failing, and service health may be outdated.";

@@ -36,7 +36,11 @@ export function ServiceHeader({
 }>) {
   const { service, dc, instances } = view;
   const [isAsking, setAsking] = useState(false);
-  const cause = describeCause(instances, catalog.value.value?.FailingChecks ?? []);
+  const lost = instances.length === 0 ? overview.value?.all.get(service) : undefined;
+  const cause =
+    lost?.total === 0
+      ? `${lost.reason}.`
+      : describeCause(instances, catalog.value.value?.FailingChecks ?? []);
   const health = describeInstances(instances, faults.value);
   const detail = error
     ? `This page shows the last known state: ${error.message}`
@@ -94,6 +98,7 @@ function Pills({ service, dc, instances, rollouts, failover: { value: failover }
     down: `Down in ${dc}`,
     degraded: "Degraded",
     maintenance: "In maintenance",
+    restarting: "Restarting",
     unknown: `No instances in ${dc}`,
     healthy: "Healthy",
   };

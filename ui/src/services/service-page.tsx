@@ -5,6 +5,7 @@ import {
   commonTraitText,
   compareInstances,
   instanceOf,
+  markRestarts,
   NO_FAULTS,
   sidecarText,
   uncheckedText,
@@ -12,7 +13,7 @@ import {
   withSidecars,
   type Instance,
 } from "../../../src/status/index.ts";
-import { faults, faultsNote } from "../api/catalog.ts";
+import { faults, faultsNote, overview } from "../api/catalog.ts";
 import { client } from "../api/connection.ts";
 import { useLive } from "../api/live-query.ts";
 import { useAllowed } from "../api/permission.ts";
@@ -77,7 +78,8 @@ export function ServicePage({ page }: PageProps) {
   }
 
   // The page stays when the last instance leaves, but not when another token hides them all.
-  if (records.length > 0 || failover.value?.state === "failed-over") {
+  const health = overview.value?.all.get(service);
+  if (records.length > 0 || health?.total === 0 || failover.value?.state === "failed-over") {
     lastReader.current = client.value;
   }
   const isHidden = records.length === 0 && (isPartial || !mayRead);
@@ -87,7 +89,8 @@ export function ServicePage({ page }: PageProps) {
   }
 
   const proxies = endpoints.filter(isSidecar);
-  const instances = withSidecars(records.map(instanceOf), proxies).toSorted(compareInstances);
+  const checked = withSidecars(records.map(instanceOf), proxies);
+  const instances = markRestarts(checked, health).toSorted(compareInstances);
   const view = { service, dc, instances, proxies, failover, rollouts };
   return (
     <Service

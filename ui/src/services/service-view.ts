@@ -40,7 +40,7 @@ export const healthKeyOf = (instances: readonly Instance[]): string =>
 
 /** Reports whether lookups return the instance. By default, they do despite a warning. */
 export const isServing = ({ status }: Instance): boolean =>
-  status !== "critical" && status !== "maintenance";
+  !["critical", "maintenance", "restarting"].includes(status);
 
 export const countInstances = (count: number): string =>
   count === 1 ? "1 instance" : `${count.toLocaleString("en")} instances`;
@@ -80,7 +80,8 @@ export function describeInstance(
 ): InstanceHealth {
   const { status, record, sidecars = [] } = instance;
   const checks = [...(record.Checks ?? []), ...sidecars.flatMap(ownChecks)];
-  const causes = byExplanation(checks).filter((check) => statusOfCheck(check) === status);
+  const wanted = status === "restarting" ? "critical" : status;
+  const causes = byExplanation(checks).filter((check) => statusOfCheck(check) === wanted);
   const cause = causes.find(isUnreachable) ?? causes[0];
   const { crashes } = runMetadataOf(record.Service.Meta);
   if (status === "warning" && crashes) {

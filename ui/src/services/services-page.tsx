@@ -28,6 +28,7 @@ import {
   overviewDetail,
   overviewTitle,
   worstFirst,
+  worstOf,
   type NodeProblem,
   type Overview,
   type ServiceHealth,
@@ -66,7 +67,7 @@ const columnsOf = (group: Group): readonly Column[] => [
   ...(group === "healthy" ? ["Tags"] : ["Reason", ["Since", "right"] as const]),
 ];
 
-const STATES = ["down", "degraded", "maintenance", "healthy"] as const;
+const STATES = ["down", "degraded", "maintenance", "restarting", "healthy"] as const;
 /** Bounds the prepared queries that the page runs to find out where lookups go. */
 const FAILOVERS_MAX = 20;
 
@@ -372,10 +373,13 @@ function Cells({ item, dc, failOpen, failover }: CellsProps) {
   if (service === undefined) return null;
 
   const state = stateOf(service);
-  const { name, passing, total, counts, reason, tags, sinceMs } = service;
+  const { name, passing, total, counts, reason, tags, sinceMs, rolloutProblem } = service;
   return (
     <>
-      <StatusIcon status={STATE_ICONS[state]} label="" />
+      <StatusIcon
+        status={worstOf([STATE_ICONS[state], rolloutProblem ? "warning" : "none"])}
+        label=""
+      />
       <span role="cell" class="name">
         <a
           href={hrefOf({ name: "service", dc, service: name })}
@@ -401,7 +405,7 @@ function Cells({ item, dc, failOpen, failover }: CellsProps) {
         )}
         {reason || tags.map((tag) => <Tag key={tag} tag={tag} />)}
       </span>
-      <Since ms={sinceMs} />
+      <Since ms={state === "restarting" ? 0 : sinceMs} />
     </>
   );
 }

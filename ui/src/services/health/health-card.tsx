@@ -10,7 +10,7 @@ import { CardFailure, Empty } from "../../components/states.tsx";
 import { Segmented } from "../../components/tabs.tsx";
 import { momentOf } from "../../components/time.ts";
 import { shownTarget } from "../../map/failover.ts";
-import { keysReadBy } from "../../usage/keys-read-by.ts";
+import { changesReadBy } from "../../usage/changes-read-by.ts";
 import type { ServiceView } from "../service-view.ts";
 import { HealthChart } from "./health-chart.tsx";
 import { dropsOf } from "./health-steps.ts";
@@ -73,14 +73,18 @@ function useKeyChanges({ service, rollouts }: ServiceView): readonly StateChange
     useHistory(id, { kind: "key", sinceMs: wallMs() - spanMs, limit: 200 }).value?.changes ?? [];
   const keys = [...new Set(changes.map(({ Name }) => Name))];
   // Usage reports ask every server, so a busy store must not trigger one for each new key.
-  const { value: read } = usePolled((api, options) => keysReadBy(api, { service, keys }, options), {
-    everyMs: USAGE_POLL_MS,
-    reloadKey: Math.min(keys.length, PROMPT_KEYS_MAX),
-  });
+  const { value: own } = usePolled(
+    (api, options) => changesReadBy(api, { service, changes }, options),
+    {
+      everyMs: USAGE_POLL_MS,
+      reloadKey: Math.min(keys.length, PROMPT_KEYS_MAX),
+    },
+  );
 
   const prefixes = rollouts.flatMap((rollout) => rollout.prefixes);
+  const read = new Set(own?.map(({ Name }) => Name));
   return changes.filter(
-    ({ Name }) => read?.has(Name) || prefixes.some((prefix) => Name.startsWith(prefix)),
+    ({ Name }) => read.has(Name) || prefixes.some((prefix) => Name.startsWith(prefix)),
   );
 }
 

@@ -2,7 +2,8 @@
 import type { HealthCheck, StateChange } from "@rollcall/client";
 import { instanceKey, statusOfChecks, type Status } from "../../../../src/status/index.ts";
 import type { InstanceKey } from "../../app/routes.ts";
-import { parseTimeMs } from "../../browser.ts";
+import { parseTimeMs, wallMs } from "../../browser.ts";
+import { plannedRestartsOf, type PlannedRestart } from "../../changes/planned-restarts.ts";
 import type { PresentHealth } from "./health-steps.ts";
 
 export interface PresentChecks extends Omit<PresentHealth, "critical"> {
@@ -44,9 +45,23 @@ export function lanesOf(
   );
   if (all.size > LANES_MAX) return undefined;
 
+  const restarts = plannedRestartsOf(recorded, wallMs());
   return [...all.values()]
     .toSorted((a, b) => a.id.localeCompare(b.id) || a.node.localeCompare(b.node))
-    .map((instance) => ({ ...instance, periods: periodsOf(instance, present, changes, fromMs) }));
+    .map((instance) => {
+      const own = restarts.filter(
+        (one) => one.instance === instanceKey(instance.node, instance.id),
+      );
+      const periods = periodsOf(instance, present, changes, fromMs);
+      return { ...instance, periods: periods.map((period) => markRestart(period, own)) };
+    });
+}
+
+function markRestart(period: Period, restarts: readonly PlannedRestart[]): Period {
+  const isPlanned = restarts.some(
+    ({ fromMs, toMs }) => fromMs <= period.fromMs && period.toMs <= toMs,
+  );
+  return period.status === "critical" && isPlanned ? { ...period, status: "restarting" } : period;
 }
 
 function periodsOf(

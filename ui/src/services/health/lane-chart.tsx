@@ -13,6 +13,7 @@ const WORDS: Partial<Record<Status, string>> = {
   critical: "Down",
   warning: "Warning",
   maintenance: "Maintenance",
+  restarting: "Restarting",
 };
 
 interface LaneChartProps {

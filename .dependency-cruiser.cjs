@@ -296,7 +296,7 @@ const MODULES = {
   embed: ["agent", "config", ...BASE],
   "embed/testing": ["embed", "agent", "config", "model", "encoding/go", ...BASE],
   run: ["status", "http-client", "model", "encoding/go", ...BASE],
-  demo: ["run", "embed", "status", "model", ...BASE],
+  demo: ["embed", "status", "model", ...BASE],
   cli: [
     "demo",
     "run",
@@ -419,6 +419,13 @@ module.exports = {
         pathNot: [TESTS, "^src/model/mesh/ca-provider-id\\.ts$"],
       },
       to: { dependencyTypes: ["core"] },
+    },
+    {
+      name: "the-demo-apps-stand-alone",
+      severity: "error",
+      comment: "The demo's apps stand for a user's apps, which contain no code of Rollcall",
+      from: { path: "^src/demo/app/", pathNot: TESTS },
+      to: { pathNot: "^src/demo/app/", dependencyTypesNot: ["core"] },
     },
     {
       name: "the-client-stands-alone",

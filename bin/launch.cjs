@@ -186,5 +186,7 @@ function hideNodeVariables() {
 module.exports = { CACHE_DIR, DIR, load, loaded };
 if (require.main === module) {
   if (isSea()) hideNodeVariables();
-  load("rollcall.cjs");
+  // `rollcall demo` starts its apps in this way, because the executable can't run a script.
+  if (process.argv[2] === "demo-app") load("demo-app.cjs").main(process.argv[3]);
+  else load("rollcall.cjs");
 }

@@ -52,6 +52,9 @@ const host: CliHost = {
   program: isSea()
     ? process.execPath
     : fileURLToPath(new URL("../../bin/rollcall", import.meta.url)),
+  launcher: isSea()
+    ? [process.execPath]
+    : [process.execPath, fileURLToPath(new URL("../../bin/launch.cjs", import.meta.url))],
   readLicenses: async () => Buffer.from(await readBundled("licenses.txt")).toString("utf8"),
   readWebUi: () => readBundled("web-ui.json").catch(() => undefined),
   connectHistory: async (send, clock) =>

@@ -20,6 +20,8 @@ export interface CliHost {
   readonly platform: Platform;
   /** Path of the program, as a shell can run it. */
   readonly program: string;
+  /** The command line that starts the program without a shell. The default is `program` alone. */
+  readonly launcher?: readonly string[];
   /**
    * Whether the program's file or link has the name `consul`. Scripts then get exactly Consul's
    * formats.

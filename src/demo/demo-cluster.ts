@@ -21,15 +21,16 @@ export type NodeName = (typeof SERVERS)[number] | "client-1" | "client-2" | "ser
 export type ServerRole = Readonly<{ name: NodeName; role: "leader" | "follower" | "down" }>;
 
 export class DemoCluster implements AsyncDisposable {
+  /** The temporary directory with all files of the demo. */
+  readonly directory: string;
   readonly #context: DemoContext;
-  readonly #directory: string;
   readonly #managementToken: string;
   /** The agents by name. A crashed agent stays here, because it restarts on the same ports. */
   readonly #agents = new Map<NodeName, EmbeddedAgent>();
 
   constructor(context: DemoContext, directory: string) {
     this.#context = context;
-    this.#directory = directory;
+    this.directory = directory;
     this.#managementToken = createUuid(context.platform.random.bytes(16));
   }
 
@@ -118,14 +119,12 @@ export class DemoCluster implements AsyncDisposable {
     return {
       node_name: node,
       primary_datacenter: "dc1",
-      data_dir: `${this.#directory}/${node}`,
+      data_dir: `${this.directory}/${node}`,
       bind_addr: LOOPBACK,
       client_addr: LOOPBACK,
       log_level: "warn",
       // A closed agent neither leaves nor hands over its leadership, so the others see a crash.
       leave_on_terminate: false,
-      // By default, the error of a check that fails from its start would appear only after minutes.
-      check_update_interval: "1s",
       performance: { raft_multiplier: 1 },
       acl: {
         enabled: true,

@@ -2,7 +2,13 @@
  * The options that all parts of the demo share, and the way in which these parts wait for a result.
  */
 import { messageOf } from "../errors/index.ts";
-import { afterRunningFor, pause, type DisposableScope, type Platform } from "../platform/index.ts";
+import {
+  afterRunningFor,
+  pause,
+  type Child,
+  type DisposableScope,
+  type Platform,
+} from "../platform/index.ts";
 
 export const LOOPBACK = "127.0.0.1";
 
@@ -17,10 +23,33 @@ export interface DemoContext {
   /** The ports on which the demo listens. 0 selects a free port. */
   readonly ports: Readonly<Record<"http" | "dns" | "shop", number>>;
   readonly readWebUi: () => Promise<Uint8Array | undefined>;
-  /** Receives the warnings and errors of all agents. */
+  /** The command line that starts one of the shop's apps, if the name of its service follows. */
+  readonly appCommand: readonly string[];
+  /**
+   * Runs a `rollcall` command, and resolves when it has ended.
+   *
+   * @throws {Error} with the error that the command would print
+   */
+  readonly runCommand: (
+    name: "run" | "secure add-service",
+    args: readonly string[],
+    options: InnerCommandOptions,
+  ) => Promise<void>;
+  /** Receives the warnings and errors of all agents and wrappers. */
   readonly log: (line: string) => void;
   /** Called when an agent has stopped by itself, for example after `rollcall leave`. */
   readonly onFailure: (error: Error) => void;
+}
+
+export interface InnerCommandOptions {
+  /** The command receives SIGTERM when this signal aborts. */
+  readonly signal: AbortSignal;
+  /** Receives the command's warnings. */
+  readonly log: (line: string) => void;
+  /** The variables that the command's child processes inherit. */
+  readonly env?: Readonly<Record<string, string>>;
+  /** Called with each child process that the command starts. */
+  readonly onChild?: (child: Child) => void;
 }
 
 const POLL_MS = 100;

@@ -1,8 +1,9 @@
 /** The failures that the demo can cause and repair. Each step reports only what it has observed. */
-import { revisionOf, rolloutOf } from "../status/index.ts";
+import { revisionOf, rolloutOf, type Rollout } from "../status/index.ts";
+import type { Order } from "./app/shop-app.ts";
 import { SERVERS, type DemoCluster, type NodeName } from "./demo-cluster.ts";
 import { waitUntil, type DemoContext } from "./demo-context.ts";
-import { CURRENCY, DISCOUNT_KEY, keyOf, type Order } from "./shop-services.ts";
+import { CURRENCY_KEY, DISCOUNT_KEY, SERVICES } from "./shop-units.ts";
 import type { Shop } from "./shop.ts";
 
 export interface Incident {
@@ -49,22 +50,23 @@ function instanceCrash(parts: Parts): Incident {
     label: "Crash an instance",
     async *run() {
       yield "Crashing products-2, one of the two instances of the products service";
-      await shop.crashInstance("products-2");
-      await shop.waitForCheck("products-2", "critical");
+      await shop.instance("products-2").crash();
+      yield `${await shop.waitForHealth("products-2", "critical")}.`;
+
       await waitForOrder(parts, "uses products-1", ({ products }) => products === "products-1");
-      yield "Its health check failed, so lookups return only products-1.";
+      yield "Lookups return only products-1, so it serves all orders.";
     },
   };
   const repair: Step = {
     label: "Restart products-2",
     async *run() {
-      yield "Restarting products-2 on another port";
-      await shop.restartInstance("products-2");
+      yield "Restarting products-2";
+      shop.instance("products-2").start();
       await waitForOrder(parts, "uses products-2", ({ products }) => products === "products-2");
-      yield "Its check is passing, and checkout has found its new port.";
+      yield "Its checks are passing, and checkout calls it again.";
     },
   };
-  return { nextStep: () => (shop.isRunning("products-2") ? cause : repair) };
+  return { nextStep: () => (shop.instance("products-2").isCrashed ? repair : cause) };
 }
 
 function leaderCrash(parts: Parts): Incident {
@@ -122,7 +124,7 @@ function serviceOutage(parts: Parts): Incident {
     label: "Fail payments over to dc2",
     async *run() {
       yield "Crashing all instances of the payments service in dc1";
-      for (const id of instances) await shop.crashInstance(id);
+      await Promise.all(instances.map((id) => shop.instance(id).crash()));
       await waitForOrder(parts, "is paid in dc2", ({ payments }) => payments === "payments-dc2");
       yield "payments.query.consul has failed over: orders are paid in dc2.";
     },
@@ -131,13 +133,42 @@ function serviceOutage(parts: Parts): Incident {
     label: "Restart payments in dc1",
     async *run() {
       yield "Restarting payments in dc1";
-      for (const id of instances) await shop.restartInstance(id);
-      for (const id of instances) await shop.waitForCheck(id, "passing");
+      for (const id of instances) shop.instance(id).start();
+      for (const id of instances) await shop.waitForHealth(id, "passing");
       await waitForOrder(parts, "is paid in dc1", ({ payments }) => payments !== "payments-dc2");
       yield "Orders are paid in dc1 again.";
     },
   };
-  return { nextStep: () => (shop.isRunning("payments-1") ? cause : repair) };
+  return { nextStep: () => (shop.instance("payments-1").isCrashed ? repair : cause) };
+}
+
+async function readCheckoutRollout({ cluster }: Parts): Promise<Rollout> {
+  const { kv, health } = cluster.connect("client-1");
+  const { prefixes } = SERVICES.checkout;
+  const folders = prefixes.map(async (prefix) => ({ prefix, entries: await kv.list(prefix) }));
+  const revision = revisionOf(await Promise.all(folders));
+  return rolloutOf(prefixes, await health.service("checkout"), revision);
+}
+
+/**
+ * Reports how checkout applies its current keys.
+ *
+ * @throws {Error} if an instance rolls back, because another key has a bad value
+ */
+async function* followRollout(parts: Parts): AsyncGenerator<string, void> {
+  const { id, failure } = await waitUntil(parts, "an instance tries the setting", async () => {
+    const { instances } = await readCheckoutRollout(parts);
+    return instances.find((instance) => instance.isCurrent || instance.failure !== "");
+  });
+  if (failure !== "") throw new Error(`${id} rolled back. Fix checkout's other setting first.`);
+  yield `${id} runs with the new setting, and has stayed healthy.`;
+
+  const { text } = await waitUntil(parts, "all instances apply it", async () => {
+    const rollout = await readCheckoutRollout(parts);
+    return rollout.state === "applied" && rollout;
+  });
+  const { total } = await waitForOrder(parts, "is served", () => true);
+  yield `The setting is ${text}, and a teapot costs ${total}.`;
 }
 
 function wrongSetting(parts: Parts): Incident {
@@ -148,21 +179,26 @@ function wrongSetting(parts: Parts): Incident {
     async *run() {
       yield `Setting ${DISCOUNT_KEY} to 100 instead of 10`;
       await kv.put(DISCOUNT_KEY, "100");
-      const { total } = await waitForOrder(parts, "is free", isFree);
-      yield `checkout reloaded the key, and a teapot now costs ${total}.`;
+      yield* followRollout(parts);
+      await waitForOrder(parts, "is free", isFree);
     },
   };
   const repair: Step = {
     label: "Undo the mistake",
     async *run() {
-      const { Index } = await waitUntil(parts, "the history has the change", async () => {
-        const { Changes } = await history.list({ kind: "key", prefix: DISCOUNT_KEY });
-        return Changes?.find(({ Name }) => Name === DISCOUNT_KEY);
-      });
-      yield `Undoing the last change to ${DISCOUNT_KEY}, as "rollcall undo ${Index}" does`;
-      await history.undo(await history.planUndo(Index));
-      const { total } = await waitForOrder(parts, "has a price", (order) => !isFree(order));
-      yield `The old value is back, so a teapot costs ${total} again.`;
+      // Orders stay free until the rollout of an undo has ended. A second undo would revert it.
+      if ((await kv.get(DISCOUNT_KEY))?.text() === "100") {
+        const { Index } = await waitUntil(parts, "the history has the change", async () => {
+          const { Changes } = await history.list({ kind: "key", prefix: DISCOUNT_KEY });
+          return Changes?.find(({ Name }) => Name === DISCOUNT_KEY);
+        });
+        yield `Undoing the last change to ${DISCOUNT_KEY}, as "rollcall undo ${Index}" does`;
+        await history.undo(await history.planUndo(Index));
+      } else {
+        yield `Waiting for checkout to apply ${DISCOUNT_KEY}, which has changed again`;
+      }
+      yield* followRollout(parts);
+      await waitForOrder(parts, "has a price", (order) => !isFree(order));
     },
   };
   // The last order decides, because users can also undo the mistake themselves.
@@ -170,29 +206,23 @@ function wrongSetting(parts: Parts): Incident {
 }
 
 function rejectedRollout(parts: Parts): Incident {
-  const { kv, health } = parts.cluster.connect("client-1");
-  const [key, { prefix }, service] = [keyOf(CURRENCY), CURRENCY, "checkout"];
-  const readRollout = async () => {
-    const revision = revisionOf([{ prefix, entries: await kv.list(prefix) }]);
-    return rolloutOf([prefix], await health.service(service), revision);
-  };
+  const { kv } = parts.cluster.connect("client-1");
   /** The currency that was meant, from the typo until its fix. */
   let intended: string | undefined;
 
   const cause: Step = {
     label: "Roll out a bad setting",
     async *run() {
-      const isInEuros = (await kv.get(key))?.text() === "EUR";
+      const isInEuros = (await kv.get(CURRENCY_KEY))?.text() === "EUR";
       const typo = isInEuros ? "UDS" : "EURO";
       intended = isInEuros ? "USD" : "EUR";
-      yield `Setting ${key} to ${typo} instead of ${intended}`;
-      await kv.put(key, typo);
+      yield `Setting ${CURRENCY_KEY} to ${typo} instead of ${intended}`;
+      await kv.put(CURRENCY_KEY, typo);
 
       const { id, failure } = await waitUntil(parts, "its trial fails", async () =>
-        (await readRollout()).instances.find((instance) => instance.failure !== ""),
+        (await readCheckoutRollout(parts)).instances.find((instance) => instance.failure !== ""),
       );
-      // The reason ends with the app's own message, and the whole of it would not fit on a line.
-      yield `${id} tried it and rolled back: ${failure.split(": ").at(-1)}.`;
+      yield `${id} tried it and rolled back: ${failure}.`;
 
       const { total } = await waitForOrder(parts, `uses ${id}`, ({ checkout }) => checkout === id);
       yield `The rollout has stopped, and a teapot still costs ${total}.`;
@@ -201,21 +231,10 @@ function rejectedRollout(parts: Parts): Incident {
   const repair = (currency: string): Step => ({
     label: "Roll out the fix",
     async *run() {
-      yield `Setting ${key} to ${currency}`;
-      await kv.put(key, currency);
+      yield `Setting ${CURRENCY_KEY} to ${currency}`;
+      await kv.put(CURRENCY_KEY, currency);
       intended = undefined;
-
-      const { id } = await waitUntil(parts, "an instance applies it", async () =>
-        (await readRollout()).instances.find(({ isCurrent }) => isCurrent),
-      );
-      yield `${id} restarted with the new setting and stayed healthy.`;
-
-      const { text } = await waitUntil(parts, "all instances apply it", async () => {
-        const rollout = await readRollout();
-        return rollout.state === "applied" && rollout;
-      });
-      const { total } = await waitForOrder(parts, "is served", () => true);
-      yield `The setting is ${text}, and a teapot costs ${total}.`;
+      yield* followRollout(parts);
     },
   });
   return { nextStep: () => (intended === undefined ? cause : repair(intended)) };

@@ -3,7 +3,7 @@ import type { CommandLine } from "./platform.ts";
 
 export type SignalName = Exclude<NodeJS.Signals, "SIGKILL" | "SIGSTOP">;
 
-/** A program that a command runs. It inherits stdout and stderr. */
+/** A program that a command runs. */
 export interface ChildRequest extends CommandLine {
   /** The variables that the child gets in addition to the environment of this process. */
   readonly env: Readonly<Record<string, string>>;
@@ -12,6 +12,8 @@ export interface ChildRequest extends CommandLine {
    * child reads what is passed to `Child.write`.
    */
   readonly stdin: Uint8Array | "inherit" | "none" | "open";
+  /** With "none", the child's output is discarded. By default, it inherits stdout and stderr. */
+  readonly output?: "none";
   /**
    * Makes the program end with this process, even after SIGKILL, and lets `kill` reach the
    * processes that it starts.

@@ -56,7 +56,7 @@ export class DemoScreen {
       `  Shop    ${this.#paint("cyan", demo.shop.url)}`,
       "",
       "For each order, storefront calls checkout, which calls products and payments.",
-      "These services find each other through Rollcall, which checks their health.",
+      'Each is a plain app under "rollcall run", which checks and connects them.',
     );
   }
 

@@ -7,6 +7,7 @@ import { COMMANDS } from "../registry.ts";
 import { runCli } from "../run-cli.ts";
 import { createTestHost } from "../testkit.ts";
 import { typedName } from "./demo-screen.ts";
+import { SimShopApps } from "./testkit.ts";
 
 const NOTHING = { [Symbol.dispose]: () => {} };
 
@@ -17,7 +18,9 @@ function startDemo(flags: readonly string[], overrides: Partial<CliHost> = {}) {
   disk.capacityBytes = 50e9;
   const signals = new Map<string, () => void>();
   let press = (_key: string): void => {};
+  const apps = new SimShopApps(platform);
   const { host, output } = createTestHost(platform, {
+    startChild: apps.startChild,
     terminalSize: () => ({ columns: 80, rows: 24 }),
     onKey: (listener) => ((press = listener), NOTHING),
     onSignal: (name, fire) => (signals.set(name, fire), NOTHING),
@@ -38,13 +41,14 @@ function startDemo(flags: readonly string[], overrides: Partial<CliHost> = {}) {
   }
 
   return {
+    apps,
     output,
     screen,
     pass,
     press: (...keys: string[]) => keys.forEach((key) => press(key)),
     signal: (name: string) => signals.get(name)?.(),
     async waitFor(text: string): Promise<void> {
-      for (let round = 0; round < 200 && !screen().includes(text); round += 1) await pass(100);
+      for (let round = 0; round < 400 && !screen().includes(text); round += 1) await pass(100);
       expect(screen() + output.stderr).toContain(text);
     },
     async command(line: string): Promise<string> {
@@ -53,13 +57,14 @@ function startDemo(flags: readonly string[], overrides: Partial<CliHost> = {}) {
       return other.output.stdout + other.output.stderr;
     },
     /**
-     * Expects that no file is left.
+     * Expects that no file and no app is left.
      *
      * @returns the exit code
      */
     async end(): Promise<number> {
       const code = await clock.until(ended);
       expect(await disk.list("/tmp")).toEqual([]);
+      expect([...apps.running.keys()]).toEqual([]);
       return code;
     },
   };
@@ -76,17 +81,17 @@ describe("a running demo", { tags: "ci" }, () => {
     const demo = startDemo([]);
     await demo.waitFor("[q] Quit");
     expect(demo.screen().split("\n").length).toBeLessThan(24);
-    expect(await demo.command("usage graph")).toMatch(/service storefront +checkout/);
     await demo.command("services register -name=blog -port=3000");
     await demo.waitFor("blog 1/1");
 
     demo.press("x", "1", "1", "2", "3", "4");
+    await demo.waitFor("applied by 2 of 2, and a teapot costs $0.00");
     await demo.waitFor("[4] Undo the mistake");
     await demo.waitFor("payments 0/2  products 1/2");
     expect(demo.screen()).toMatch(/server-\d down.*Last: \$0.00, products-1, payments-dc2/s);
 
     demo.press("1", "2", "3", "4");
-    await demo.waitFor("costs $18.00 again");
+    await demo.waitFor("applied by 2 of 2, and a teapot costs $18.00");
     await demo.pass(3000);
     expect(await demo.command("status")).toMatch(/^Status: ok.*Replication +ok +Working in dc2/s);
     expect(demo.screen()).toContain(" 0 failed.");
@@ -94,8 +99,10 @@ describe("a running demo", { tags: "ci" }, () => {
 
     await demo.command("kv put shop/discount 25");
     await demo.waitFor("Last: $15.00");
+    await demo.pass(15_000);
     await demo.command("kv put shop/discount 101");
-    await demo.pass(2000);
+    await demo.pass(15_000);
+    expect(await demo.command("status")).toContain("the app exited with status 1");
     expect(demo.screen()).toContain("Last: $15.00");
 
     demo.press("q");
@@ -106,14 +113,13 @@ describe("a running demo", { tags: "ci" }, () => {
   test("stops a bad setting at the first instance, and rolls out its fix during other failures", async () => {
     const demo = startDemo([]);
     await demo.waitFor("[q] Quit");
-    // Neither an invalid discount nor a crash may keep checkout from restarting.
-    await demo.command("kv put shop/discount 101");
+    // No crash may keep checkout from restarting.
     demo.press("1", "2", "3");
     await demo.waitFor("orders are paid in dc2");
 
     demo.press("5");
     await demo.waitFor("a teapot still costs $18.00");
-    expect(await demo.command("status")).toContain("currency must be USD or EUR");
+    expect(await demo.command("status")).toContain("the app exited with status 1");
 
     demo.press("5");
     await demo.waitFor("applied by 2 of 2, and a teapot costs €18.00");
@@ -122,6 +128,86 @@ describe("a running demo", { tags: "ci" }, () => {
     expect((await demo.command("usage graph")).match(/^.*  checkout  /gm)).toEqual([
       "service storefront  checkout  ",
     ]);
+
+    demo.press("q");
+    expect(await demo.end()).toBe(0);
+  });
+
+  test("draws an arrow for each upstream, and no other", async () => {
+    const demo = startDemo([]);
+    await demo.waitFor("[q] Quit");
+    await demo.pass(15_000);
+
+    const [table = ""] = (await demo.command("usage graph")).split("\n\n");
+    const [, ...rows] = table.split("\n");
+    expect(rows.map((row) => row.split(/ {2,}/).slice(0, 2).join(" -> ")).toSorted()).toEqual([
+      "service checkout -> payments",
+      "service checkout -> products",
+      "service storefront -> checkout",
+    ]);
+    demo.press("q");
+    expect(await demo.end()).toBe(0);
+  });
+
+  test("crashes an instance by ending its app, and its wrapper counts the crashes", async () => {
+    const demo = startDemo([]);
+    await demo.waitFor("[q] Quit");
+
+    demo.press("1");
+    await demo.waitFor("[1] Restart products-2");
+    await demo.pass(5000);
+    expect(demo.apps.running.has("products-2")).toBe(false);
+    expect(await demo.command("health products")).toContain("The app was killed by SIGKILL");
+
+    // The count is in the state file, because each crash also ends the wrapper.
+    demo.press("1");
+    await demo.waitFor("checkout calls it again");
+    demo.press("1");
+    await demo.waitFor("(2 times in 5 minutes)");
+
+    demo.press("q");
+    expect(await demo.end()).toBe(0);
+  });
+
+  test("restarts an app that the user has killed", async () => {
+    const demo = startDemo([]);
+    await demo.waitFor("[q] Quit");
+    await demo.pass(5000);
+
+    demo.apps.running.get("checkout-1")?.kill("SIGKILL");
+    await demo.waitFor("checkout 1/2");
+    await demo.waitFor("checkout 2/2");
+
+    demo.press("q");
+    expect(await demo.end()).toBe(0);
+  });
+
+  test("keeps a crashed app down, although its wrapper rolls back new settings", async () => {
+    const demo = startDemo([]);
+    await demo.waitFor("[q] Quit");
+    await demo.pass(5000);
+    await demo.command("kv put config/payments/delay-ms 20");
+    await demo.pass(20_000);
+
+    demo.press("3");
+    await demo.waitFor("orders are paid in dc2");
+    await demo.pass(5000);
+    expect(demo.screen()).toContain("payments 0/2");
+
+    demo.press("3");
+    await demo.waitFor("Orders are paid in dc1 again");
+    demo.press("q");
+    expect(await demo.end()).toBe(0);
+  });
+
+  test("explains why a discount has no effect while the currency is bad", async () => {
+    const demo = startDemo([]);
+    await demo.waitFor("[q] Quit");
+
+    demo.press("5", "4");
+    await demo.waitFor("rolled back. Fix checkout's other setting first.");
+    demo.press("5");
+    await demo.waitFor("a teapot costs €0.00");
 
     demo.press("q");
     expect(await demo.end()).toBe(0);

@@ -11,11 +11,12 @@ import {
 } from "../command.ts";
 import { flag } from "../flags.ts";
 import { DemoScreen, typedName } from "./demo-screen.ts";
+import { innerCommandsOf } from "./inner-commands.ts";
 
 const DEFAULT_PORTS = { http: 8500, dns: 8600, shop: 8700 };
 const PORT_MAX = 65_535;
 const PANEL_INTERVAL_MS = 500;
-/** The number of lines from the agents' logs that are printed after a failure. */
+/** The number of lines from the logs that are printed after a failure. */
 const LOG_LINES_MAX = 10;
 /** The keys that end the demo: q, Ctrl-C and Ctrl-D. */
 const QUIT_KEYS = new Set(["q", "\u0003", "\u0004"]);
@@ -82,6 +83,7 @@ async function run(context: CommandContext): Promise<number> {
   try {
     screen.printTitle();
     const running = await startDemo({
+      ...innerCommandsOf(context),
       platform,
       scope,
       signal,
@@ -99,7 +101,7 @@ async function run(context: CommandContext): Promise<number> {
     failed.signal.throwIfAborted();
   } catch (error) {
     if (!interruption.signal.aborted) {
-      const heading = logLines.length > 0 ? ["Recent agent warnings:"] : [];
+      const heading = logLines.length > 0 ? ["Recent warnings:"] : [];
       throw new Failure(
         [...heading, ...logLines, `The demo stopped unexpectedly. ${messageOf(error)}`].join("\n"),
       );

@@ -22,7 +22,7 @@ import { resolveCommand } from "./windows-processes.ts";
 export interface PipedOptions extends Pick<SpawnOptions, "detached" | "env" | "windowsHide"> {
   readonly input: "pipe" | "ignore" | "inherit";
   /** Where both stdout and stderr of the child go. */
-  readonly output: "pipe" | "inherit";
+  readonly output: "pipe" | "ignore" | "inherit";
   /** Descriptors of this process, which the child gets as 3, 4 and so on. */
   readonly descriptors?: readonly number[];
   /** A signal that prevents the start. It has no effect on a running program. */

@@ -23,7 +23,7 @@ export async function startChild(request: ChildRequest): Promise<Child> {
     detached: hasGroup,
     env: { ...originalEnv(), ...env, ...watchdog?.env },
     input: stdin === "inherit" ? "inherit" : stdin === "none" ? "ignore" : "pipe",
-    output: "inherit",
+    output: request.output === "none" ? "ignore" : "inherit",
     descriptors: Array.from({ length: socketCount }, (_, at) => FIRST_SOCKET + at),
   }).catch((error: unknown) => {
     watchdog?.release();

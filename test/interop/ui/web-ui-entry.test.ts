@@ -175,7 +175,7 @@ test("the demo's services report their settings, and the UI shows a rejection", 
 
   await kv.put("config/checkout/currency", "EURO");
   await page
-    .getByText(/rejected by checkout-\d.*must be USD or EUR/i)
+    .getByText(/(rejected by|failed at) checkout-\d.*the app exited with status 1/i)
     .first()
     .waitFor();
   await screenshot(page, "demo-rejected");

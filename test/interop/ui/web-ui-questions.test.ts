@@ -8,11 +8,13 @@ import { readFile } from "node:fs/promises";
 import { Client } from "@rollcall/client";
 import type { Browser } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { innerCommandsOf } from "../../../src/cli/demo/inner-commands.ts";
+import type { CliHost } from "../../../src/cli/index.ts";
 import { startDemo, type Demo } from "../../../src/demo/index.ts";
 import { DisposableScope } from "../../../src/platform/index.ts";
-import { nodePlatform } from "../../../src/platform/node/index.ts";
+import { nodePlatform, startChild } from "../../../src/platform/node/index.ts";
 import { revisionOf, rolloutOf } from "../../../src/status/index.ts";
-import { eventually } from "../harness/index.ts";
+import { eventually, ROLLCALL } from "../harness/index.ts";
 import { openBrowser, openPage, screenshot } from "./browser.ts";
 
 const WEB_UI = new URL("../../../dist/bin/web-ui.json", import.meta.url);
@@ -25,8 +27,12 @@ let demo: Demo;
 
 beforeAll(async () => {
   browser = await openBrowser();
+  const platform = nodePlatform();
+  // The demo's commands use no other part of the host.
+  const cli = { platform, program: ROLLCALL, startChild } as CliHost;
   demo = await startDemo({
-    platform: nodePlatform(),
+    ...innerCommandsOf(cli),
+    platform,
     scope,
     signal: ended.signal,
     host: "127.0.0.1",

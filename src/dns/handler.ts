@@ -128,6 +128,7 @@ class MessageHandler {
       waitForStart,
     });
     this.#validSettings = parseSettings(options.config());
+    memory.sweeps.add(() => this.#plans.sweep());
   }
 
   handle(message: Uint8Array, transport: Transport, client = "", token = ""): ReturnType<Handle> {

@@ -1,4 +1,5 @@
 /** Caches parsed queries by their packet, without its ID. */
+import type { Steps } from "../collections/index.ts";
 import { SizedCache } from "../platform/index.ts";
 
 export const QUERIES_MAX = 8192;
@@ -24,6 +25,11 @@ export class QueryCache<T> {
   set(packet: Uint8Array, value: T): void {
     if (packet.length > PACKET_MAX_BYTES) return;
     this.#byHash.set(hashQuery(packet), { packet: packet.slice(), value });
+  }
+
+  /** Drops the queries that were not repeated since the previous sweep. */
+  sweep(): Steps {
+    return this.#byHash.sweep();
   }
 
   clear(): void {

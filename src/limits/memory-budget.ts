@@ -7,6 +7,7 @@
  * Model: CockroachDB's `pkg/util/mon/bytes_usage.go`.
  */
 import { largestOf, type Gauge } from "../platform/index.ts";
+import type { Sweep } from "./cache-sweeps.ts";
 import { sampledMemoryUpTo } from "./memory-size.ts";
 import type { LimitError, LimitLog } from "./limit-log.ts";
 
@@ -107,6 +108,8 @@ export class MemoryBudget {
   isHeapFull = false;
   /** The heap monitor calls these after each change of `isHeapFull`. */
   readonly heapListeners = new Set<() => void>();
+  /** The sweeps of all caches, which `sweepRegularly` runs. */
+  readonly sweeps = new Set<Sweep>();
   readonly #totalBytes: number;
   readonly #pools: Readonly<Record<Pool, MemoryPool>>;
   readonly #clears: (() => void)[] = [];

@@ -28,3 +28,22 @@ test.each(TABLE)("%s", (_, first, act, kept, expectedEvicted) => {
   expect([cache.values().join(""), evicted]).toEqual([kept, expectedEvicted]);
   for (const key of "abcde") expect(cache.get(key)).toBe(kept.includes(key) ? key : undefined);
 });
+
+test("a sweep evicts the entries that were unused since the previous one, unless they are needed", () => {
+  const evicted: string[] = [];
+  const cache = new SizedCache<string>(10, (value) => evicted.push(value));
+  const sweep = () => Array.from(cache.sweep((value) => value === "needed"));
+  for (const key of ["needed", "read", "peeked", "replaced"]) cache.set(key, key);
+
+  sweep();
+  expect(evicted).toEqual([]);
+
+  cache.get("read");
+  cache.peek("peeked");
+  cache.set("replaced", "replaced");
+  sweep();
+  expect(evicted).toEqual(["peeked"]);
+
+  sweep();
+  expect(cache.values()).toEqual(["needed"]);
+});

@@ -2,12 +2,15 @@
  * A map with a capacity. When it is full, it evicts the least recently used entries. No other file
  * keeps such an order.
  */
+import type { Steps } from "../collections/index.ts";
 import { LinkedQueue, type Linked } from "./linked-queue.ts";
 
 interface Entry<K, V> extends Linked<Entry<K, V>> {
   readonly key: K;
   readonly value: V;
   size: number;
+  /** The value of `#sweepCount` at the last use. */
+  usedInSweep: number;
 }
 
 export class SizedCache<V, K = string> {
@@ -21,10 +24,11 @@ export class SizedCache<V, K = string> {
   /** The entries, the least recently used first. */
   readonly #order = new LinkedQueue<Entry<K, V>>();
   #usedSize = 0;
+  #sweepCount = 0;
 
   /**
-   * @param onEvicted called after a value was removed for lack of room or by `clear`; not if it is
-   *   deleted or replaced
+   * @param onEvicted called after a value was removed for lack of room, by `sweep` or by `clear`;
+   *   not if it is deleted or replaced
    */
   constructor(capacity: number, onEvicted?: (value: V) => void) {
     this.capacity = capacity;
@@ -34,8 +38,10 @@ export class SizedCache<V, K = string> {
   /** Returns the value of a key. Unlike `peek`, it marks the entry as the most recently used. */
   get(key: K): V | undefined {
     const entry = this.#entries.get(key);
-    if (entry?.next !== undefined && this.#order.remove(entry)) this.#order.push(entry);
-    return entry?.value;
+    if (entry === undefined) return undefined;
+    entry.usedInSweep = this.#sweepCount;
+    if (entry.next !== undefined && this.#order.remove(entry)) this.#order.push(entry);
+    return entry.value;
   }
 
   peek(key: K): V | undefined {
@@ -55,7 +61,15 @@ export class SizedCache<V, K = string> {
    */
   set(key: K, value: V, size = 1): void {
     this.delete(key);
-    const entry = { key, value, size: 0, queue: undefined, previous: undefined, next: undefined };
+    const entry = {
+      key,
+      value,
+      size: 0,
+      usedInSweep: this.#sweepCount,
+      queue: undefined,
+      previous: undefined,
+      next: undefined,
+    };
     this.#entries.set(key, entry);
     this.#order.push(entry);
     this.resize(key, size);
@@ -84,6 +98,22 @@ export class SizedCache<V, K = string> {
     this.#usedSize -= entry.size;
     this.#order.remove(entry);
     return this.#entries.delete(key);
+  }
+
+  /**
+   * Evicts the entries that were not used since the previous sweep began. The cache may be used
+   * between the steps.
+   *
+   * @param isNeeded whether an entry counts as used now
+   */
+  *sweep(isNeeded?: (value: V) => boolean): Steps {
+    const previous = this.#sweepCount++;
+    for (let entry = this.#order.first; entry; entry = this.#order.first) {
+      if (entry.usedInSweep >= previous) return;
+      if (isNeeded?.(entry.value) === true) this.get(entry.key);
+      else this.#evict(entry);
+      yield;
+    }
   }
 
   clear(): void {

@@ -5,7 +5,8 @@ import { AccessRecorder, type AclAccess, type ResolvedToken } from "../acl/index
 import { loadConfig, type AclConfig } from "../config/index.ts";
 import { RollcallError } from "../errors/index.ts";
 import { timeAt } from "../encoding/go/index.ts";
-import { testMemory } from "../limits/testkit.ts";
+import { SWEEP_INTERVAL_MS } from "../limits/index.ts";
+import { sweepNow, testMemory } from "../limits/testkit.ts";
 import { AclRole, ANONYMOUS_ACCESSOR_ID, ZERO_POLICY, ZERO_TOKEN } from "../model/index.ts";
 import { zeroValue } from "../model/schema/zero-value.ts";
 import { noLogger } from "../platform/index.ts";
@@ -14,6 +15,7 @@ import type { Delegate } from "../rpc/index.ts";
 import { ACL_CONFIG, aclUnderTest } from "../server/access/testkit.ts";
 import { AclClient, type AclClientOptions } from "./acl-client.ts";
 import { errorOfText } from "./call-failure.ts";
+import { useOfRpc } from "./top/index.ts";
 
 const TTL_MS = ACL_CONFIG.tokenTtlMs;
 
@@ -35,8 +37,9 @@ async function setUp(config: Partial<AclConfig> = {}) {
       return acl.delegate.call(method, args, options);
     },
   };
+  const memory = testMemory(2 ** 27);
   const client = new AclClient({
-    memory: testMemory(2 ** 27),
+    memory,
     clock,
     scheduler,
     logger: noLogger,
@@ -53,7 +56,7 @@ async function setUp(config: Partial<AclConfig> = {}) {
     }
   };
   const remove = (): Promise<string> => acl.call("ACL.TokenDelete", { TokenID: token.AccessorID });
-  return { acl, clock, scheduler, client, servers, token, policy, allows, remove };
+  return { acl, clock, scheduler, memory, client, servers, token, policy, allows, remove };
 }
 
 test("resolves the policies of roles, and shares the calls of concurrent requests", async () => {
@@ -373,4 +376,64 @@ test("counts the memory of each waiting request, except for the first one that r
   expect(await bytesOfTwoRequests()).toBe(2 * requestBytes);
   await clock.run(TTL_MS);
   expect(await bytesOfTwoRequests()).toBe(requestBytes);
+});
+
+/** Returns a client that has resolved its token, and a way to let sweeps pass. */
+async function setUpIdle() {
+  const setup = await setUp();
+  await setup.allows(setup.token.SecretID);
+  const sweep = async (count: number): Promise<void> => {
+    for (let done = 0; done < count; done += 1) {
+      sweepNow(setup.memory);
+      await setup.clock.run(SWEEP_INTERVAL_MS);
+    }
+  };
+  /** Only a cached token keeps its permissions in an outage. */
+  const isCached = (): Promise<boolean | string> => {
+    setup.servers.isDown = true;
+    return setup.allows(setup.token.SecretID);
+  };
+  return { ...setup, sweep, isCached };
+}
+
+test.each([
+  [0, 2],
+  [5, 3],
+])("forgets a token that is deleted after %i idle sweeps within %i more", async (idle, more) => {
+  const { remove, sweep, isCached } = await setUpIdle();
+  await sweep(idle);
+  await remove();
+  await sweep(more);
+  expect(await isCached()).toBe(false);
+});
+
+test("keeps an unused token for the next outage, and asks about it ever more rarely", async () => {
+  const { servers, sweep, isCached } = await setUpIdle();
+  servers.callCount = 0;
+  await sweep(100);
+  expect(servers.callCount).toBe(6);
+
+  servers.isDown = true;
+  await sweep(100);
+  expect(await isCached()).toBe(true);
+});
+
+test("forgets an unknown token without a call", async () => {
+  const { servers, allows, sweep } = await setUpIdle();
+  await allows("unknown");
+  servers.isDown = true;
+  expect(await allows("unknown")).toBe("ACL not found");
+  await sweep(2);
+  expect(await allows("unknown")).toBe(false);
+});
+
+test("the question about an unused token is not a use of it", async () => {
+  const { acl, token, sweep } = await setUpIdle();
+  const call = vi.spyOn(acl.delegate, "call");
+  await sweep(2);
+  const uses = call.mock.calls.map(([method, args]) => useOfRpc(method, args, ""));
+  expect(uses).toEqual([undefined]);
+
+  const other = { IsRefresh: true, Token: token.SecretID, TokenID: "another token" };
+  expect(useOfRpc("ACL.TokenRead", other, "")).toBeDefined();
 });

@@ -6,6 +6,9 @@
  * A result is used until the shortest of `acl.token_ttl`, `acl.policy_ttl` and `acl.role_ttl` has
  * passed. While no server responds, `acl.down_policy` decides. A token that was never resolved has
  * no permissions then, unless that is "allow".
+ *
+ * So an unused token stays in the cache, for the next outage. To forget those that were deleted,
+ * the client asks about each unused token in the background, at growing intervals.
  */
 import { createHash } from "node:crypto";
 import {
@@ -54,6 +57,8 @@ const TOKEN_BYTES = 8192;
  * are cached too.
  */
 const CACHED_SECRET_MAX = 1024;
+/** The largest number of sweeps between two questions about an unused token: about a day. */
+const CHECK_SWEEPS_MAX = 720;
 
 export interface AclClientOptions {
   readonly clock: Clock;
@@ -117,6 +122,17 @@ interface CachedToken {
    */
   found: FoundToken | undefined;
   readonly refreshAt: Instant;
+  readonly secret: string;
+  /** The number of sweeps since the last request with this token. */
+  idleSweeps: number;
+  /** Whether the servers are still to be asked if the token exists. */
+  needsCheck?: boolean;
+}
+
+/** Whether to ask about a token: in the 2nd, 4th, 8th sweep and so on after its last use. */
+function isCheckDue({ idleSweeps }: CachedToken): boolean {
+  if (idleSweeps >= CHECK_SWEEPS_MAX) return idleSweeps % CHECK_SWEEPS_MAX === 0;
+  return idleSweeps > 1 && Number.isInteger(Math.log2(idleSweeps));
 }
 
 export class AclClient implements PermissionSource {
@@ -129,6 +145,7 @@ export class AclClient implements PermissionSource {
    */
   readonly #waiting: Account;
   readonly #running = new Map<string, Promise<ResolvedToken>>();
+  #isChecking = false;
 
   constructor(options: AclClientOptions) {
     this.#options = options;
@@ -137,6 +154,7 @@ export class AclClient implements PermissionSource {
     // permissions while no server responds.
     this.#cached = new SizedCache(options.memory.cache("acl"));
     this.#waiting = options.memory.open("requests", "tokens");
+    options.memory.sweeps.add(() => void this.#sweep());
   }
 
   async resolve(secret: string): Promise<ResolvedToken> {
@@ -146,6 +164,7 @@ export class AclClient implements PermissionSource {
     // An unknown token is checked each time: a token with a chosen secret can be created after its
     // first use.
     if (cached?.found === undefined) return this.#waitForRefresh(id);
+    cached.idleSweeps = 0;
     if (clock.now() >= cached.refreshAt) {
       if (config().acl.downPolicy !== "async-cache") return this.#waitForRefresh(id);
       // The refresh logs its own failure, and caches an unknown token, so its error can be ignored.
@@ -216,10 +235,55 @@ export class AclClient implements PermissionSource {
     // If the records of a token are unchanged, keep the earlier result with its authorizer, because
     // the identity of an authorizer stands for its permissions.
     const current = isUnchanged ? known : found;
-    const cached = { found: current, refreshAt: (clock.now() + ttlMs) as Instant };
+    const cached = {
+      found: current,
+      refreshAt: (clock.now() + ttlMs) as Instant,
+      secret: id,
+      idleSweeps: 0,
+    };
     const sizeBytes = TOKEN_BYTES + (current?.ruleBytes ?? 0);
     if (id.length <= CACHED_SECRET_MAX) this.#cached.set(id, cached, sizeBytes);
     return cached;
+  }
+
+  /** Forgets the unused tokens that no longer exist. It never rejects. */
+  async #sweep(): Promise<void> {
+    for (const cached of this.#cached.values()) {
+      cached.idleSweeps += 1;
+      if (!isCheckDue(cached)) continue;
+      if (cached.found === undefined) this.#cached.delete(cached.secret);
+      else cached.needsCheck = true;
+    }
+
+    if (this.#isChecking) return;
+    this.#isChecking = true;
+    try {
+      for (const cached of this.#cached.values()) {
+        const isCurrent = (): boolean => this.#cached.peek(cached.secret) === cached;
+        if (!cached.needsCheck || !isCurrent()) continue;
+        const isDeleted = await this.#isDeleted(cached.secret);
+        cached.needsCheck = false;
+        if (isDeleted && isCurrent()) this.#cached.delete(cached.secret);
+      }
+    } catch (error) {
+      // An outage proves nothing. The next sweep asks again.
+      this.#options.logger.debug("Failed to check unused tokens", { error: messageOf(error) });
+    } finally {
+      this.#isChecking = false;
+    }
+  }
+
+  /** Asks the leader. `IsRefresh` keeps the question from counting as a use of the token. */
+  async #isDeleted(id: string): Promise<boolean> {
+    const { delegate, config, source = config().datacenter } = this.#options;
+    const query = { ...DEFAULT_QUERY, Datacenter: source, Token: id, IsRefresh: true };
+    try {
+      const args = { ...query, TokenID: id, TokenIDType: "secret" } as const;
+      return (await delegate.call("ACL.TokenRead", args)).value.Token === null;
+    } catch (error) {
+      if (isForbidden(error)) return true;
+      throw error;
+    }
   }
 
   #withoutServers(id: string): ResolvedToken {

@@ -1,6 +1,13 @@
 /** Creates the components that all later phases of an agent's start use. */
 import type { RuntimeConfig } from "../../config/index.ts";
-import { BUDGET_SHARE, LimitLog, LIMITS, MemoryBudget, monitorHeap } from "../../limits/index.ts";
+import {
+  BUDGET_SHARE,
+  LimitLog,
+  LIMITS,
+  MemoryBudget,
+  monitorHeap,
+  sweepRegularly,
+} from "../../limits/index.ts";
 import {
   Metrics,
   type DisposableScope,
@@ -118,7 +125,7 @@ function startMetrics(
 }
 
 function startMemoryBudget(
-  { platform: { clock, host }, loaded: { config } }: StartAgentOptions,
+  { platform: { clock, host, scheduler }, loaded: { config } }: StartAgentOptions,
   scope: DisposableScope,
   logger: Logger,
   meter: Metrics,
@@ -126,6 +133,7 @@ function startMemoryBudget(
   const totalBytes = config.limits.memoryMaxBytes || BUDGET_SHARE * host.memoryLimitBytes;
   const memory = new MemoryBudget(totalBytes, new LimitLog({ clock, logger, meter }));
   scope.use(monitorHeap({ clock, host, logger, memory }));
+  scope.use(sweepRegularly({ clock, scheduler, logger, sweeps: memory.sweeps }));
   return memory;
 }
 

@@ -83,7 +83,7 @@ const Use = struct("Use", {
   }),
   Name: text({
     description:
-      "The name of the service or prepared query, or the first two segments of the keys, such as `app/config/`. Shows `(others)` if a server merged several names to save memory, and `(hidden)` if your token can't read the record.",
+      "The name of the service or prepared query, or the first two segments of the keys, such as `app/config/`. Shows `(others)` if a server merged several names to save memory, `(deleted)` if it merged short-lived names that no longer exist, and `(hidden)` if your token can't read the record.",
   }),
   IsPrefix: bool({
     description:

@@ -82,8 +82,8 @@ export interface RaftLimits {
   /** The largest number of AppendEntries requests that one follower may leave unanswered. */
   readonly inflightMax: number;
   /**
-   * The size of the newest entries that stay in memory after they are durable, in bytes. The leader
-   * reads older entries from the disk.
+   * The size of the newest entries that stay in memory for lagging followers after they are
+   * durable, in bytes. The leader reads older entries from the disk.
    */
   readonly recentBytesMax: number;
   /** The largest number of uncommitted entries. The leader refuses proposals beyond it. */

@@ -73,6 +73,7 @@ import {
   retryDueAt,
   sendCommitIndex,
   sendHeartbeats,
+  trimRecent,
 } from "./replication.ts";
 
 /** Minimum number of heartbeats per heartbeat timeout. */
@@ -217,7 +218,7 @@ export class RaftCore {
     const wasSaving = core.isSavingHardState;
     core.persisted(ticket);
     if (wasSaving && !core.isSavingHardState) onHardStateSaved(core);
-    core.log.trimRecent(core.durableIndex, core.options.recentBytesMax);
+    trimRecent(core);
     countVotes(core);
   }
 

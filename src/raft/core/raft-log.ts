@@ -210,7 +210,7 @@ export class RaftLog {
   trimRecent(through: Index, maxBytes: number): void {
     while (this.#recentBytes > maxBytes) {
       const first = this.#recent[this.#recentHoles];
-      if (first === undefined || first.index > through) return;
+      if (first === undefined || first.index > through) break;
       this.#recentBytes -= entrySizeBytes(first);
       this.#recent[this.#recentHoles++] = undefined;
     }

@@ -368,3 +368,23 @@ test("a leader pauses between its attempts if a server rejects every request", (
   cluster.run(TIMINGS.heartbeatTimeoutMs);
   expect(commands(cluster, "b")).toBe("x");
 });
+
+test("old entries stay in memory only on a leader whose follower lacks them", () => {
+  const cluster = new TestCluster(["a", "b", "c"]);
+  const proposeMany = (): void => {
+    for (let count = 0; count < 20; count += 1) {
+      cluster.propose("a", "x".repeat(10_000));
+      cluster.settle();
+    }
+  };
+  const holders = (index: number) =>
+    ["a", "b"].filter((id) => cluster.at(id).core.state.log.recent(index, 1, 0) !== undefined);
+  cluster.elect("a");
+
+  proposeMany();
+  expect([holders(5), holders(20)]).toEqual([[], ["a", "b"]]);
+
+  cluster.crash("c");
+  proposeMany();
+  expect(holders(25)).toEqual(["a"]);
+});

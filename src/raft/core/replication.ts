@@ -16,6 +16,11 @@ import type { Entry, Index } from "./entry.ts";
 /** The largest number of heartbeats that one follower may leave unanswered. */
 const HEARTBEATS_MAX = 4;
 const FIRST_RETRY_MS = 10;
+/**
+ * The size of the newest entries that stay in memory although no follower needs them. The next
+ * leader can send them without a read from the disk.
+ */
+const UNNEEDED_BYTES_MAX = 64 * 1024;
 
 /** Adds and removes followers according to the current configuration. */
 export function syncProgress(core: CoreState, leadership: Leadership): void {
@@ -29,6 +34,15 @@ export function syncProgress(core: CoreState, leadership: Leadership): void {
   for (const [id, peer] of progress) {
     if (!core.isMember(id)) peer.removedBy ??= core.log.configurationIndex;
   }
+}
+
+/** Frees durable entries, unless a follower lacks them and they fit into the limit. */
+export function trimRecent({ log, options, durableIndex, leadership }: CoreState): void {
+  log.trimRecent(durableIndex, options.recentBytesMax);
+
+  let through = durableIndex;
+  leadership?.progress.forEach(({ matchIndex }) => (through = Math.min(through, matchIndex)));
+  log.trimRecent(through, UNNEEDED_BYTES_MAX);
 }
 
 export function replicateToAll(core: CoreState): void {

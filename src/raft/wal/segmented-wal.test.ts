@@ -316,3 +316,16 @@ test.each<[string, (wal: Wal) => Promise<void>, indexes: number[]]>([
     expect(read.map(({ index }) => index)).toEqual(indexes);
   },
 );
+
+test("durable entries leave the memory once they were read, and not before", async () => {
+  const wal = await open();
+  const large = (index: number) => ({ index, term: 1, bytes: new Uint8Array(50_000).fill(index) });
+  const first = large(1);
+  const readFirst = async () => (await wal.read(1, 3, Infinity))[0];
+  await wal.append([first, large(2), large(3)]);
+  expect((await readFirst()) === first).toBe(true);
+
+  await wal.append([large(4)]);
+  const reread = await readFirst();
+  expect([reread === first, reread?.bytes.at(-1)]).toEqual([false, 1]);
+});

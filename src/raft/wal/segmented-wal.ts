@@ -22,8 +22,10 @@ const SEGMENT_BYTES_MAX = 16 * 1024 * 1024;
  * exceed the maximum size of a segment.
  */
 const SEGMENT_BYTES_LIMIT = 2 ** 31;
-/** Size of the newest entries, which stay in memory for followers that keep up. */
+/** The size of the newest durable entries that stay in memory until they are read. */
 const RECENT_BYTES_MAX = 4 * 1024 * 1024;
+/** The size to which they shrink once they were read. Only a lagging follower needs them again. */
+const READ_BYTES_MAX = 64 * 1024;
 const VERIFY_BYTES = 256 * 1024;
 const STALLED = {
   kind: "failed",
@@ -70,6 +72,8 @@ class SegmentedWal implements Wal {
   readonly #recent = new EntryBuffer();
   readonly #damaged = new DamagedRanges();
   readonly #listeners = new Set<(state: WalState) => void>();
+  /** The index after the last entry that was read from `#recent`. */
+  #firstUnreadIndex = 0;
   #terms: TermIndex;
   #firstIndex: number;
   readonly #manifest: Manifest;
@@ -98,7 +102,7 @@ class SegmentedWal implements Wal {
       disk: {
         write: (entries, segmentStart) => this.#chain.write(entries, segmentStart),
         saveHardState: (hardState) => this.#manifest.saveHardState(hardState),
-        settled: () => this.#recent.trimBefore(this.#writer.firstPendingIndex, RECENT_BYTES_MAX),
+        settled: () => this.#trimRecent(),
       },
       clock: options.clock,
       logger: options.logger,
@@ -226,7 +230,11 @@ class SegmentedWal implements Wal {
 
   async read(from: number, through: number, maxBytes: number): Promise<readonly WalEntry[]> {
     assert(from >= this.#firstIndex && from <= this.lastIndex, "no such entry");
-    if (from >= this.#recent.firstIndex) return this.#recent.read(from, through, maxBytes);
+    if (from >= this.#recent.firstIndex) {
+      const recent = this.#recent.read(from, through, maxBytes);
+      this.#firstUnreadIndex = from + recent.length;
+      return recent;
+    }
     const stored = Math.min(through, this.#recent.firstIndex - 1);
     try {
       const entries = await this.#chain.read(from, stored, maxBytes);
@@ -255,6 +263,12 @@ class SegmentedWal implements Wal {
     // crash.
     if (this.#state === "ok") await this.#chain.trim().catch(() => undefined);
     await this.#chain[Symbol.asyncDispose]();
+  }
+
+  #trimRecent(): void {
+    const { firstPendingIndex } = this.#writer;
+    this.#recent.trimBefore(firstPendingIndex, RECENT_BYTES_MAX);
+    this.#recent.trimBefore(Math.min(firstPendingIndex, this.#firstUnreadIndex), READ_BYTES_MAX);
   }
 
   #dropBefore(index: number): void {

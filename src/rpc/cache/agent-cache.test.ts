@@ -542,3 +542,17 @@ describe("a result from before a restart", () => {
     expect(cache.saved.discardToken).toHaveBeenCalledWith("", "revoked");
   });
 });
+
+test.each([
+  ["forgets an unused result of a service without instances", [], 0],
+  ["keeps an unused result with instances for an outage", [{}], 1],
+])("%s", async (_, ServiceNodes, count) => {
+  using cache = startCache(undefined, (reply) => ({ ...reply, value: { ServiceNodes } }));
+  const args = { ...DEFAULT_QUERY, ServiceName: "job" };
+  await cache.inner.read("Catalog.ServiceNodes", args as never, ANY_AGE);
+  await cache.change({ index: 2 });
+  expect(cache.resultCount()).toBe(1);
+
+  await cache.clock.run(2 * HOUR_MS);
+  expect(cache.resultCount()).toBe(count);
+});

@@ -428,7 +428,7 @@ export class AgentCache implements Disposable {
       const delayMs = refilledAt - fetchMaxBurst * intervalMs - clock.now();
       if (delayMs > 0) await pause(clock, delayMs, signal);
       await this.#options.scheduler.wait("watch", clientOfToken(entry.args.Token ?? ""), signal);
-      if (this.#isIdle(entry)) this.#delete(entry);
+      if (this.#isIdle(entry) || this.#isObsolete(entry)) this.#delete(entry);
       else if (this.#maySuspend(entry)) {
         entry.last.startAging();
         await new Promise<void>((resume) => (entry.resume = resume));
@@ -506,6 +506,15 @@ export class AgentCache implements Disposable {
   #maySuspend({ method, last, firstUsedAt, usedAt }: Entry): boolean {
     if (method === "Intention.Match" || last.hasListeners) return false;
     return this.#options.clock.now() - usedAt >= REFRESH_MIN_MS + 2 * (usedAt - firstUsedAt);
+  }
+
+  /**
+   * Whether an entry is for a service that is gone, and that nobody asks for any more. In an
+   * outage, its empty list would help nobody.
+   */
+  #isObsolete(entry: Entry): boolean {
+    const { args, last } = entry;
+    return "ServiceName" in args && hasNoInstances(last.reply) && this.#maySuspend(entry);
   }
 
   #isIdle({ usedAt }: Entry): boolean {

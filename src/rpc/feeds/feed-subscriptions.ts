@@ -2,6 +2,7 @@
  * The subscriptions of an agent: one for each service and token, at the server that the agent uses.
  * All tokens share the list of a service.
  */
+import type { Steps } from "../../collections/index.ts";
 import type { MemoryBudget } from "../../limits/index.ts";
 import type { MsgpackReader } from "../../encoding/msgpack/index.ts";
 import { hashableKeyOf, SizedCache, type Clock, type Scheduler } from "../../platform/index.ts";
@@ -103,6 +104,13 @@ export class FeedSubscriptions implements Disposable {
     this.#services = new SizedCache(maxBytes, ({ subscriptions }) => {
       for (const subscription of subscriptions) subscription.stop("refused");
     });
+    options.memory.sweeps.add(() => this.#sweep());
+  }
+
+  /** Forgets the services to which nobody subscribes any more, and old refusals. */
+  *#sweep(): Steps {
+    yield* this.#services.sweep(({ subscriptions }) => subscriptions.size > 0);
+    yield* this.#refusals.sweep();
   }
 
   /** Returns the running subscription with the key of a topic. */

@@ -73,6 +73,7 @@ export const subjectsOfOps = (ops: readonly TxnOp[]): readonly string[] =>
 /** The fields that matter, in our arguments and in Consul's structs. */
 interface Args {
   readonly Token?: unknown;
+  readonly TokenID?: unknown;
   readonly Datacenter?: unknown;
   readonly MinQueryIndex?: number;
   readonly IsVisit?: unknown;
@@ -113,7 +114,7 @@ function subjectsOfArgs(method: string, args: Args): readonly string[] {
 
 /**
  * Describes what an RPC call uses, for the record of usage. Returns undefined for the calls between
- * servers that have no token.
+ * servers that have no token, and for an agent's question whether an unused token still exists.
  *
  * @param given those of an unsupported method can be any value
  */
@@ -124,6 +125,9 @@ export function useOfRpc(
 ): UsingCall | undefined {
   if (method.startsWith("Status.") || method === "Internal.HandOverUsage") return undefined;
   const args: Args = given ?? {};
+  if (method === "ACL.TokenRead" && args.IsRefresh === true && args.TokenID === args.Token) {
+    return undefined;
+  }
   return {
     source,
     token: typeof args.Token === "string" ? args.Token : "",

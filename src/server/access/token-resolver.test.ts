@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { AccessRecorder } from "../../acl/index.ts";
 import { timeAt } from "../../encoding/go/index.ts";
-import { testMemory } from "../../limits/testkit.ts";
+import { sweepNow, testMemory } from "../../limits/testkit.ts";
 import {
   AclRole,
   ANONYMOUS_ACCESSOR_ID,
@@ -350,4 +350,27 @@ test("one watch of a token can end without the other", () => {
   tokens.onChange("secret", () => revoked.push("ended"))[Symbol.dispose]();
   apply(aclCommand.deleteTokens(TOKEN.AccessorID));
   expect(revoked).toEqual(["staying"]);
+});
+
+test("an authorizer is dropped with its last token, and not before", () => {
+  const memory = testMemory();
+  const { tokens, apply } = startResolver({ memory });
+  const accessorOf = (secret: string) => TOKEN.AccessorID.replace(/.$/, secret);
+  const create = (SecretID: string) => {
+    const ids = { AccessorID: accessorOf(SecretID), SecretID };
+    apply(aclCommand.setToken({ ...TOKEN, ...ids, ServiceIdentities: identities(1, "web") }));
+    return tokens.find(SecretID)?.authorizer;
+  };
+  const removeAndSweep = (secret: string): void => {
+    apply(aclCommand.deleteTokens(accessorOf(secret)));
+    sweepNow(memory);
+  };
+
+  const shared = create("1");
+  create("2");
+  removeAndSweep("2");
+  expect(tokens.find("1")?.authorizer === shared).toBe(true);
+
+  removeAndSweep("1");
+  expect(create("3") === shared).toBe(false);
 });

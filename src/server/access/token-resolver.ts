@@ -14,6 +14,7 @@ import {
   type PermissionSource,
   type ResolvedToken,
 } from "../../acl/index.ts";
+import type { Steps } from "../../collections/index.ts";
 import type { AclConfig } from "../../config/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import type { MemoryBudget } from "../../limits/index.ts";
@@ -82,8 +83,14 @@ interface WatchedToken {
 }
 interface Authorizers {
   /** The cached authorizers, by the IDs of the policies that they combine. */
-  readonly byPolicies: Map<string, Authorizer>;
+  readonly byPolicies: Map<string, SharedAuthorizer>;
   ruleCount: number;
+}
+interface SharedAuthorizer {
+  readonly authorizer: Authorizer;
+  readonly ruleCount: number;
+  /** The secrets of the tokens that have got this authorizer, without those that were swept. */
+  readonly secrets: Set<string>;
 }
 /** The memory of a rule in an authorizer, which shares its name with the policy. */
 const RULE_BYTES = 64;
@@ -101,6 +108,7 @@ export class TokenResolver implements PermissionSource {
     this.#options = options;
     this.recorder = options.recorder;
     this.#cacheBytes = options.memory.cache("acl", () => this.#resolved().value.bySecret.clear());
+    options.memory.sweeps.add(() => this.#sweep());
   }
 
   /** Whether the default policy permits what no rule decides. */
@@ -232,7 +240,7 @@ export class TokenResolver implements PermissionSource {
       const names = policies.map(({ id, name }) => `${id} ${name}`).toSorted();
       // A legacy token has its rules in itself, and they can change while no policy does.
       const key = JSON.stringify(names) + token.Rules;
-      const authorizer = this.#authorizerOf(key, policies);
+      const authorizer = this.#authorizerOf(id, key, policies);
       known = {
         resolved: { accessor: token.AccessorID, authorizer },
         expiresAtMs: expirationMsOf(token),
@@ -303,28 +311,50 @@ export class TokenResolver implements PermissionSource {
 
   /**
    * Returns the authorizer that all tokens with these policies share. It is cached until a policy
-   * changes.
+   * changes, or until all those tokens are deleted.
    *
    * @param key identifies the policies
    */
-  #authorizerOf(key: string, policies: readonly NamedPolicy[]): Authorizer {
-    const defaultPolicy = this.#options.defaultPolicy();
-    const cached = this.#options.store.read<Authorizers>(AUTHORIZERS[defaultPolicy], ({ acl }) => {
-      acl.policy("");
-      return { byPolicies: new Map(), ruleCount: 0 };
-    }).value;
+  #authorizerOf(secret: string, key: string, policies: readonly NamedPolicy[]): Authorizer {
+    const cached = this.#authorizers();
     const known = cached.byPolicies.get(key);
-    if (known !== undefined) return known;
+    known?.secrets.add(secret);
+    if (known !== undefined) return known.authorizer;
+
     const ruleCount = policies.reduce((sum, { rules }) => sum + rules.rules.length, 0);
     if ((cached.ruleCount + ruleCount) * RULE_BYTES > this.#cacheBytes) {
       cached.byPolicies.clear();
       cached.ruleCount = 0;
       this.#resolved().value.bySecret.clear();
     }
-    const authorizer = createAuthorizer(policies, defaultPolicy);
-    cached.byPolicies.set(key, authorizer);
+    const authorizer = createAuthorizer(policies, this.#options.defaultPolicy());
+    cached.byPolicies.set(key, { authorizer, ruleCount, secrets: new Set([secret]) });
     cached.ruleCount += ruleCount;
     return authorizer;
+  }
+
+  #authorizers(): Authorizers {
+    const { store, defaultPolicy } = this.#options;
+    return store.read<Authorizers>(AUTHORIZERS[defaultPolicy()], ({ acl }) => {
+      acl.policy("");
+      return { byPolicies: new Map(), ruleCount: 0 };
+    }).value;
+  }
+
+  /**
+   * Drops the authorizers whose tokens were all deleted. The others stay even if they are unused,
+   * because the agent cache takes a new authorizer for a change of permissions.
+   */
+  *#sweep(): Steps {
+    const { store } = this.#options;
+    const cached = this.#authorizers();
+    for (const [key, { secrets, ruleCount }] of cached.byPolicies) {
+      for (const secret of secrets) {
+        if (store.view().acl.tokenBySecret(secret) === undefined) secrets.delete(secret);
+        if (secrets.size === 0 && cached.byPolicies.delete(key)) cached.ruleCount -= ruleCount;
+        yield;
+      }
+    }
   }
 
   #watch(): void {

@@ -109,6 +109,7 @@ export function createState(setup: ServerSetup): LocalState {
   const { clock, scheduler } = platform;
   const store = rules.newStore();
   store.limitCache(memory.cache("results", () => store.clearCache()));
+  memory.sweeps.add(() => store.sweepCache());
   const lockFences = new LockFences(rules.acceptsFence);
   store.observe(lockFences);
   return {

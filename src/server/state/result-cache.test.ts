@@ -232,3 +232,22 @@ test("a store with little data keeps few results, however large the share of its
   expect(read("query 90")).toBe(results[90]);
   expect(read("query 0")).not.toBe(results[0]);
 });
+
+test("a cache that never fills drops the results that nobody reads or waits for", () => {
+  const { watches, cache, add } = underTest();
+  const dropUnused = () => Array.from(cache.dropUnused());
+  const [read, watched, waiting] = [add("read"), add("watched"), waiter()];
+  add("unused");
+  watched.addWaiter(waiting);
+
+  for (let count = 0; count < 5; count += 1) {
+    dropUnused();
+    expect(cache.get("read")).toBe(read);
+  }
+  expect([watches.size, cache.get("unused")]).toEqual([2, undefined]);
+  expect(cache.get("watched")).toBe(watched);
+
+  watched.removeWaiter(waiting);
+  for (let count = 0; count < 3; count += 1) dropUnused();
+  expect(watches.size).toBe(0);
+});

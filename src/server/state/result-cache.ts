@@ -7,8 +7,10 @@
  * dropped and the young one takes its place: results that are read again survive, without a counter
  * per hit. Results with waiters are never dropped, but moved to a map of their own, up to a size.
  * Beyond it, they keep only their dependencies. Dropping and sweeping are incremental: adding a
- * result costs work in proportion to its size, never to the size of the cache.
+ * result costs work in proportion to its size, never to the size of the cache. A generation also
+ * ends with each `dropUnused`, so that a cache which never fills does not keep unused results.
  */
+import type { Steps } from "../../collections/index.ts";
 import { memoryUpTo } from "../../limits/index.ts";
 import type { Watch, WatchRegistry } from "./watch-registry.ts";
 
@@ -205,6 +207,17 @@ export class ResultCache {
     this.#rotate();
     this.#rotate();
     while (this.#dropNext());
+  }
+
+  /**
+   * Drops the results without waiters that were not read since the previous call. The cache may be
+   * used between the steps.
+   */
+  *dropUnused(): Steps {
+    while (this.#dropNext()) yield;
+    this.#rotate();
+    while (this.#dropNext()) yield;
+    while (this.#sweepNext()) yield;
   }
 
   /** Invalidates every result, after a restore. */

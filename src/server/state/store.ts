@@ -327,6 +327,11 @@ export class Store {
     this.#cacheMaxBytes = maxBytes;
   }
 
+  /** Drops the cached results that were not read since the previous call. */
+  sweepCache(): Steps {
+    return this.#results.dropUnused();
+  }
+
   clearCache(): void {
     this.#results.clear();
   }

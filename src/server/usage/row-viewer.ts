@@ -11,7 +11,7 @@ import {
   type UsageEdge,
 } from "../../model/index.ts";
 import type { ReadView } from "../state/index.ts";
-import { kindAndName, MANY, VISIT, type Row } from "./usage-table.ts";
+import { DELETED_SUBJECTS, kindAndName, MANY, VISIT, type Row } from "./usage-table.ts";
 
 export const HIDDEN = "(hidden)";
 
@@ -70,6 +70,7 @@ export class RowViewer {
    */
   subject(subject: string): string {
     const [kind, name] = kindAndName(subject);
+    if (subject === DELETED_SUBJECTS) return "(deleted)";
     if (kind === "other") return "(others)";
     if (kind === "service" || kind === "query") return this.mayRead(kind, name) ? name : HIDDEN;
     if (kind === "" || this.#authorizer === undefined) return name;
@@ -86,7 +87,8 @@ export class RowViewer {
     const subject = row.subject.startsWith(VISIT) ? row.subject.slice(VISIT.length) : row.subject;
     const [kind, name] = kindAndName(subject);
     const Name = this.subject(subject);
-    const shownKind = kind === "other" ? name : kind === "prefix" ? "key" : kind;
+    const mergedKind = subject === DELETED_SUBJECTS ? "" : name;
+    const shownKind = kind === "other" ? mergedKind : kind === "prefix" ? "key" : kind;
     const isNamed = accessor !== "" && accessor !== MANY && this.mayRead("acl", "");
     const token = isNamed ? this.#options.view().acl.token(accessor) : undefined;
     return {

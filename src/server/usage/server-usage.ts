@@ -434,7 +434,14 @@ export class ServerUsage implements AsyncDisposable {
     const { store, hasState } = this.#options;
     const isDeleted = (accessor: string): boolean =>
       hasState() && store.view().acl.token(accessor) === undefined;
-    return this.#tableLoops.run(() => this.#pace(this.#table.expire(this.#nowMs, isDeleted)));
+    const isGone = (subject: string): boolean => hasState() && !this.recorder.exists(subject);
+
+    // Listing the lost services also forgets the old ones, even if nobody asks for the status.
+    this.recorder.listLostServices();
+    return this.#tableLoops.run(async () => {
+      await this.#pace(this.#table.expire(this.#nowMs, isDeleted));
+      await this.#pace(this.#table.mergeDeletedSubjects(isGone));
+    });
   }
 
   async #load(): Promise<void> {

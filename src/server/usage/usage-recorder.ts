@@ -126,6 +126,20 @@ export class UsageRecorder implements UsageSink {
     }
   }
 
+  /** Returns whether the state has the subject of a row, such as `service web`. */
+  exists(subject: string): boolean {
+    const [kind, name] = kindAndName(subject);
+    if (kind === "service") return this.#findService(WITHOUT_ACLS, name) !== undefined;
+    if (kind !== "query") return this.#findKeys(WITHOUT_ACLS, kind, name) !== undefined;
+    try {
+      return this.#options.store.view().resolveQuery(name) !== undefined;
+    } catch (error) {
+      // A template matches the name, although it cannot be filled in.
+      if (error instanceof RollcallError) return true;
+      throw error;
+    }
+  }
+
   memberChanged({ name, address, status }: PoolMember): void {
     const agent = `node ${name}`;
     const others = this.#agents.get(address)?.filter((one) => one !== agent) ?? [];

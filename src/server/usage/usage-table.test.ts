@@ -114,3 +114,32 @@ test("refuses a text with an incomplete row", () => {
   const summary = encodeSummary({ runs: [], floorMs: 0, runId: "", nowMs: 0 });
   expect(() => [...decodeTable(`[["t"]]\n${summary}`).lines]).toThrow("invalid row");
 });
+
+test("short-lived tokens have a fixed share, and do not displace a deleted token of many days", () => {
+  const table = new UsageTable(1000 * MIB);
+  table.add({ ...row("leaked", "node a", "service web", 5), days: 0b111n });
+  for (let at = 0; at < 2000; at += 1) {
+    table.add({ ...row(`job-${at}`, "node a", "service web"), lastMs: NOW_MS - at });
+  }
+
+  Array.from(table.expire(NOW_MS, () => true));
+  expect(table.accessors()).toEqual(expect.arrayContaining(["leaked", "job-0", "job-300", "*"]));
+  expect(table.accessors().length).toBeLessThan(400);
+});
+
+test("the rows of short-lived subjects that are gone have a fixed share", () => {
+  const table = new UsageTable(1000 * MIB);
+  table.add(row("t", "node a", "service exists", 5));
+  table.add(row("t", "node a", "visit service exists", 5));
+  table.add({ ...row("t", "node a", "service nightly", 5), days: 0b11n });
+  for (let at = 0; at < 10_000; at += 1) {
+    table.add({ ...row("t", "node a", `service job-${at}`), lastMs: NOW_MS - at });
+  }
+
+  Array.from(table.mergeDeletedSubjects((subject) => subject !== "service exists"));
+  const kept = ["service exists", "visit service exists", "service nightly", "service job-0"];
+  expect(namesOf(table, "t").slice(0, 4)).toEqual(kept.map((subject) => `node a: ${subject}`));
+  expect(namesOf(table, "t").at(-1)).toBe("node a: other deleted");
+  expect(table.sizeBytes).toBeLessThan(0.51 * MIB);
+  expect(table.sizeBytes).toBeGreaterThan(0.49 * MIB);
+});

@@ -36,6 +36,17 @@ const MERGED_RATIO = 0.95;
  * because logins create and delete tokens all the time.
  */
 const DELETED_RATIO = 0.25;
+/**
+ * The memory for the deleted tokens that were used on a single day, and again for the rows of such
+ * subjects. Jobs and logins leave these behind without end, so the limit does not grow with the
+ * machine.
+ */
+const SHORT_LIVED_BYTES = 512 * 1024;
+/**
+ * The subject of the merged rows of short-lived services, keys and queries. They no longer exist,
+ * so unlike other merged rows, these do not put a verdict in doubt.
+ */
+export const DELETED_SUBJECTS = "other deleted";
 
 export interface LastUse {
   lastMs: number;
@@ -89,6 +100,12 @@ function otherSubjectOf(subject: string): string {
   return kind === "" || kind === "other" ? subject : `other ${kind === "prefix" ? "key" : kind}`;
 }
 
+const VISIT_PREFIX = new RegExp(`^${VISIT}`);
+const NO_USE: LastUse = { lastMs: 0, days: 0n, isDns: false, watchRound: 0 };
+
+const sizeOfRow = (subject: string): number => ROW_BYTES + 2 * subject.length;
+const latestFirst = (a: { lastMs: number }, b: { lastMs: number }): number => b.lastMs - a.lastMs;
+
 const withoutAgent = (row: Row): Row => ({ ...row, agent: MANY });
 const withoutDetails = (row: Row): Row => ({
   ...withoutAgent(row),
@@ -135,26 +152,67 @@ export class UsageTable {
    */
   *expire(nowMs: number, isDeleted: (accessor: string) => boolean): Generator<void, void> {
     const isExpired = ({ lastMs }: LastUse): boolean => lastMs < nowMs - (USAGE_DAYS + 1) * DAY_MS;
-    const deleted: { readonly accessor: string; readonly lastMs: number }[] = [];
+    const deleted: Readonly<{ accessor: string; lastMs: number; isShortLived: boolean }>[] = [];
     for (const accessor of this.accessors()) {
       const rows = this.rowsOf(accessor);
       if (rows.some(isExpired)) {
         this.#rewrite(accessor, (row) => (isExpired(row) ? withoutDetails(row) : row));
       }
       if (accessor !== "" && accessor !== MANY && isDeleted(accessor)) {
-        deleted.push({ accessor, lastMs: rows.reduce((ms, row) => Math.max(ms, row.lastMs), 0) });
+        const { lastMs, days } = rows.reduce<LastUse>(mergeUses, NO_USE);
+        deleted.push({ accessor, lastMs, isShortLived: days === 1n });
       }
       yield;
     }
-    let deletedBytes = 0;
-    for (const { accessor, lastMs } of deleted.toSorted((a, b) => b.lastMs - a.lastMs)) {
-      deletedBytes += TOKEN_BYTES + (this.#tokens.get(accessor)?.sizeBytes ?? 0);
+
+    let [deletedBytes, shortLivedBytes] = [0, 0];
+    for (const { accessor, lastMs, isShortLived } of deleted.toSorted(latestFirst)) {
+      const sizeBytes = TOKEN_BYTES + (this.#tokens.get(accessor)?.sizeBytes ?? 0);
+      if (isShortLived) shortLivedBytes += sizeBytes;
+      const isExcess = isShortLived && shortLivedBytes > SHORT_LIVED_BYTES;
+      if (!isExcess) deletedBytes += sizeBytes;
       const isOld = lastMs < nowMs - USAGE_DAYS * DAY_MS;
-      if (isOld || deletedBytes > DELETED_RATIO * this.#maxBytes) {
+      if (isOld || isExcess || deletedBytes > DELETED_RATIO * this.#maxBytes) {
         this.#rewrite(accessor, (row) => ({ ...row, accessor: MANY }));
       }
       yield;
     }
+  }
+
+  /**
+   * Merges the rows of the subjects that were used on a single day and no longer exist, except for
+   * the latest ones. The caller may wait at each step.
+   *
+   * @param isDeleted gets a subject such as `service web`
+   */
+  *mergeDeletedSubjects(isDeleted: (subject: string) => boolean): Generator<void, void> {
+    const candidates: Row[] = [];
+    for (const accessor of this.accessors()) {
+      for (const row of this.rowsOf(accessor)) {
+        const subject = row.subject.replace(VISIT_PREFIX, "");
+        const isNamed = subject !== otherSubjectOf(subject);
+        if (row.days === 1n && isNamed && isDeleted(subject)) candidates.push(row);
+        yield;
+      }
+    }
+
+    let sizeBytes = 0;
+    for (const row of candidates.toSorted(latestFirst)) {
+      sizeBytes += sizeOfRow(row.subject);
+      if (sizeBytes > SHORT_LIVED_BYTES) this.#mergeIntoDeleted(row);
+      yield;
+    }
+  }
+
+  #mergeIntoDeleted(row: Row): void {
+    const token = this.#tokens.get(row.accessor);
+    const uses = token?.byAgent.get(row.agent);
+    // The row may have been renewed or merged since it was listed.
+    if (token === undefined || uses?.get(row.subject)?.lastMs !== row.lastMs) return;
+    uses.delete(row.subject);
+    token.sizeBytes -= sizeOfRow(row.subject);
+    this.sizeBytes -= sizeOfRow(row.subject);
+    this.#put({ ...row, subject: DELETED_SUBJECTS });
   }
 
   #put({ accessor, agent, subject, lastMs, days, isDns, watchRound }: Row): void {
@@ -173,7 +231,7 @@ export class UsageTable {
     else {
       uses.set(copyOf(subject), use);
       const isFullyMerged = agent === MANY && subject === otherSubjectOf(subject);
-      if (!isFullyMerged) addedBytes += ROW_BYTES + 2 * subject.length;
+      if (!isFullyMerged) addedBytes += sizeOfRow(subject);
     }
     token.sizeBytes += addedBytes;
     this.sizeBytes += addedBytes;

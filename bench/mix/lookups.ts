@@ -8,7 +8,7 @@ import type { SecureAgent } from "./secure-agent.ts";
 import type { Service } from "./services.ts";
 
 const PORT = 8600;
-const TYPES = { A: 1, SRV: 33 };
+export const TYPES = { A: 1, SRV: 33 };
 const HEADER_BYTES = 12;
 /** As resolvers do. */
 const TIMEOUT_MS = 5000;
@@ -50,7 +50,7 @@ export function runLookups(
   });
 }
 
-function encodeQuery(id: number, service: string, type: number) {
+export function encodeQuery(id: number, service: string, type: number) {
   const labels = [service, "service", "consul", ""];
   const name = labels.map((label) => String.fromCharCode(label.length) + label).join("");
   const query = Buffer.alloc(HEADER_BYTES + name.length + 4);

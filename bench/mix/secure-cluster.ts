@@ -155,8 +155,8 @@ export class SecureCluster {
     }
   }
 
-  async restart(agent: SecureAgent) {
-    await agent.stop("SIGTERM");
+  async restart(agent: SecureAgent, signal: NodeJS.Signals = "SIGTERM") {
+    await agent.stop(signal);
     this.#spawn(agent);
     await this.#waitUntilReady(agent);
   }
@@ -171,6 +171,10 @@ export class SecureCluster {
 
   pathOf(name: string) {
     return join(this.#options.directory, "files", name);
+  }
+
+  dataDirectoryOf({ name, role }: Pick<SecureAgent, "name" | "role">) {
+    return role === "server" ? this.pathOf(name) : join(this.#clientsDirectory, name);
   }
 
   #run(...words: string[]) {
@@ -206,7 +210,7 @@ export class SecureCluster {
       node_name: name,
       bind_addr: address,
       client_addr: address,
-      data_dir: isServer ? this.pathOf(name) : join(this.#clientsDirectory, name),
+      data_dir: this.dataDirectoryOf({ name, role }),
       retry_join: this.servers.map((server) => server.address),
       retry_interval: "1s",
       leave_on_terminate: false,

@@ -1,7 +1,7 @@
 // A client agent's feeds. The tests play the servers.
 import { getEventListeners } from "node:events";
 import { describe, expect, test } from "vitest";
-import { testMemory } from "../../limits/testkit.ts";
+import { sweepNow, testMemory } from "../../limits/testkit.ts";
 import type { CheckServiceNode } from "../../model/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { errorOfText, unknownOutcome } from "../call-failure.ts";
@@ -392,4 +392,18 @@ describe("a subscription", () => {
       expect([feed(0).isOpen, feed(2).isOpen]).toEqual([false, true]);
     },
   );
+});
+
+test.each([
+  ["keeps the instances of a service with a subscription", 0, 10],
+  ["drops the instances of a service without one", 60_000, 0],
+])("a sweep %s", async (_, idleMs, knownIndex) => {
+  const memory = testMemory();
+  const { clock, watch, feed, subscribeTo } = startAgent(memory);
+  await subscribeTo([A]);
+  await clock.run(idleMs);
+  sweepNow(memory, 2);
+
+  void watch(10, { Token: "another" });
+  expect([feed(0).isOpen, feed(1).args.Index]).toEqual([idleMs === 0, knownIndex]);
 });

@@ -423,3 +423,25 @@ test("a running server saves its rows every ten minutes, so that a crash loses n
   await clock.run(600_000);
   expect(readFile()).toContain("app/config");
 });
+
+test("merges the uses of many short-lived keys, and still knows what is unused", async () => {
+  await using server = await startTestAgent(ACL);
+  const job = await createToken(server, "job", 'key_prefix "" { policy = "write" }');
+  await fill(server, ["web"], ["app/read/port", "app/old/port"]);
+  await send(server, "GET /v1/kv/app/read/port", job.SecretID);
+  await server.platform.clock.run(1000);
+  // With these long names, the rows exceed their share.
+  for (let at = 0; at < 300; at += 1) {
+    await send(server, `PUT /v1/kv/jobs/${"x".repeat(900)}${at}`, job.SecretID);
+  }
+  await send(server, "DELETE /v1/kv/jobs/?recurse");
+  await server.platform.clock.run(600_000);
+
+  const names = (await ask(server, `token/${job.AccessorID}`)).Uses?.map(({ Name }) => Name);
+  expect(names).toEqual(expect.arrayContaining(["(deleted)", "app/read/"]));
+  expect(names?.length).toBeLessThan(280);
+  expect(verdictsOf(await ask(server, "list?kind=key"))).toEqual({
+    "app/old/": "unused",
+    "app/read/": "used",
+  });
+});

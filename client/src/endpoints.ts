@@ -6706,7 +6706,7 @@ export interface UsageVerdict {
 export interface Use {
   /** What the calls accessed: a `service`, a `key` or a prepared `query`. Empty for all other calls, or if `Name` is hidden. */
   readonly Kind: string;
-  /** The name of the service or prepared query, or the first two segments of the keys, such as `app/config/`. Shows `(others)` if a server merged several names to save memory, and `(hidden)` if your token can't read the record. */
+  /** The name of the service or prepared query, or the first two segments of the keys, such as `app/config/`. Shows `(others)` if a server merged several names to save memory, `(deleted)` if it merged short-lived names that no longer exist, and `(hidden)` if your token can't read the record. */
   readonly Name: string;
   /** True if the calls covered all keys starting with `Name`, as in a `?recurse` read. */
   readonly IsPrefix: boolean;

@@ -5,7 +5,7 @@
 import { median } from "../harness/statistics.ts";
 import { NO_COUNTS, type LongRun, type ProductName, type Sample } from "./samples.ts";
 
-export const WINDOW_MINUTES = 10;
+const WINDOW_MINUTES = 10;
 /** The first hour is for warming up, and the last one is judged. */
 const JUDGED_MINUTES = 60;
 const REQUIRED_MINUTES = 120;

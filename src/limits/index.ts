@@ -18,7 +18,7 @@ export {
 } from "./limit-log.ts";
 export { DNS_FEED_LIMITS, LIMITS, TOOL_LIMITS } from "./limits.ts";
 export type { Limit, LimitName } from "./limits.ts";
-export { sweepRegularly, SWEEP_INTERVAL_MS, type Sweep } from "./cache-sweeps.ts";
+export { sweepRegularly, SWEEP_INTERVAL_MS } from "./cache-sweeps.ts";
 export { heapFull, monitorHeap } from "./heap-monitor.ts";
 export { BUDGET_SHARE, MemoryBudget } from "./memory-budget.ts";
 export type { Account } from "./memory-budget.ts";

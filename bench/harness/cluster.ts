@@ -21,8 +21,10 @@ interface ClusterShape {
   readonly bootstrapServers?: number;
   /** How many of the servers are read replicas. They come last. */
   readonly replicas?: number;
-  /** The limits of each agent. Limited agents keep the default `raft_multiplier`. */
+  /** The limits of each agent. */
   readonly limits?: Limits;
+  /** Whether the agents keep the default `raft_multiplier`. Default: only if they are limited. */
+  readonly hasDefaultTimeouts?: boolean;
   readonly clients?: number;
   readonly isDev?: boolean;
 }
@@ -68,10 +70,10 @@ export class Agent {
   }
 
   #agentArguments() {
-    const { agents, servers, isDev, bootstrapCount, voterCount, limits } = this.cluster;
+    const { agents, servers, isDev, bootstrapCount, voterCount, hasDefaultTimeouts } = this.cluster;
     const durable = {
       data_dir: this.dataDir,
-      ...(!limits && { performance: { raft_multiplier: 1 } }),
+      ...(!hasDefaultTimeouts && { performance: { raft_multiplier: 1 } }),
       retry_interval: "1s",
       ...(agents.length > 1 && { retry_join: servers.map(({ address }) => `${address}:8301`) }),
       ...(this.isServer && { server: true }),
@@ -135,6 +137,7 @@ export class Cluster {
   readonly voterCount: number;
   readonly bootstrapCount: number;
   readonly limits: Limits | undefined;
+  readonly hasDefaultTimeouts: boolean;
   readonly directory: string;
   /** The servers, followed by the client agents. */
   readonly agents: readonly [Agent, ...Agent[]];
@@ -148,6 +151,7 @@ export class Cluster {
       replicas = 0,
       bootstrapServers = servers - replicas,
       limits,
+      hasDefaultTimeouts = limits !== undefined,
       clients = 0,
       isDev = false,
     }: ClusterShape = {},
@@ -159,6 +163,7 @@ export class Cluster {
     this.serverCount = servers;
     this.voterCount = servers - replicas;
     this.limits = limits;
+    this.hasDefaultTimeouts = hasDefaultTimeouts;
     this.bootstrapCount = bootstrapServers;
     this.directory = join(directory, `${product.name}-${this.subnet}`);
     mkdirSync(this.directory);

@@ -1,9 +1,9 @@
-/** The time without writes after a crash of the leader. */
+/** The time without writes after a crash of the leader, with and without its restart. */
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { forEachRound, type Cluster } from "../harness/cluster.ts";
 import { send, waitFor } from "../harness/requests.ts";
-import type { Comparison } from "../harness/workload.ts";
+import type { Comparison, Context } from "../harness/workload.ts";
 
 const ATTEMPT_INTERVAL_MS = 25;
 /** Time for the new servers to finish starting. */
@@ -18,7 +18,12 @@ const waitForThreeVoters = ({ servers }: Cluster) =>
     return Servers.filter(({ Voter }) => Voter).length === 3;
   });
 
-async function failOver(cluster: Cluster, value: string) {
+/**
+ * Kills the leader, and returns the milliseconds until a follower acknowledges a write.
+ *
+ * @param isRestarted whether the killed server is started again at once, as a supervisor would
+ */
+async function failOver(cluster: Cluster, value: string, isRestarted: boolean) {
   const { kv } = cluster;
   if (cluster.product.name !== "etcd") await waitForThreeVoters(cluster);
   const leader = await cluster.leader();
@@ -26,6 +31,7 @@ async function failOver(cluster: Cluster, value: string) {
   await send(leader.url, kv.put("before", value));
   const killedAt = performance.now();
   await leader.program.stop();
+  if (isRestarted) leader.start();
   // Attempts overlap, because a server can hold a request for seconds.
   let writtenAt: number | undefined;
   const attempt = () => {
@@ -44,6 +50,22 @@ async function failOver(cluster: Cluster, value: string) {
   return firstWriteAt - killedAt;
 }
 
+async function measure(context: Context, row: "failover" | "leader-restart") {
+  const { inOrder, record, fail } = context;
+  const isRestarted = row === "leader-restart";
+  const shape = { servers: 3, hasDefaultTimeouts: isRestarted };
+  await forEachRound(context, shape, async (clusters, round) => {
+    await sleep(PAUSE_MS);
+    for (const cluster of inOrder(round, clusters)) {
+      const { name } = cluster.product;
+      await failOver(cluster, `round ${round}`, isRestarted).then(
+        (ms) => record(row, name, ms),
+        (error) => fail(row, name, error),
+      );
+    }
+  });
+}
+
 export const failoverWorkload: Comparison = {
   name: "failover",
   title: "Failover",
@@ -53,17 +75,23 @@ export const failoverWorkload: Comparison = {
   limitSeconds: 240,
   compares: ["previous", "etcd"],
   rows: { failover: { title: "Crash of the leader until a write", unit: "ms", better: "lower" } },
-  async run(context) {
-    const { inOrder, record, fail } = context;
-    await forEachRound(context, { servers: 3 }, async (clusters, round) => {
-      await sleep(PAUSE_MS);
-      for (const cluster of inOrder(round, clusters)) {
-        const { name } = cluster.product;
-        await failOver(cluster, `round ${round}`).then(
-          (ms) => record("failover", name, ms),
-          (error) => fail("failover", name, error),
-        );
-      }
-    });
+  run: (context) => measure(context, "failover"),
+};
+
+export const leaderRestartWorkload: Comparison = {
+  name: "leader-restart",
+  title: "Restarted leader",
+  describe:
+    () => `The time from \`kill -9\` of the leader of three idle servers until a follower acknowledges a write, if the leader is started again at once.
+    It includes the start of the process. The servers have the default \`raft_multiplier\`.`,
+  limitSeconds: 480,
+  compares: ["previous"],
+  rows: {
+    "leader-restart": {
+      title: "Crash and restart of the leader until a write",
+      unit: "ms",
+      better: "lower",
+    },
   },
+  run: (context) => measure(context, "leader-restart"),
 };

@@ -2,7 +2,7 @@
 import type { Comparison, Workload } from "../harness/workload.ts";
 import { clusterWorkload } from "./cluster.ts";
 import { coldWorkload } from "./cold.ts";
-import { failoverWorkload } from "./failover.ts";
+import { failoverWorkload, leaderRestartWorkload } from "./failover.ts";
 import { fleetWorkload, largeFleetWorkload } from "./fleet.ts";
 import { growthWorkload } from "./growth.ts";
 import { idleWorkload } from "./idle.ts";
@@ -26,6 +26,7 @@ export const COMPARISONS: readonly Comparison[] = [
   overloadWorkload,
   clusterWorkload,
   failoverWorkload,
+  leaderRestartWorkload,
   startWorkload,
   idleWorkload,
   coldWorkload,

@@ -5,6 +5,7 @@
  *     npm run sim -- --seeds 20000             Raft clusters, from a random seed on
  *     npm run sim -- --seeds 1 --from 4711     repeats one seed
  *     npm run sim -- --seeds 20000 --cores     bare Raft cores
+ *     npm run sim -- --seeds 5000 --restarts   bare Raft cores whose leaders restart quickly
  *     npm run sim -- --seeds 10000 --reads     Raft clusters whose clients read on followers and nonvoters
  *     npm run sim -- --seeds 5000 --damage     Raft clusters with damaged and lost files, lost folders, exceptions and hung disks
  *     npm run sim -- --seeds 3000 --restores   Raft clusters with restores, slow followers, removals of dead servers and damage
@@ -45,6 +46,7 @@ const SEED_MAX = 2 ** 40;
 /** The options that select a simulation. Without one, it is "clusters". */
 const KIND_OPTIONS = [
   "cores",
+  "restarts",
   "reads",
   "damage",
   "restores",
@@ -111,6 +113,7 @@ async function main() {
       from: { type: "string" },
       workers: { type: "string", default: "1" },
       cores: { type: "boolean", default: false },
+      restarts: { type: "boolean", default: false },
       reads: { type: "boolean", default: false },
       versions: { type: "boolean", default: false },
       datacenters: { type: "boolean", default: false },
@@ -136,7 +139,7 @@ async function main() {
   if (!isUsable || count < 1 || workers < 1) {
     console.error(
       "usage: npm run sim -- --seeds <count> [--from <seed>] [--workers <count>] [--stop-after <count>] " +
-        "[--cores | --reads | --damage | --restores | --datacenters | --damaged-datacenters | --locks | --versions | --hostile | --certificates | --operator [--logs]]",
+        "[--cores | --restarts | --reads | --damage | --restores | --datacenters | --damaged-datacenters | --locks | --versions | --hostile | --certificates | --operator [--logs]]",
     );
     process.exit(2);
   }
@@ -315,6 +318,7 @@ async function work({ program, kind, keepsLogs, from, stride, end }: WorkerTask)
     { simulate: Simulate; shrink?: (options: { seed: number }) => Promise<Outcome> }
   > = {
     cores: { simulate: runCores },
+    restarts: { simulate: simulations.runRestarts },
     clusters: { simulate: runCluster, shrink: shrinkCluster },
     datacenters: { simulate: runDatacenter, shrink: shrinkDatacenter },
     reads: { simulate: simulations.runReads },

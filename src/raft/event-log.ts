@@ -30,6 +30,12 @@ export class EventLog {
     this.#failures = new RepeatLimit(options.clock);
   }
 
+  /** Logs that this server campaigns as a restarted leader, and so has reached no timeout. */
+  resuming(): void {
+    this.#options.logger.warn("resuming leadership after a restart, starting election");
+    this.#previous = { role: "preCandidate", leader: undefined };
+  }
+
   /** Logs a new role, term or leader. */
   statusChanged({ role, term, leader }: RaftStatus): void {
     const { logger, id } = this.#options;

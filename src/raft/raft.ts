@@ -531,6 +531,8 @@ class RaftServer<Result> implements Raft<Result> {
         return this.#calls.take(effect.call)?.refused(new RaftError(effect.reason));
       case "done":
         return this.#calls.take(effect.call)?.done(effect.index);
+      case "resuming":
+        return this.#eventLog.resuming();
       case "role":
         return this.#onRoleChange(effect);
       default:

@@ -1,6 +1,6 @@
 /** Entry point of scripts/sim/sim.ts. */
 export { runCertificates } from "./security/certificates.ts";
-export { runCores } from "./cores/core-run.ts";
+export { runCores, runRestarts } from "./cores/core-run.ts";
 export { DATACENTER_MUTANTS, datacenterViolationOf } from "./datacenter/datacenter-mutants.ts";
 export {
   runDamagedDatacenter,

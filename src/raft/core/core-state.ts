@@ -347,6 +347,14 @@ export interface RefusedLeader {
   readonly until: number;
 }
 
+/** The attempt of a restarted server to learn whether it was the leader. See resume.ts. */
+export interface Resumption {
+  /** The voters that have not been sent a pre-vote yet. */
+  readonly unasked: readonly ServerId[];
+  /** When the server next tries to ask them. Infinity if none is left. */
+  readonly askAt: number;
+}
+
 /** An effect, such as a reply, that must not be emitted before a write is durable. */
 interface Deferred {
   /** The write for which the effect waits. */
@@ -487,6 +495,12 @@ export class CoreState {
    * it. The owner of the core must then discard the snapshot.
    */
   hasFailedRestore = false;
+  /**
+   * Defined from the start of a server that may have been the leader, at most until it campaigns.
+   */
+  resumption: Resumption | undefined;
+  /** The last leader that asked this server, its follower, to elect it again, and when it did. */
+  returnedLeader: Readonly<{ id: ServerId; at: number }> | undefined;
   /** When the election timeout ends, and this server campaigns. A leader ignores this time. */
   electionAt: number;
   /**
@@ -564,6 +578,10 @@ export class CoreState {
       first?.id === options.id && second === undefined && !this.#mayHaveOtherLeader;
     const timeouts = isNew ? random.float() / NEW_CLUSTER_SPEEDUP : randomTimeoutFactor(random);
     this.electionAt = isOnlyVoter ? now : now + heartbeatTimeoutMs * timeouts;
+    if (this.vote === options.id && term === this.term) {
+      const unasked = this.voters.map(({ id }) => id).filter((id) => id !== options.id);
+      this.resumption = { unasked, askAt: now };
+    }
   }
 
   /**

@@ -75,6 +75,7 @@ import {
   sendHeartbeats,
   trimRecent,
 } from "./replication.ts";
+import { askFollowers, resumeIfConfirmed } from "./resume.ts";
 
 /** Minimum number of heartbeats per heartbeat timeout. */
 const HEARTBEATS_PER_TIMEOUT = 10;
@@ -147,7 +148,9 @@ export class RaftCore {
   get nextDueAt(): number {
     const core = this.#state;
     const { leadership } = core;
-    if (leadership === undefined) return core.electionAt;
+    if (leadership === undefined) {
+      return Math.min(core.electionAt, core.resumption?.askAt ?? Number.POSITIVE_INFINITY);
+    }
     const { heartbeatAt, commitAt, transfer, progress } = leadership;
     const transferEndsAt = transfer?.deadline ?? Number.POSITIVE_INFINITY;
     // Without followers there are no heartbeats, but a transfer to a removed server can be pending.
@@ -242,6 +245,7 @@ export class RaftCore {
     const { leadership, now } = core;
     if (leadership === undefined) {
       if (now >= core.electionAt) campaign(core);
+      else askFollowers(core);
       return;
     }
     checkQuorum(core);
@@ -306,8 +310,10 @@ export class RaftCore {
       case "appendEntries":
         return onAppendResponse(core, from, sent, response);
       case "requestVote":
-      case "preVote":
         return onVoteResponse(core, from, sent, response);
+      case "preVote":
+        onVoteResponse(core, from, sent, response);
+        return resumeIfConfirmed(core, response);
       case "installSnapshot":
         return onSnapshotResponse(core, from, sent, response);
       case "timeoutNow":

@@ -163,5 +163,7 @@ export type Effect =
   | Readonly<{ kind: "refused"; call: CallId; reason: RefusalReason }>
   /** The read can be answered once `index` is applied; the transfer is complete. */
   | Readonly<{ kind: "done"; call: CallId; index: Index }>
+  /** This server has learned that it led before its restart, and campaigns at once. For the log. */
+  | Readonly<{ kind: "resuming" }>
   | Readonly<{ kind: "role" } & RaftStatus>;
 export type EffectOf<Kind extends Effect["kind"]> = Extract<Effect, { kind: Kind }>;

@@ -68,7 +68,7 @@ describe("elections (paper §5.2)", () => {
   test("a new cluster elects a leader early; a cluster with history waits for the timeout", () => {
     const cluster = new TestCluster(["a", "b", "c"]);
     const dueMs = (): number =>
-      Math.min(...cluster.ids.map((id) => cluster.at(id).core.nextDueAt)) - cluster.now;
+      Math.min(...cluster.ids.map((id) => cluster.at(id).core.state.electionAt)) - cluster.now;
     expect(dueMs()).toBeLessThanOrEqual(TIMINGS.heartbeatTimeoutMs / 4);
     cluster.elect("a");
     for (const id of cluster.ids) cluster.sync(id);

@@ -53,8 +53,9 @@ export function onHardStateSaved(core: CoreState): void {
   core.electionAt = Math.max(core.electionAt, now + waitMs);
 }
 
-/** Starts an election with pre-votes after the election timeout. */
+/** Starts an election with pre-votes: after the election timeout, or as a restarted leader. */
 export function campaign(core: CoreState): void {
+  core.resumption = undefined;
   core.leader = undefined;
   if (core.lastContactAt === undefined) core.commitThrough(core.committedBefore);
   // Start no new election while the current one still waits for the disk of this server.
@@ -161,7 +162,7 @@ function isVoteSplit(core: CoreState): boolean {
   return !mayWin && core.voters.every((voter) => voter.id === id || supportsPreVote(voter.id));
 }
 
-function canCampaign(core: CoreState): boolean {
+export function canCampaign(core: CoreState): boolean {
   const isDamaged = core.impairment === "damaged" || core.lacksLostEntries;
   return core.isElectable && !isDamaged && core.installing === 0;
 }
@@ -178,7 +179,7 @@ function becomeCandidate(core: CoreState, reason: VoteRequest["reason"]): void {
   }
 }
 
-function requestVote(
+export function requestVote(
   core: CoreState,
   to: ServerId,
   kind: VoteRequest["kind"],
@@ -238,7 +239,7 @@ export function onRequestVote(core: CoreState, rpc: RpcId, request: VoteRequest)
   const { term, candidate } = request;
   if (term < core.term || (request.reason === "timeout" && hasOtherLeader(core, candidate))) {
     // Do not adopt the newer term: a refused candidate must not disturb the current leader.
-    reply(core, rpc, "requestVote", false);
+    reply(core, rpc, { kind: "requestVote", granted: false });
     return;
   }
   if (term > core.term) becomeFollower(core, term, undefined);
@@ -248,7 +249,7 @@ export function onRequestVote(core: CoreState, rpc: RpcId, request: VoteRequest)
     if (core.vote !== candidate) core.setHardState(core.term, candidate);
     resetElectionTimeout(core);
   } else if (isBehind) shortenElectionTimeout(core, STALE_CANDIDATE_TIMEOUT_FACTOR);
-  reply(core, rpc, "requestVote", granted);
+  reply(core, rpc, { kind: "requestVote", granted });
 }
 
 export function onPreVote(core: CoreState, rpc: RpcId, request: VoteRequest): void {
@@ -259,19 +260,47 @@ export function onPreVote(core: CoreState, rpc: RpcId, request: VoteRequest): vo
   const isWanted = couldVote && !hasOtherLeader(core, candidate) && !awaitsWinner(core, candidate);
   const granted = isWanted && isLogUpToDate(core, request);
   if (isWanted && !granted) shortenElectionTimeout(core, STALE_CANDIDATE_TIMEOUT_FACTOR);
-  reply(core, rpc, "preVote", granted);
+  const isFollower = granted && admitReturningLeader(core, request);
+  reply(core, rpc, { kind: "preVote", granted, ...(isFollower && { isFollower }) });
 }
 
-function reply(core: CoreState, rpc: RpcId, kind: VoteRequest["kind"], granted: boolean): void {
-  core.emitWhenTermIsDurable({ kind: "reply", rpc, response: { kind, term: core.term, granted } });
+/**
+ * The time, in heartbeat timeouts, for which a leader must run before its followers let it resume
+ * again after a restart.
+ */
+const RESUME_PAUSE_TIMEOUTS = 60;
+
+/**
+ * Returns whether the candidate is the leader that this server follows, and may campaign at once
+ * after a restart (resume.ts). A leader that keeps crashing would otherwise win every election. So
+ * after its second restart in a short time, this server campaigns itself as soon as it may.
+ */
+function admitReturningLeader(core: CoreState, { candidate, term }: VoteRequest): boolean {
+  const { returnedLeader: last, now, options } = core;
+  if (candidate !== core.leader || term !== core.term + 1) return false;
+  core.returnedLeader = { id: candidate, at: now };
+
+  const pauseMs = RESUME_PAUSE_TIMEOUTS * options.heartbeatTimeoutMs;
+  const isRepeated = last?.id === candidate && now < last.at + pauseMs;
+  if (isRepeated) shortenElectionTimeout(core, STALE_CANDIDATE_TIMEOUT_FACTOR);
+  return !isRepeated;
+}
+
+function reply(
+  core: CoreState,
+  rpc: RpcId,
+  { kind, ...outcome }: Omit<VoteResponse, "term">,
+): void {
+  const response = { kind, term: core.term, ...outcome };
+  core.emitWhenTermIsDurable({ kind: "reply", rpc, response });
 }
 
 /** Whether this server has a leader other than the candidate. */
 function hasOtherLeader(core: CoreState, candidate: string): boolean {
   if (core.role === "leader") return true;
-  return (
-    core.leader !== candidate && core.options.rules.refusesVotes(core.now, core.refuseVotesUntil)
-  );
+  const { refusesVotes, isExemptFromRefusal } = core.options.rules;
+  if (isExemptFromRefusal(candidate, core.leader)) return false;
+  return refusesVotes(core.now, core.refuseVotesUntil);
 }
 
 /**

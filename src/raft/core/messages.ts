@@ -111,6 +111,11 @@ export interface VoteResponse {
   readonly kind: "requestVote" | "preVote";
   readonly term: Term;
   readonly granted: boolean;
+  /**
+   * Whether the voter follows the candidate as the leader of `term`, and lets it campaign at once
+   * after a restart. Only granted pre-votes have this field, and hashicorp/raft does not send it.
+   */
+  readonly isFollower?: boolean;
 }
 export interface InstallSnapshotResponse {
   readonly kind: "installSnapshot";

@@ -48,6 +48,8 @@ export function formatEffect(effect: Effect): string {
       return `refuses call ${effect.call}: ${effect.reason}`;
     case "done":
       return `completes call ${effect.call} index=${effect.index}`;
+    case "resuming":
+      return "resumes";
     case "role":
       return `is ${effect.role} ${formatFields({ term: effect.term, leader: effect.leader })}`;
     default:
@@ -110,7 +112,10 @@ function formatRequest(request: Request): string {
 function formatResponse(response: Response): string {
   if (response.kind === "timeoutNow") return "received";
   const { term } = response;
-  if ("granted" in response) return `${response.granted ? "granted" : "denied"} term=${term}`;
+  if ("granted" in response) {
+    const suffix = response.isFollower === true ? " follower" : "";
+    return `${response.granted ? "granted" : "denied"} term=${term}${suffix}`;
+  }
 
   const outcome = response.success ? "accepted" : "rejected";
   if (response.kind === "installSnapshot") return `${outcome} term=${term}`;

@@ -106,6 +106,21 @@ export interface Rules {
    * just before, because a lease may depend on that.
    */
   readonly refusesVotesAfterRestart: () => boolean;
+  /**
+   * Whether a follower that refuses votes makes an exception for a candidate. It does so only for
+   * the leader that it follows, which has given up its lease if it asks for a later term.
+   *
+   * @param leader undefined if the follower knows none, as after its restart
+   */
+  readonly isExemptFromRefusal: (candidate: string, leader: string | undefined) => boolean;
+  /**
+   * Whether a restarted server knows that it was the leader of its term. Only then does no lease
+   * depend on it, so that it may vote for itself at once. See resume.ts.
+   *
+   * @param followedTerm the term in which a voter that has granted its pre-vote follows this
+   *   server; undefined if that voter does not follow it
+   */
+  readonly hasLedTerm: (ownTerm: Term, followedTerm: Term | undefined) => boolean;
 }
 
 export const RULES: Rules = {
@@ -131,4 +146,6 @@ export const RULES: Rules = {
   keepsLeaseAfterTransfer: () => false,
   refusesVotes: (nowMs, refuseUntilMs) => nowMs < refuseUntilMs,
   refusesVotesAfterRestart: () => true,
+  isExemptFromRefusal: (candidate, leader) => candidate === leader,
+  hasLedTerm: (ownTerm, followedTerm) => followedTerm === ownTerm,
 };

@@ -306,7 +306,9 @@ export class TestCluster {
 
   /** Advances time until `id` campaigns, without triggering other servers. */
   triggerElection(id: ServerId): void {
-    this.now = Math.max(this.now, this.at(id).core.nextDueAt, this.#voteRefusalEnd()) as Instant;
+    const { role, state, nextDueAt } = this.at(id).core;
+    const dueAt = role === "leader" ? nextDueAt : state.electionAt;
+    this.now = Math.max(this.now, dueAt, this.#voteRefusalEnd()) as Instant;
     this.tick(id);
   }
 
@@ -501,6 +503,7 @@ export class TestCluster {
         target.answers.set(effect.call, effect);
         return;
       case "role":
+      case "resuming":
       case "storeSnapshot":
       case "abortPending":
         return;

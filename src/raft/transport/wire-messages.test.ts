@@ -26,6 +26,7 @@ test.each<Response>([
   { ...APPEND, isImpaired: true },
   { kind: "requestVote", term: 3, granted: true },
   { kind: "preVote", term: 3, granted: false },
+  { kind: "preVote", term: 3, granted: true, isFollower: true },
   { kind: "installSnapshot", term: 3, success: true },
   { kind: "timeoutNow" },
 ])("the response %j arrives with all its fields", (response) => {

@@ -186,7 +186,8 @@ export function toWireResponse(response: Response, ID: Uint8Array): RaftResponse
     }
     case "preVote": {
       const { term: Term, granted: Granted } = response;
-      return { kind: "requestPreVote", error: "", body: { ...HEADER, ID, Term, Granted } };
+      const body = { ...HEADER, ID, Term, Granted, Follower: response.isFollower === true };
+      return { kind: "requestPreVote", error: "", body };
     }
     case "installSnapshot": {
       const { term: Term, success: Success } = response;
@@ -226,8 +227,10 @@ export function fromWireResponse({ kind, error, body }: RaftResponse, asked: Pee
     }
     case "requestVote":
       return { kind, term: body.Term, granted: body.Granted };
-    case "requestPreVote":
-      return { kind: "preVote", term: body.Term, granted: body.Granted };
+    case "requestPreVote": {
+      const response = { kind: "preVote", term: body.Term, granted: body.Granted } as const;
+      return body.Follower ? { ...response, isFollower: true } : response;
+    }
     case "installSnapshot":
       return { kind, term: body.Term, success: body.Success };
     case "timeoutNow":

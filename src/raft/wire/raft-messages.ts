@@ -141,7 +141,13 @@ const RESPONSES = {
   requestVote: struct({ ...RESPONDER, Term: uint64, Peers: nullable(bytes), Granted: bool }),
   installSnapshot: struct({ ...RESPONDER, Term: uint64, Success: bool }),
   timeoutNow: struct(HEADER),
-  requestPreVote: struct({ ...RESPONDER, Term: uint64, Granted: bool }),
+  requestPreVote: struct({
+    ...RESPONDER,
+    Term: uint64,
+    Granted: bool,
+    /** Extension of Rollcall: the receiver follows the candidate in `Term`. Omitted if false. */
+    Follower: omitEmpty(bool),
+  }),
 } as const;
 
 type Requests = { readonly [K in RaftCommand]: ValueOf<(typeof REQUESTS)[K]> };

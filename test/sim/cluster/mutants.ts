@@ -7,7 +7,7 @@ import type { SnapshotStore, StateMachine } from "../../../src/raft/index.ts";
 import type { Rules } from "../../../src/raft/core/rules.ts";
 import type { Write } from "../../../src/raft/core/testkit.ts";
 import type { Wal, WalEntry } from "../../../src/raft/wal/index.ts";
-import { runCores, type CoreMutation } from "../cores/core-run.ts";
+import { runCores, runRestarts, type CoreMutation } from "../cores/core-run.ts";
 import type { RegisterResult } from "../checkers/registers.ts";
 import type { SeedRange } from "../harness/seed-range.ts";
 import { runCluster, runDamagedCluster, runReads, runRestores } from "./cluster-run.ts";
@@ -27,7 +27,7 @@ export type Mutant = Readonly<{
   swarm?: Partial<Swarm>;
 }> &
   (
-    | Readonly<{ where: "cores"; mutation: CoreMutation }>
+    | Readonly<{ where: "cores" | "restarts"; mutation: CoreMutation }>
     | Readonly<{ where: "clusters" | "reads" | "damage" | "restores"; mutation: Mutation }>
   );
 type Machine = StateMachine<RegisterResult>;
@@ -59,6 +59,16 @@ export const MUTANTS: readonly Mutant[] = [
   withRule("the lease is valid after a transfer", 1, { keepsLeaseAfterTransfer: () => true }),
   withRule("votes while there is a leader", 18, { refusesVotes: () => false }),
   withRule("votes at once after a restart", 1, { refusesVotesAfterRestart: () => false }),
+  withRule("a follower exempts any candidate", 18, {
+    isExemptFromRefusal: (_candidate, leader) => leader !== undefined,
+  }),
+  {
+    name: "resumes as leader after any granted pre-vote",
+    seed: 1,
+    where: "restarts",
+    expected: /not linearizable/,
+    mutation: { rules: { hasLedTerm: () => true } },
+  },
   inCores("acknowledges before the sync", 57, { reports: "early" }),
   inCores("loses term and vote", 30, { persisted: losesTermAndVote }),
   inCores("loses the vote", 30, { persisted: losesVote }),
@@ -123,7 +133,7 @@ export const MUTANTS: readonly Mutant[] = [
  */
 export const seedsOf = ({ where, seed }: Mutant): SeedRange => ({
   from: seed,
-  count: where === "cores" ? 10_000 : 500,
+  count: where === "cores" || where === "restarts" ? 10_000 : 500,
 });
 
 /**
@@ -137,6 +147,7 @@ export async function violationOf(
 ): Promise<string | undefined> {
   if (where === "cores") return runCores({ seed, mutation }).violation;
   const run = {
+    restarts: runRestarts,
     clusters: runCluster,
     reads: runReads,
     damage: runDamagedCluster,

@@ -1,6 +1,6 @@
 // Hundreds of clusters of Raft cores; `npm run sim -- --cores --seeds 20000` for more.
 import { expect } from "vitest";
-import { runCores } from "./core-run.ts";
+import { runCores, runRestarts } from "./core-run.ts";
 import { runHostilePeer } from "./hostile-peer.ts";
 import { testSeeds } from "../harness/seed-tests.ts";
 
@@ -17,6 +17,20 @@ testSeeds(
     }
     expect(failed.join("\n")).toBe("");
     expect(elections).toBeGreaterThan(0);
+  },
+);
+
+testSeeds(
+  "reads stay linearizable while leaders restart quickly",
+  { fixed: 50, random: 1000 },
+  ({ from, count }) => {
+    const results = Array.from({ length: count }, (_, at) => runRestarts({ seed: from + at }));
+    const failed = results.flatMap(({ violation }, at) =>
+      violation === undefined ? [] : [`SEED=${from + at}: ${violation}`],
+    );
+    expect(failed.slice(0, 10).join("\n")).toBe("");
+    const resumed = results.filter(({ resumptions }) => resumptions > 0);
+    expect(resumed.length).toBeGreaterThanOrEqual(Math.floor(count / 4));
   },
 );
 

@@ -18,7 +18,14 @@ import { Invariants, Violation } from "../checkers/invariants.ts";
 import { Registers } from "../checkers/registers.ts";
 import { OPERATIONS_MAX, CoreClients } from "./core-clients.ts";
 import { CoreFaults, LeaderChangeFaults } from "./core-nemesis.ts";
-import { drawCoreSwarm, SERVER_IDS, coreClusterOptions, type CoreSwarm } from "./core-swarm.ts";
+import { QuickRestarts } from "./core-restarts.ts";
+import {
+  drawCoreSwarm,
+  drawRestartSwarm,
+  SERVER_IDS,
+  coreClusterOptions,
+  type CoreSwarm,
+} from "./core-swarm.ts";
 import { pick } from "../harness/pick.ts";
 
 export interface CoreRunOptions {
@@ -43,6 +50,8 @@ export interface CoreRunResult {
   readonly events: number;
   readonly elections: number;
   readonly operations: number;
+  /** The number of elections that a restarted leader has won without waiting for a timeout. */
+  readonly resumptions: number;
 }
 
 const CHANGES = ["addVoter", "addVoter", "addNonvoter", "demote", "remove"] as const;
@@ -53,8 +62,14 @@ const MESSAGES_MAX = 300;
 const HEALED_MS = 60_000;
 const SETTLED_MS = 5000;
 
-export function runCores(options: CoreRunOptions): CoreRunResult {
-  const simulation = new CoreSimulation(options);
+export const runCores = (options: CoreRunOptions): CoreRunResult => run(options, drawCoreSwarm);
+
+/** Simulates cores whose leaders often restart before their followers time out. */
+export const runRestarts = (options: CoreRunOptions): CoreRunResult =>
+  run(options, drawRestartSwarm);
+
+function run(options: CoreRunOptions, drawSwarm: typeof drawCoreSwarm): CoreRunResult {
+  const simulation = new CoreSimulation(options, drawSwarm);
   let violation: string | undefined;
   try {
     simulation.injectFaults(options.events ?? DEFAULT_EVENTS);
@@ -74,6 +89,7 @@ class CoreSimulation extends TestCluster {
   readonly #clients: CoreClients;
   readonly #faults: CoreFaults;
   readonly #leaderChanges: LeaderChangeFaults;
+  readonly #restarts: QuickRestarts;
   readonly #startedAt: Instant;
   readonly #mutation: CoreMutation;
   #earlyWrites: { readonly id: ServerId; readonly ticket: number }[] = [];
@@ -81,10 +97,10 @@ class CoreSimulation extends TestCluster {
   #elections = 0;
   #events = 0;
 
-  constructor({ seed, mutation = {} }: CoreRunOptions) {
+  constructor({ seed, mutation = {} }: CoreRunOptions, drawSwarm: typeof drawCoreSwarm) {
     const random = new SimRandom(seed);
     const drawn = random.fork("swarm");
-    const swarm = drawCoreSwarm(drawn);
+    const swarm = drawSwarm(drawn);
     const { serverCount, nonvoterCount, unconfiguredCount } = swarm;
     const taken = serverCount + nonvoterCount;
     super(SERVER_IDS.slice(0, serverCount), {
@@ -105,12 +121,16 @@ class CoreSimulation extends TestCluster {
       invariants: this.#invariants,
       registersOf: (id) => this.#registers.get(id),
     });
-    this.#leaderChanges = new LeaderChangeFaults({
+    const parts = {
       cluster: this,
       swarm,
       random: this.#random,
       faults: this.#faults,
       clients: this.#clients,
+    };
+    this.#restarts = new QuickRestarts(parts);
+    this.#leaderChanges = new LeaderChangeFaults({
+      ...parts,
       changeMembers: (leader) => this.#changeMembers(leader),
     });
     for (const id of this.ids) {
@@ -126,6 +146,7 @@ class CoreSimulation extends TestCluster {
       events: this.#events,
       elections: this.#elections,
       operations: this.#clients.count,
+      resumptions: this.#restarts.resumptions,
     };
   }
 
@@ -192,6 +213,7 @@ class CoreSimulation extends TestCluster {
           this.#leaderChanges.onCommit(target.id);
         }
         return;
+      case "resuming":
       case "send":
       case "reply":
       case "load":
@@ -275,6 +297,7 @@ class CoreSimulation extends TestCluster {
       ],
     ]);
     if (mayCall) this.#leaderChanges.run();
+    if (mayCall) this.#restarts.run();
     if (this.messages.length > MESSAGES_MAX) this.drop(this.#anyMessage());
   }
 
@@ -382,6 +405,7 @@ class CoreSimulation extends TestCluster {
 
   #onLeader({ id, core }: TestServer): void {
     this.#elections += 1;
+    this.#restarts.onLeader(id);
     if (!this.#isHealed) this.#leaderChanges.onLeader(id);
     const { snapshot, lastIndex } = core.state.log;
     const termAt = (index: number) => core.state.log.termAt(index);

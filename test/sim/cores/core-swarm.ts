@@ -55,6 +55,10 @@ export interface CoreSwarm {
   readonly restartVoters: number;
   /** Crashes all servers at once right after a commit. */
   readonly powerCut: number;
+  /** Restarts a leader quickly, after any event. See core-restarts.ts. */
+  readonly restartLeader: number;
+  /** Restarts a follower that has lost the election of its term, after any event. */
+  readonly restartRival: number;
 }
 
 export const SERVER_IDS: readonly ServerId[] = "abcdefghij".split("");
@@ -99,6 +103,8 @@ export function drawCoreSwarm(random: SimRandom): CoreSwarm {
     contestElection: 0,
     restartVoters: 0,
     powerCut: 0,
+    restartLeader: 0,
+    restartRival: 0,
   };
   return random.chance(0.5) ? swarm : { ...swarm, ...drawLeaderChangeFaults(random) };
 }
@@ -124,6 +130,23 @@ function drawLeaderChangeFaults(random: SimRandom): Partial<CoreSwarm> {
     contestElection: random.chance(0.5) ? random.float() : 0,
     restartVoters: random.chance(0.3) ? random.float() : 0,
     powerCut: random.chance(0.3) ? 0.05 * random.float() : 0,
+  };
+}
+
+/** Selects quick restarts, in addition to the random faults of any other run. */
+export function drawRestartSwarm(random: SimRandom): CoreSwarm {
+  return {
+    ...drawCoreSwarm(random),
+    serverCount: pick(random, [2, 3, 3, 3, 4, 5]),
+    heartbeatTimeoutMs: random.between(150, 300),
+    advanceMaxMs: random.between(2, 15),
+    keyCount: 1,
+    isolateNewLeader: 0,
+    restartVoters: 0,
+    powerCut: 0,
+    cutLeaderLink: random.chance(0.5) ? 0.1 * random.float() : 0,
+    restartLeader: 0.001 + 0.005 * random.float(),
+    restartRival: random.chance(0.5) ? 0.01 * random.float() : 0,
   };
 }
 

@@ -10,8 +10,10 @@ export interface Bounds extends Partial<Readonly<Record<Budget, 0 | 1 | 2 | 3>>>
   /**
    * The initial state. "new": no election has taken place. "elected": the first server leads, and
    * all voters know that its first entry is committed. "figure 8": the logs of the Raft paper.
+   * "contested": as "elected", but the second server was a candidate in the same term. Only this
+   * start has leases and pre-votes, and messages that vanish without counting as losses.
    */
-  readonly start: "new" | "elected" | "figure 8";
+  readonly start: "new" | "elected" | "figure 8" | "contested";
   /** The IDs of the servers, one character each. Default: "abc". */
   readonly servers?: string;
   /** The servers of the initial configuration. Default: all. The others have empty disks. */
@@ -29,6 +31,7 @@ const NEW: Bounds = { start: "new", timeouts: 2, messagesMax: 4 };
 const FIGURE_8: Bounds = { ...NEW, start: "figure 8" };
 const ELECTED: Bounds = { start: "elected", timeouts: 1, messagesMax: 3 };
 const TWO_VOTERS: Bounds = { ...ELECTED, voters: "ab", damages: 1, messagesMax: 2 };
+const CONTESTED: Bounds = { start: "contested", proposals: 1, reads: 1, messagesMax: 2 };
 
 /** The explorations of what Rollcall has added to the Raft of the paper, one for each addition. */
 export const ADDITIONS = {
@@ -38,6 +41,7 @@ export const ADDITIONS = {
   snapshots: { ...ELECTED, proposals: 1, snapshots: 1, crashes: 1 },
   restores: { ...ELECTED, restores: 1, crashes: 1 },
   reads: { ...ELECTED, proposals: 1, reads: 1, messagesMax: 4 },
+  resume: { ...CONTESTED, crashes: 1 },
 } as const satisfies Record<string, Bounds>;
 
 /** The second change can give the fourth server a vote, or take that of another server. */
@@ -85,6 +89,8 @@ export const NIGHTLY_BOUNDS: readonly Bounds[] = [
   ...FAULTS.filter((fault) => fault !== "damages" && fault !== "changes").map((fault) =>
     withFaults(TWO_VOTERS, "changes", fault),
   ),
+
+  { ...CONTESTED, crashes: 2 },
 
   TWO_CHANGES,
   { ...TWO_VOTERS, changes: 2 },

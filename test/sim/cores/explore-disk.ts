@@ -35,6 +35,8 @@ export interface ExploredMutation extends CoreMutation {
     | "keeps its partner after a change"
     | "acknowledges before its partner is deleted"
     | "compacts the log without a snapshot";
+  /** Not a bug: the explorer sets it for the start "contested". See explore-server.ts. */
+  readonly hasLeases?: boolean;
 }
 
 export interface Snapshot extends SnapshotMeta {

@@ -6,6 +6,10 @@
  * voters do not refuse votes because of a current leader, there is no pre-vote, and leaders stay
  * leaders without a quorum. This allows more behavior than real timers, so the invariants also hold
  * with them. A leadership transfer is such a timeout too. Only reads send heartbeats.
+ *
+ * An exploration with leases covers a moment that is shorter than any timeout. Earlier leases and
+ * refusals of votes have ended, and those that begin in it never end. Servers use pre-votes, and
+ * only a server that refuses no votes can reach its election timeout.
  */
 import { serverOf, type Change, type ServerId } from "../../../src/raft/core/configuration.ts";
 import type { Partner } from "../../../src/raft/core/core-state.ts";
@@ -74,6 +78,10 @@ export interface ServerState {
 export type ServerStep =
   /** The election timeout expires: the server campaigns. */
   | Readonly<{ kind: "timeout" }>
+  /** A restarted server asks the voters whether it was their leader. */
+  | Readonly<{ kind: "ask" }>
+  /** A long time passes. Only the initial state is built with this step. */
+  | Readonly<{ kind: "age" }>
   /** Retries failed requests and sends the commit index. */
   | Readonly<{ kind: "tick" }>
   | Readonly<{ kind: "propose" }>
@@ -137,7 +145,10 @@ export function possibleSteps(
     for (const change of changesOf(core, ids)) add({ kind: "change", change }, "changes");
     for (const ahead of [0, 1]) add({ kind: "restore", ahead }, "restores");
   } else {
-    add({ kind: "timeout" }, "timeouts");
+    const { refuseVotesUntil, resumption } = core.state;
+    const hasLeases = mutation.hasLeases === true;
+    if (!hasLeases || refuseVotesUntil <= 0) add({ kind: "timeout" }, "timeouts");
+    if (hasLeases && resumption?.askAt === 0) add({ kind: "ask" });
     // The failure of a restore has used its own budget already.
     if (core.lastIndex > 0) add({ kind: "discard" }, hasFailedRestore ? undefined : "damages");
   }
@@ -205,6 +216,14 @@ export function keyOf({ core: { state }, writes, requests, ...driver }: ServerSt
     state.deferred.map(({ ticket, effect }) => [ticket - durableTicket, effect]),
     state.unsynced.map(({ ticket, term, lastIndex }) => [ticket - durableTicket, term, lastIndex]),
   ]);
+}
+
+/** Returns the part of a key that matters only in an exploration with leases. */
+export function leaseKeyOf({ core: { state } }: ServerState): string {
+  const { refuseVotesUntil, hardStateAt, lastContactAt, resumption, returnedLeader } = state;
+  const accepted = [...(state.leadership?.progress.values() ?? [])].map((peer) => peer.acceptedAt);
+  const times = [hardStateAt, lastContactAt, ...accepted];
+  return plain([times.map(Number.isFinite), refuseVotesUntil > 0, resumption, returnedLeader]);
 }
 
 /** Encodes a value as JSON, without times. */

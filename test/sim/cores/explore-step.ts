@@ -68,7 +68,10 @@ export function startServer(
   mutation: ExploredMutation,
   startCount = 0,
 ): ServerState {
-  const rules = { ...RULES, refusesVotes: () => false, refusesVotesAfterRestart: () => false };
+  const { hasLeases = false } = mutation;
+  const rules = hasLeases
+    ? RULES
+    : { ...RULES, refusesVotes: () => false, refusesVotesAfterRestart: () => false };
   const options: CoreOptions = {
     ...TIMINGS,
     ...LIMITS,
@@ -78,7 +81,7 @@ export function startServer(
     id,
     random: NO_RANDOM,
     rules: { ...rules, ...mutation.rules },
-    supportsPreVote: () => false,
+    supportsPreVote: () => hasLeases,
   };
   const isDown = isTermLost(stored.lost) && mutation.driver !== "starts without its term";
   // The remaining files of a server that does not start have no effect.
@@ -159,7 +162,13 @@ class StepExecution {
     const call = CALLS.other;
     switch (step.kind) {
       case "timeout":
-        this.#take({ kind: "tick" }, core.nextDueAt as Instant);
+        this.#take({ kind: "tick" }, core.state.electionAt as Instant);
+        break;
+      case "ask":
+        this.#take({ kind: "tick" });
+        break;
+      case "age":
+        this.#age();
         break;
       case "tick":
         this.#take({ kind: "tick" }, BEFORE_HEARTBEATS);
@@ -224,6 +233,14 @@ class StepExecution {
     for (const effect of effects) this.#execute(effect);
   }
 
+  /** Lets everything that this server has done so far lie further back than any timeout. */
+  #age(): void {
+    const { state } = this.#core;
+    const never = Number.NEGATIVE_INFINITY;
+    Object.assign(state, { refuseVotesUntil: never, hardStateAt: never });
+    for (const peer of state.leadership?.progress.values() ?? []) peer.acceptedAt = never;
+  }
+
   #sync(): void {
     const [write, ...later] = this.#state.writes;
     assert(write !== undefined, "there must be a write");
@@ -257,7 +274,8 @@ class StepExecution {
 
   #beginRead(): void {
     const { role, leader: to = "", term } = this.#core;
-    if (role === "leader") this.#take({ kind: "read", calls: [CALLS.read], safety: "round" });
+    const safety = this.#mutation.hasLeases === true ? "lease" : "round";
+    if (role === "leader") this.#take({ kind: "read", calls: [CALLS.read], safety });
     else this.#sent.push({ kind: "read request", ...this.#route, to, read: { index: 0, term } });
   }
 
@@ -402,6 +420,7 @@ class StepExecution {
         return this.#onReadIndex(effect.call, undefined);
       case "commit":
       case "role":
+      case "resuming":
       case "accepted":
       case "abortPending":
         return;

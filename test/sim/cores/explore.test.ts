@@ -47,6 +47,8 @@ test.each<[name: string, bounds: Bounds, violation: RegExp]>([
   ["reads without confirming leadership", ADDITIONS.reads, OLD_READ],
   ["reads before an entry of its term is committed", ADDITIONS.reads, OLD_READ],
   ["a follower reads without waiting for its read index", ADDITIONS.reads, OLD_READ],
+  ["resumes as leader after any granted pre-vote", ADDITIONS.resume, OLD_READ],
+  ["votes at once after a restart", { ...ADDITIONS.resume, timeouts: 1 }, OLD_READ],
 ])("exploration detects: %s", (name, bounds, violation) => {
   expect(explore(bounds, mutationOf(name)).violation).toMatch(violation);
 });

@@ -29,6 +29,7 @@ import { EMPTY_DISK, type Disk, type ExploredMutation } from "./explore-disk.ts"
 import {
   BUDGETS,
   keyOf,
+  leaseKeyOf,
   plain,
   possibleSteps,
   type Budget,
@@ -96,15 +97,14 @@ class Explorer {
 
   constructor(bounds: Bounds, mutation: ExploredMutation) {
     this.#bounds = bounds;
-    this.#mutation = mutation;
+    this.#mutation = { ...mutation, hasLeases: bounds.start === "contested" };
     this.#ids = (bounds.servers ?? "abc").split("");
   }
 
   run(): Explored {
     let violation: string | undefined;
     try {
-      const first = this.#bounds.start === "elected" ? this.#elect(this.#first()) : this.#first();
-      this.#arrive(first);
+      this.#arrive(this.#start());
       while (this.#expanding + 1 < this.#keys.length && this.#keys.length <= STATES_MAX) {
         this.#expand(this.#expanding + 1);
       }
@@ -118,6 +118,21 @@ class Explorer {
       states: this.#keys.length,
       trace: violation === undefined ? [] : this.#trace(),
     };
+  }
+
+  #start(): ClusterState {
+    const { start } = this.#bounds;
+    if (start === "elected") return this.#elect([0]);
+    if (start !== "contested") return this.#first();
+    return this.#afterSteps(this.#elect([0, 1]), [...this.#ids.keys()], { kind: "age" });
+  }
+
+  /** Lets each of these servers take a step that uses no budget. */
+  #afterSteps(from: ClusterState, servers: readonly number[], step: ServerStep): ClusterState {
+    return servers.reduce(
+      (state, at) => this.#afterMove(state, at, { step, budget: undefined }),
+      from,
+    );
   }
 
   /** Returns the state before the first election. Servers that are not voters have empty disks. */
@@ -134,9 +149,9 @@ class Explorer {
     return { servers, history, spent: 0, readFloor: 0, messages: [] };
   }
 
-  /** Elects the first server, and continues without faults until nothing is left to do. */
-  #elect(first: ClusterState): ClusterState {
-    let state = this.#afterMove(first, 0, { step: { kind: "timeout" }, budget: undefined });
+  /** Elects the first of the candidates, and continues without faults until all are idle. */
+  #elect(candidates: readonly number[]): ClusterState {
+    let state = this.#afterSteps(this.#first(), candidates, { kind: "timeout" });
     for (let before = ""; before !== encodeCluster(state);) {
       before = encodeCluster(state);
       for (const at of this.#ids.keys()) {
@@ -166,6 +181,10 @@ class Explorer {
       const without = { ...from, messages: from.messages.filter((_, at) => at !== position) };
       const to = this.#ids.indexOf(message.to);
       this.#take(without, to, this.#receiptOf(from, to, id));
+      if (this.#mutation.hasLeases === true) {
+        this.#current = { at: to, steps: [] };
+        this.#arrive(without);
+      }
 
       // Nothing retries a read, so its lost message is the same as one that never arrives.
       if (!("sent" in message) || !this.#hasBudget(from, "losses")) continue;
@@ -289,7 +308,8 @@ class Explorer {
   }
 
   #stateNumber(state: ServerState): number {
-    return this.#states.number(keyOf(state), () => {
+    const key = keyOf(state) + (this.#mutation.hasLeases === true ? leaseKeyOf(state) : "");
+    return this.#states.number(key, () => {
       const { hardState, entries } = state.disk;
       const moves = possibleSteps(state, this.#ids, this.#mutation).filter(
         ({ budget }) => budget === undefined || (this.#bounds[budget] ?? 0) > 0,
@@ -327,6 +347,7 @@ class Explorer {
   #trace(): readonly string[] {
     const describe = (): string => {
       const { at, steps } = this.#current;
+      if (steps.length === 0) return `a message to ${this.#ids[at]} vanishes`;
       return steps.map((step) => describeStep(this.#ids[at] ?? "", step)).join("; then ");
     };
     const failed = describe();

@@ -119,6 +119,7 @@ class HostilePeer {
         });
       }
       case "abortPending":
+      case "resuming":
       case "accepted":
       case "commit":
       case "compact":

@@ -24,23 +24,24 @@ export async function startDefaultCluster(seed: string) {
   if (leader === undefined) throw new Error("the servers have elected no leader");
   const http = httpClient(world, "10.0.9.1");
   /**
-   * Sends an HTTP request to an agent, and runs the clock until it is answered.
+   * Sends an HTTP request to an agent.
    *
    * @param request such as `GET /v1/kv/a`
    */
-  const call = async ({ host }: SimAgent, request: string, body = "") => {
+  const send = async ({ host }: SimAgent, request: string, body = "") => {
     const [method = "", path = ""] = request.split(" ");
-    const response = await clock.until(
-      http({ host, method, path, timeoutMs: 60_000, ...(body && { body }) }),
-    );
+    const response = await http({ host, method, path, timeoutMs: 60_000, ...(body && { body }) });
     return { status: response?.status ?? 0, body: response?.body ?? "" };
   };
+  /** Sends an HTTP request to an agent, and runs the clock until it is answered. */
+  const call = (...request: Parameters<typeof send>) => clock.until(send(...request));
   return {
     clock,
     links: network.links,
     agents,
     leader,
     add,
+    send,
     call,
     async [Symbol.asyncDispose]() {
       for (const agent of agents) agent.crash();

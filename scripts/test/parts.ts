@@ -18,7 +18,7 @@ const XDS = "test/interop/mesh/xds-comparison/";
 const PROCEDURES = "test/interop/consul-1.16/operator-procedures/";
 const MESH_ENTRIES = "test/interop/mesh/mesh-entries.test.ts";
 /** Each platform needs both cores, so each has a part of its own. */
-const PLATFORMS = ["docker", "systemd", "outages", "kubernetes"];
+const PLATFORMS = ["docker", "systemd", "outages", "kubernetes", "game-day/guides"];
 const platformFiles = (prefix: string): string => `test/interop/platforms/${prefix}`;
 
 /** A part of the suite, or several parts of the same kind. */
@@ -96,7 +96,10 @@ export const PART_ROWS: readonly Row[] = [
   { name: "large-reads", files: ["test/interop/large-state/reads"] },
   { name: "large-writes", files: ["test/interop/large-state/write"] },
   { name: "packaging", files: ["test/interop/packaging/"] },
-  ...PLATFORMS.map((name) => ({ name: `platforms-${name}`, files: [platformFiles(name)] })),
+  ...PLATFORMS.map((name) => ({
+    name: `platforms-${name.replace("/", "-")}`,
+    files: [platformFiles(name)],
+  })),
   { name: "platforms-other", files: [platformFiles("")], except: PLATFORMS.map(platformFiles) },
   { name: "programs", files: ["test/interop/programs/"] },
   { name: "ui", files: ["test/interop/ui/"] },

@@ -159,7 +159,7 @@ test("the search finds the right page among its first three results for 18 of 20
   expect(opened.faults).toEqual([]);
 });
 
-test("the search answers 72 of a new user's 74 questions in its first three results", async () => {
+test("the search answers 78 of a new user's 80 questions in its first three results", async () => {
   await using opened = await openPage(browser, origin);
   await openSearch(opened.page);
 

@@ -40,7 +40,11 @@ const QUESTIONS: Readonly<Record<string, readonly string[]>> = {
   "where are the logs": ["operate/troubleshooting", "operate/monitoring"],
   "restart my app when it crashes": ["services/deploy", "reference/run"],
   "generate nginx config from services": ["services/nginx"],
-  "make sure only one copy of a cron job runs": ["kv/locks", "kv/sessions"],
+  "make sure only one copy of a cron job runs": [
+    "kv/locks",
+    "kv/sessions",
+    "services/single-instance",
+  ],
   "log in with single sign-on": ["security/single-sign-on"],
   "what is different from Consul": [
     "migrate/differences",
@@ -74,7 +78,7 @@ const QUESTIONS: Readonly<Record<string, readonly string[]>> = {
   "turn on debug logging": ["operate/troubleshooting"],
   "reload the config without restarting the agent": ["reference/ports-and-files"],
   "list all keys under a prefix": ["kv/keys"],
-  "is it safe to store passwords in the kv store": ["kv/keys"],
+  "is it safe to store passwords in the kv store": ["kv/keys", "services/passwords"],
   "give a teammate read-only access": ["security/acl-rules"],
   "monitor a database that has no agent": ["services/external-nodes"],
   "run a shell script as a health check": ["services/health-checks"],
@@ -85,6 +89,12 @@ const QUESTIONS: Readonly<Record<string, readonly string[]>> = {
   "export all keys to a file": ["kv/settings-in-git"],
   "see who deleted a key": ["operate/history"],
   "is it free for commercial use": ["get-started/comparison"],
+  "deploy a new release of my code": ["services/releases"],
+  "change the database password without downtime": ["services/passwords"],
+  "run a celery worker that has no port": ["services/workers"],
+  "run a scheduler on only one machine": ["services/single-instance"],
+  "connect to the postgres primary": ["services/database-primary"],
+  "reboot a machine for updates": ["operate/reboot"],
 };
 
 /**

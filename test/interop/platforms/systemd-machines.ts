@@ -85,6 +85,11 @@ export class SystemdMachines implements AsyncDisposable {
     await this.box.run(
       how === "shutdown" ? `ssh ${address} systemctl poweroff` : `cut-power ${address}`,
     );
+    await this.waitUntilOff(address);
+  }
+
+  /** Waits for the end of a shutdown. A machine that reboots also ends, and needs `boot`. */
+  async waitUntilOff(address: string): Promise<void> {
     const isOff = async () => this.#containers.get(address)?.isRunning === false;
     await eventually(`${address} is off`, isOff, Boolean);
   }

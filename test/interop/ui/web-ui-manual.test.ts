@@ -73,7 +73,7 @@ test("the search ranks the page for a task among its first three results", async
   expect(opened.faults).toEqual([]);
 });
 
-test("the search answers 72 of a new user's 74 questions in its first three results", async () => {
+test("the search answers 78 of a new user's 80 questions in its first three results", async () => {
   await using opened = await openPage(browser, origin);
   await opened.page.goto(`${manual}/README.html`);
 

@@ -7,6 +7,8 @@ export interface Sample {
   readonly error?: string;
   /** The figures of a whole phase, in the workloads "fleet" and "small". */
   readonly figures?: Partial<ServerFigures> & { readonly elections?: number };
+  /** Each measured time, in a row with a `pooledPercentile`. */
+  readonly latenciesMs?: readonly number[];
   /** Further figures of the workload, such as `cpuUs` and `p99Ms`. */
   readonly [detail: string]: unknown;
 }

@@ -18,6 +18,13 @@ export interface Row {
   readonly title: string;
   readonly unit: string;
   readonly better: "higher" | "lower";
+  /** If true, the page has the row only if the results have it. */
+  readonly isOptional?: boolean;
+  /**
+   * Makes the figure this percentile of the `latenciesMs` of all rounds together, instead of the
+   * median of the rounds. One round has too few samples for a high percentile.
+   */
+  readonly pooledPercentile?: number;
 }
 
 /** The options of one run of a workload. */

@@ -54,7 +54,7 @@ export class Keys {
       const { team, token } = inTurn(applications, i);
       const Key = `${team}/config/${i}`;
       const path = `/v1/kv/${Key}`;
-      const watched = new WatchedState(load, path, versionOf);
+      const watched = new WatchedState(load, "key", path, versionOf);
       return {
         Key,
         path,
@@ -165,7 +165,7 @@ export class Locks {
     this.#locks = times(count, (i) => {
       const { team, token } = inTurn(applications, i);
       const path = `/v1/kv/${team}/locks/${i}`;
-      const watched = new WatchedState(load, path, (text) => entryOf(text).Session ?? "");
+      const watched = new WatchedState(load, "lock", path, (text) => entryOf(text).Session ?? "");
       const contender = (place: number) => ({ agent: inTurn(agents, place), token, session: "" });
       return { path, watched, contenders: [contender(i), contender(i + 1)] };
     });

@@ -53,6 +53,9 @@ export async function forEachConcurrently<T>(
   await Promise.all(times(SETUP_CONCURRENCY, work));
 }
 
+/** The kinds of records whose changes the load times. */
+export type ChangeKind = "key" | "lock" | "service";
+
 type Report = (text: string) => void;
 
 /** Returns a promise that rejects at the first call of `fail`, which ends a round early. */
@@ -84,6 +87,8 @@ export class Load {
   readonly pick = createPicker(1);
   /** The time from each change to its last watcher. */
   latenciesMs: number[] = [];
+  /** Also receives each of those times, with the kind of its record. */
+  onChange: (kind: ChangeKind, latencyMs: number) => void = () => {};
   isStopped = false;
   #isPaused = false;
   #running = new Set<Promise<void>>();

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { assertNotStarved, type Schedule } from "../harness/at-same-time.ts";
 import { countWrites } from "../harness/processes.ts";
 import { percentile, sum } from "../harness/statistics.ts";
-import { createFailure, Load } from "./load.ts";
+import { createFailure, Load, type ChangeKind } from "./load.ts";
 import type { SecureAgent } from "./secure-agent.ts";
 import { SecureCluster, type SecureClusterOptions } from "./secure-cluster.ts";
 import type { Services } from "./services.ts";
@@ -88,7 +88,9 @@ async function measureRound(
     privateMB: mean(group.map(({ program }) => program.privateMB())),
   });
   const memory = [];
+  const msByKind: Record<ChangeKind, number[]> = { key: [], lock: [], service: [] };
   load.latenciesMs = [];
+  load.onChange = (kind, latencyMs) => msByKind[kind].push(latencyMs);
   services.checkCount = 0;
   for (let second = 0; second < settings.seconds; second += 1) {
     await sleep(1000);
@@ -112,8 +114,11 @@ async function measureRound(
     clientMB: mean(memory.map(({ client }) => client.residentMB)),
     clientPrivateMB: mean(memory.map(({ client }) => client.privateMB)),
     p50Ms: percentile(load.latenciesMs, 50),
+    keyP50Ms: percentile(msByKind.key, 50),
+    lockP50Ms: percentile(msByKind.lock, 50),
+    serviceP50Ms: percentile(msByKind.service, 50),
     p99Ms: percentile(load.latenciesMs, 99),
-    changes: load.latenciesMs.length,
+    latenciesMs: [...load.latenciesMs],
     counts: readWrites(load.latenciesMs.length),
   };
 }

@@ -127,7 +127,7 @@ export class Services {
     let onAgentCount = 0;
     this.all = applications.map((application) => {
       const path = `/v1/health/service/${application.name}?passing`;
-      const watched = new WatchedState(load, path, stateOfResponse);
+      const watched = new WatchedState(load, "service", path, stateOfResponse);
       const service: Service = { ...application, instances: [], passingUntil: new Map(), watched };
       const instances = times(service.size, (i) => {
         if (i % ON_AGENT_EVERY !== 0) return this.#createInstance(service);

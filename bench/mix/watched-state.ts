@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { messageOf } from "../harness/message-of.ts";
 import { HttpConnection, type LoadResponse } from "./http-connection.ts";
-import type { Load } from "./load.ts";
+import type { ChangeKind, Load } from "./load.ts";
 import type { SecureAgent } from "./secure-agent.ts";
 
 const RETRY_MS = 1000;
@@ -32,6 +32,7 @@ interface Change {
 
 export class WatchedState {
   #load;
+  #kind;
   #path;
   #stateOf;
   #state: string | undefined;
@@ -43,8 +44,9 @@ export class WatchedState {
   /**
    * @param stateOf returns the words that identify the state in the body of a response, as one text
    */
-  constructor(load: Load, path: string, stateOf: (text: string) => string) {
+  constructor(load: Load, kind: ChangeKind, path: string, stateOf: (text: string) => string) {
     this.#load = load;
+    this.#kind = kind;
     this.#path = path;
     this.#stateOf = stateOf;
   }
@@ -72,7 +74,9 @@ export class WatchedState {
   async change(state: string, write: () => Promise<unknown>) {
     const startedAt = performance.now();
     const [seenAt] = await Promise.all([this.#expect(state), write()]);
-    if (seenAt !== undefined) this.#load.latenciesMs.push(seenAt - startedAt);
+    if (seenAt === undefined) return;
+    this.#load.latenciesMs.push(seenAt - startedAt);
+    this.#load.onChange(this.#kind, seenAt - startedAt);
   }
 
   #expect(state: string) {

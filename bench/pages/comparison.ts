@@ -1,6 +1,6 @@
 /** Reduces the samples of results.json to the figures that the pages show. */
 import { figuresOf, samplesOf, type Entry, type Results, type Sample } from "../harness/results.ts";
-import { median, sum } from "../harness/statistics.ts";
+import { median, percentile, sum } from "../harness/statistics.ts";
 import type { Row } from "../harness/workload.ts";
 import { COMPARISONS } from "../workloads/index.ts";
 
@@ -64,7 +64,7 @@ export interface ComparedWorkload {
   readonly rows: readonly ComparedRow[];
 }
 
-function compareRow(entry: Entry, id: string, { title, unit, better }: Row) {
+function compareRow(entry: Entry, id: string, { title, unit, better, pooledPercentile }: Row) {
   // Each product is in one of the two.
   const samples: Record<string, Sample[]> = {};
   const failures: Record<string, string> = {};
@@ -79,7 +79,20 @@ function compareRow(entry: Entry, id: string, { title, unit, better }: Row) {
     failures.rollcall ??= entry.error ?? "no samples";
   }
   const { rollcall, consul, bare, previous } = samples;
-  const valueOf = (list: readonly Sample[]) => median(figuresOf(list, "value"));
+  const valueOf = (list: readonly Sample[]) =>
+    pooledPercentile === undefined
+      ? median(figuresOf(list, "value"))
+      : percentile(
+          list.flatMap(({ latenciesMs = [] }) => latenciesMs),
+          pooledPercentile,
+        );
+  /** For a pooled row, the ratio of all rounds replaces the median, and the range stays. */
+  const ratioTo = (theirs: readonly Sample[] | undefined) => {
+    const ratio = ratioOf(rollcall, theirs, "value", better);
+    if (pooledPercentile === undefined || !ratio || !rollcall || !theirs) return ratio;
+    return { ...ratio, median: valueOf(theirs) / valueOf(rollcall) };
+  };
+
   return {
     title,
     unit,
@@ -95,11 +108,11 @@ function compareRow(entry: Entry, id: string, { title, unit, better }: Row) {
     ),
     privateMB: [rollcall, consul].map((list) => figuresOf(list, "privateMB")),
     privateRatio: ratioOf(rollcall, consul, "privateMB", "lower")?.median,
-    ratio: ratioOf(rollcall, consul, "value", better),
+    ratio: ratioTo(consul),
     cpuRatio: ratioOf(rollcall, consul, "cpuUs", "lower")?.median,
     p99Ratio: ratioOf(rollcall, consul, "p99Ms", "lower")?.median,
     sizeRatio: ratioOf(rollcall, consul, "bytes", "higher")?.median,
-    previousRatio: ratioOf(rollcall, previous, "value", better)?.median,
+    previousRatio: ratioTo(previous)?.median,
     share: ratioOf(rollcall, bare, "value", better)?.median,
   };
 }
@@ -112,8 +125,10 @@ export const compare = (results: Results): ComparedWorkload[] =>
   COMPARISONS.flatMap((workload) => {
     const { name, title, rows, isOptional } = workload;
     const entry = results[name];
-    const isShown = ([id]: [string, Row]) =>
-      !isOptional || entry?.error !== undefined || entry?.rows[id] !== undefined;
+    const isShown = ([id, row]: [string, Row]) =>
+      !(row.isOptional ?? isOptional) ||
+      entry?.error !== undefined ||
+      entry?.rows[id] !== undefined;
     const shown = Object.entries(rows).filter(isShown);
     if (entry === undefined || shown.length === 0) return [];
     return {

@@ -185,7 +185,7 @@ ${table(groups)}
 
 ${scaleOut ? scaleOutSection(scaleOut) : ""}${results.growth ? GROWTH_SECTION : ""}${previousSection(groups)}## How to read the results
 
-- Each figure is the median across rounds. Ratios are calculated per round, with the range in parentheses.
+- Each figure is the median across rounds. Ratios are calculated per round, with the range in parentheses. A "p99 of all rounds" pools the samples of every round instead.
 - **Share of bare Node** compares Rollcall with a [minimal server](harness/bare-agent.mjs) on the same Node version. That server has a log and a fixed leader, but no elections, gossip, checksums or validation, and it returns canned catalog and DNS responses.
 - **CPU ratio** compares CPU time per operation across all servers. **p99 ratio** compares 99th-percentile latency under that row's load.
 - **Memory** is the resident set size. Its private part (\`RssAnon\`) excludes the binary's pages and other mapped files, which processes share and the kernel can evict.

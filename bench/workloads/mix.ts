@@ -7,14 +7,27 @@ import { measureMix } from "../mix/measure-mix.ts";
 import { DEFAULT_SETTINGS, describe, type MixSettings } from "../mix/prepare-mix.ts";
 
 const row = (title: string, unit: string): Row => ({ title, unit, better: "lower" });
+const delayRow = (title: string): Row => ({ ...row(title, "ms"), isOptional: true });
+// Each kind has its own median. Consul's delays for keys and for services are so far apart that
+// their common median would depend on chance.
 const firstRows = {
   "mix-cpu": row("CPU of all agents", "% of a core"),
-  "mix-p50": row("From a change to its last watcher, median", "ms"),
+  "mix-key-p50": delayRow("From a key's change to its last watcher, median"),
+  "mix-lock-p50": delayRow("From a lock's change to its last watcher, median"),
+  "mix-service-p50": delayRow("From a service's change to its last watcher, median"),
+  "mix-all-p99": {
+    ...delayRow("From any change to its last watcher, p99 of all rounds"),
+    pooledPercentile: 99,
+  },
   "mix-server-memory": row("Memory of a server", "MB"),
   "mix-client-memory": row("Memory of a client agent", "MB"),
-  "mix-p99": row("From a change to its last watcher, p99", "ms"),
 };
 const rows = { ...firstRows, ...warmRowsOf(firstRows) };
+/** The rows that only results of version 2.0 have. They stay on the page until the next run. */
+const earlierRows = {
+  "mix-p50": delayRow("From a change to its last watcher, median"),
+  "mix-p99": delayRow("From a change to its last watcher, p99"),
+};
 
 export const mixWorkload: Comparison<MixSettings> = {
   name: "mix",
@@ -24,7 +37,7 @@ export const mixWorkload: Comparison<MixSettings> = {
   settings: DEFAULT_SETTINGS,
   fullRounds: 3,
   limitSeconds: 2400,
-  rows,
+  rows: { ...rows, ...earlierRows, ...warmRowsOf(earlierRows) },
   async run({ products, rounds, directory, settings, inOrder, record, fail }) {
     for (let round = 1; round <= rounds; round += 1) {
       await atSameTime(inOrder(round, products), async ({ name, command }, schedule) => {
@@ -46,16 +59,18 @@ export const mixWorkload: Comparison<MixSettings> = {
             loadCpu: load,
           } = figures;
           record(`mix-cpu${suffix}`, name, figures.cpu, { leader, follower, client, load });
-          record(`mix-p50${suffix}`, name, figures.p50Ms);
+          record(`mix-key-p50${suffix}`, name, figures.keyP50Ms);
+          record(`mix-lock-p50${suffix}`, name, figures.lockP50Ms);
+          record(`mix-service-p50${suffix}`, name, figures.serviceP50Ms);
           record(`mix-server-memory${suffix}`, name, figures.serverMB, {
             privateMB: figures.serverPrivateMB,
           });
           record(`mix-client-memory${suffix}`, name, figures.clientMB, {
             privateMB: figures.clientPrivateMB,
           });
-          record(`mix-p99${suffix}`, name, figures.p99Ms, {
-            changes: figures.changes,
+          record(`mix-all-p99${suffix}`, name, figures.p99Ms, {
             ...figures.counts,
+            latenciesMs: figures.latenciesMs,
           });
         }
       });

@@ -115,3 +115,32 @@ test(
     expect(chart).not.toContain("NaN");
   },
 );
+
+test(
+  "the p99 of the mix pools all rounds, and each kind of change has its own median",
+  { tags: "ci" },
+  () => {
+    // Only the first round of Rollcall has slow changes, so the median of the rounds would hide them.
+    const round = (ms: number, slowMs = ms) => ({
+      value: slowMs,
+      latenciesMs: Array.from({ length: 100 }, (_, i) => (i < 5 ? slowMs : ms)),
+    });
+    const rows = {
+      "mix-all-p99": {
+        rollcall: [round(10, 80), round(10), round(10)],
+        consul: [round(20), round(20), round(20)],
+      },
+      "mix-key-p50": {
+        rollcall: [10, 10, 10].map((value) => ({ value })),
+        consul: [6, 6, 6].map((value) => ({ value })),
+      },
+    };
+    const run = { startedAt: "2026-01-01", commit: "", versions: {}, machine: {} };
+    const mix = { run, rounds: 3, seconds: 1, otherCores: 0, rows };
+    const [page] = generate(JSON.stringify({ mix }), [RESULTS_PAGE]);
+
+    expect(page).toContain("p99 of all rounds | **0.25** (0.25–2.00) |  |  |  | 80 | 20 |");
+    expect(page).toContain("| From a key's change to its last watcher, median | **0.60** |");
+    expect(page).not.toContain("From a change to its last watcher");
+  },
+);

@@ -120,7 +120,7 @@ test(
   "the p99 of the mix pools all rounds, and each kind of change has its own median",
   { tags: "ci" },
   () => {
-    // Only the first round of Rollcall has slow changes, so the median of the rounds would hide them.
+    // Only the first round has slow changes, so the median of the rounds would hide them.
     const round = (ms: number, slowMs = ms) => ({
       value: slowMs,
       latenciesMs: Array.from({ length: 100 }, (_, i) => (i < 5 ? slowMs : ms)),

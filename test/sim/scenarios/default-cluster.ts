@@ -36,6 +36,7 @@ export async function startDefaultCluster(seed: string) {
   /** Sends an HTTP request to an agent, and runs the clock until it is answered. */
   const call = (...request: Parameters<typeof send>) => clock.until(send(...request));
   return {
+    world,
     clock,
     links: network.links,
     agents,

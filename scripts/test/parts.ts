@@ -14,6 +14,7 @@ const WATCHED_INSTANCES = "test/sim/features/watched-instances.test.ts";
 const REMOTE_WATCHERS = "test/sim/federation/remote-watchers.test.ts";
 const NOTIFICATIONS = "test/sim/features/notifications.test.ts";
 const EXPLORATION = "test/sim/cores/explore-pairs.test.ts";
+const STEPPED_CLOCK = "test/interop/cluster/stepped-clock/";
 const XDS = "test/interop/mesh/xds-comparison/";
 const PROCEDURES = "test/interop/consul-1.16/operator-procedures/";
 const MESH_ENTRIES = "test/interop/mesh/mesh-entries.test.ts";
@@ -76,7 +77,8 @@ export const PART_ROWS: readonly Row[] = [
   { name: "history", files: [HISTORY], inputShards: 2 },
   { name: "watched-instances", files: [WATCHED_INSTANCES], inputShards: 4 },
   { name: "remote-watchers", files: [REMOTE_WATCHERS] },
-  { name: "cluster", files: ["test/interop/cluster/"], fileShards: 4 },
+  { name: "cluster", files: ["test/interop/cluster/"], except: [STEPPED_CLOCK], fileShards: 4 },
+  { name: "stepped-clock", files: [STEPPED_CLOCK] },
   { name: "agent", files: ["test/interop/agent/"] },
   { name: "forward", files: ["test/interop/forward/"] },
   { name: "security", files: ["test/interop/security/"], fileShards: 2 },

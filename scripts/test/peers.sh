@@ -111,6 +111,14 @@ for release in "${envoys[@]}"; do
   provide "$program" get_envoy "$release" "$program"
 done
 
+get_libfaketime() {
+  # A library, in the variant for programs with threads. It is saved like a program, so that the tests find it in PATH.
+  unpack bookworm libfaketime
+  install -m 755 "$home"/root/usr/lib/*-linux-*/faketime/libfaketimeMT.so.1 "$home/root/libfaketime"
+  save libfaketime
+}
+provide libfaketime get_libfaketime
+
 get_cni_plugins() {
   # A directory with the plugins for the bridge networks of Nomad. One of them has the name of another program.
   unpack bookworm containernetworking-plugins

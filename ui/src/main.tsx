@@ -9,7 +9,7 @@ import { loadDatacenters, startCatalog } from "./api/catalog.ts";
 import { observeCutCells } from "./components/column-widths.ts";
 import { observeConnection } from "./api/connection.ts";
 import { keepDrafts } from "./app/drafts.ts";
-import { observeLocation, page } from "./app/location.ts";
+import { observeLocation, page } from "./navigation/location.ts";
 import { completeProviderLogin } from "./login/login.ts";
 import { Frame } from "./app/frame.tsx";
 import { OpenUndo } from "./changes/undo-button.tsx";
@@ -19,7 +19,7 @@ import { observeKeys } from "./app/shortcuts.ts";
 import { shareToken } from "./api/token.ts";
 import { say } from "./components/messages.tsx";
 import { contentOf } from "./app/pages.tsx";
-import { titleOf } from "./app/trail.ts";
+import { titleOf } from "./navigation/trail.ts";
 
 function App() {
   const current = page.value;

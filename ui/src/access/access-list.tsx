@@ -6,8 +6,8 @@ import type {
   ACLTokenListStub,
 } from "@rollcall/client";
 import { KeyRound, LogIn, ScrollText, Users } from "lucide-static";
-import { hrefOf } from "../app/location.ts";
-import type { AccessKind } from "../app/routes.ts";
+import { hrefOf } from "../navigation/location.ts";
+import type { AccessKind } from "../navigation/routes.ts";
 import { columnWidths } from "../components/column-widths.ts";
 import { commandLine } from "../components/command-line.ts";
 import { matchesFilter, needsFilter, TextFilter } from "../components/filters.tsx";

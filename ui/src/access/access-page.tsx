@@ -2,13 +2,13 @@
 import { Plus, RefreshCw, ShieldOff } from "lucide-static";
 import { useState } from "preact/hooks";
 import { reasonOf } from "../api/errors.ts";
-import { agentSettings } from "../api/agent-settings.ts";
+import { agentSettings } from "../agent-settings.ts";
 import { client } from "../api/connection.ts";
 import { useLoaded } from "../api/live-query.ts";
 import { useAllowed } from "../api/permission.ts";
 import { token } from "../api/token.ts";
-import { hrefOf } from "../app/location.ts";
-import type { AccessKind, Page } from "../app/routes.ts";
+import { hrefOf } from "../navigation/location.ts";
+import type { AccessKind, Page } from "../navigation/routes.ts";
 import { Card } from "../components/card.tsx";
 import { manualHref } from "../components/first-step.tsx";
 import { Icon } from "../components/icon.tsx";

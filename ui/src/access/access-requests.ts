@@ -6,7 +6,7 @@ import type {
   ACLTokenInput,
   Client,
 } from "@rollcall/client";
-import type { AccessKind } from "../app/routes.ts";
+import type { AccessKind } from "../navigation/routes.ts";
 import type { AccessRecord } from "./access.ts";
 import { tokenName } from "./token-name.ts";
 

@@ -12,7 +12,7 @@ import type {
   ACLToken,
   ACLTokenListStub,
 } from "@rollcall/client";
-import type { AccessKind } from "../app/routes.ts";
+import type { AccessKind } from "../navigation/routes.ts";
 import { parseTimeMs, wallMs } from "../browser.ts";
 import { duration } from "../components/time.ts";
 import { formatConfig, parseConfig } from "./auth-config.ts";

@@ -2,7 +2,7 @@
 import { KeyRound, Users } from "lucide-static";
 import { useState } from "preact/hooks";
 import { datacenter } from "../api/connection.ts";
-import { hrefOf } from "../app/location.ts";
+import { hrefOf } from "../navigation/location.ts";
 import { Card } from "../components/card.tsx";
 import { countOf } from "../components/count-of.ts";
 import { Icon } from "../components/icon.tsx";

@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import { client } from "../api/connection.ts";
 import { useLoaded } from "../api/live-query.ts";
 import { token } from "../api/token.ts";
-import { hrefOf, open, queryValue } from "../app/location.ts";
+import { hrefOf, open, queryValue } from "../navigation/location.ts";
 import { RequestButton, withCode } from "../components/states.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import {

@@ -2,8 +2,8 @@
 import { useMemo, useState } from "preact/hooks";
 import { client, datacenter, writeObstacle } from "../api/connection.ts";
 import { useLoaded } from "../api/live-query.ts";
-import { urlOf } from "../app/location.ts";
-import type { AccessKind } from "../app/routes.ts";
+import { urlOf } from "../navigation/location.ts";
+import type { AccessKind } from "../navigation/routes.ts";
 import { Dialog } from "../components/dialog.tsx";
 import { CardFailure } from "../components/states.tsx";
 import { CodeEditor, FindingList, syntaxWarning } from "../editor/code-editor.tsx";

@@ -4,8 +4,8 @@
  */
 import type { CatalogSummary } from "@rollcall/client";
 import { computed, signal } from "@preact/signals";
-import { agentSettings } from "./agent-settings.ts";
-import { page } from "../app/location.ts";
+import { agentSettings } from "../agent-settings.ts";
+import { page } from "../navigation/location.ts";
 import { wallMs } from "../browser.ts";
 import { ownFacts } from "../cluster/cluster-status.ts";
 import { client, datacenter } from "./connection.ts";

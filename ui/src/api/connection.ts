@@ -5,9 +5,9 @@
 import { ApiError, Client, NoAnswerError, type Consistency } from "@rollcall/client";
 import { batch, computed, signal } from "@preact/signals";
 import { reasonOf } from "./errors.ts";
-import { agentSettings } from "./agent-settings.ts";
+import { agentSettings } from "../agent-settings.ts";
 import { isTabActive, pause, wallMs } from "../browser.ts";
-import { page } from "../app/location.ts";
+import { page } from "../navigation/location.ts";
 import { rejectToken, token } from "./token.ts";
 
 const HEARTBEAT_MS = 5000;

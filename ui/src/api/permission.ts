@@ -1,6 +1,6 @@
 /** Whether the user's token allows an access. */
 import { useEffect, useState } from "preact/hooks";
-import { agentSettings } from "./agent-settings.ts";
+import { agentSettings } from "../agent-settings.ts";
 import { client, writeObstacle } from "./connection.ts";
 
 export interface Access {

@@ -1,6 +1,6 @@
 /** The last entry of the sidebar: who is logged in, this tab's changes, and the agent's version. */
 import { CircleUser, Info, Keyboard, LogIn, LogOut } from "lucide-static";
-import { agentSettings } from "../api/agent-settings.ts";
+import { agentSettings } from "../agent-settings.ts";
 import { client } from "../api/connection.ts";
 import { useLoaded } from "../api/live-query.ts";
 import { token } from "../api/token.ts";

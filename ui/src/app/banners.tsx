@@ -5,7 +5,7 @@ import { checkConnection, connection, connectionSinceMs } from "../api/connectio
 import { clusterStatus, ICONS, isKnownProblem } from "../cluster/cluster-status.ts";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { timeOfDay } from "../components/time.ts";
-import { hrefOf, page } from "./location.ts";
+import { hrefOf, page } from "../navigation/location.ts";
 
 /**
  * Whether each page names a topic. Failing services have their count in the navigation, and a

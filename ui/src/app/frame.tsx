@@ -12,10 +12,10 @@ import { Login } from "../login/login-dialog.tsx";
 import { isCompletingLogin } from "../login/login.ts";
 import { SearchDialog } from "../search/search-dialog.tsx";
 import { ConnectionBanner, StatusBanners } from "./banners.tsx";
-import { hrefOf, page } from "./location.ts";
+import { hrefOf, page } from "../navigation/location.ts";
 import { isKeyListOpen, KEY_LIST } from "./shortcuts.ts";
 import { Sidebar } from "./sidebar.tsx";
-import { trailOf, type Crumb } from "./trail.ts";
+import { trailOf, type Crumb } from "../navigation/trail.ts";
 import "./frame.css";
 
 export function Frame({ children }: { readonly children: ComponentChildren }) {

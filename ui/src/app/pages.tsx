@@ -4,8 +4,8 @@ import { connection } from "../api/connection.ts";
 import { lazy } from "../components/lazy.tsx";
 import { Notice } from "../components/states.tsx";
 import { OverviewPage } from "../overview/overview-page.tsx";
-import { hrefOf } from "./location.ts";
-import type { Page } from "./routes.ts";
+import { hrefOf } from "../navigation/location.ts";
+import type { Page } from "../navigation/routes.ts";
 
 const ServicesPage = lazy(
   "Services",

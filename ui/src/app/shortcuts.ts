@@ -4,11 +4,11 @@
  * `j` and `k` move to.
  */
 import { signal } from "@preact/signals";
-import { hrefOf, open } from "./location.ts";
+import { hrefOf, open } from "../navigation/location.ts";
 import { datacenter } from "../api/connection.ts";
 import { copy } from "../components/messages.tsx";
 import { preferences } from "./preferences.ts";
-import { SECTIONS } from "./sections.ts";
+import { SECTIONS } from "../navigation/sections.ts";
 
 export const isSearchOpen = signal(false);
 export const isKeyListOpen = signal(false);

@@ -2,7 +2,7 @@
 import { BookOpen, Menu, Search, Settings } from "lucide-static";
 import { useEffect, useState } from "preact/hooks";
 import logo from "../../rollcall.svg";
-import { agentSettings } from "../api/agent-settings.ts";
+import { agentSettings } from "../agent-settings.ts";
 import { brokenNodes, catalog, datacenters, loadDatacenters, overview } from "../api/catalog.ts";
 import { datacenter } from "../api/connection.ts";
 import { clusterStatus, isClusterProblem } from "../cluster/cluster-status.ts";
@@ -10,11 +10,11 @@ import { manualHref } from "../components/first-step.tsx";
 import { Icon } from "../components/icon.tsx";
 import { stateOf } from "../map/service-state.ts";
 import { AccountMenu } from "./account-menu.tsx";
-import { hrefOf, open, page } from "./location.ts";
-import { inDatacenter } from "./routes.ts";
-import { SECTIONS } from "./sections.ts";
+import { hrefOf, open, page } from "../navigation/location.ts";
+import { inDatacenter } from "../navigation/routes.ts";
+import { SECTIONS } from "../navigation/sections.ts";
 import { isSearchOpen } from "./shortcuts.ts";
-import { trailOf } from "./trail.ts";
+import { trailOf } from "../navigation/trail.ts";
 
 /** The sections in the bottom bar of a phone. The others are behind its More button. */
 const PINNED = new Set(["Overview", "Services", "Key/Value", "Changes"]);

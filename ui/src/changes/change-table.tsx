@@ -1,7 +1,7 @@
 /** The table of changes: what changed, who changed it and when, and Undo. */
 import type { StateChange } from "@rollcall/client";
 import { Box, FileText, Lock, Network, ShieldCheck, Waypoints } from "lucide-static";
-import { hrefOf, queryValue, setQueryValue, urlOf } from "../app/location.ts";
+import { hrefOf, queryValue, setQueryValue, urlOf } from "../navigation/location.ts";
 import { columnWidths } from "../components/column-widths.ts";
 import { Icon } from "../components/icon.tsx";
 import { copy } from "../components/messages.tsx";

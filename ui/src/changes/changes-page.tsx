@@ -14,13 +14,13 @@ import {
 } from "./changes.ts";
 import { commandLine } from "../components/command-line.ts";
 import { reloadQueries } from "../api/live-query.ts";
-import { queryValue, setQueryValue, urlOf } from "../app/location.ts";
+import { queryValue, setQueryValue, urlOf } from "../navigation/location.ts";
 import { CopyButton } from "../components/copy-button.tsx";
 import { TextFilter } from "../components/filters.tsx";
 import { FirstStep, shownTarget } from "../components/first-step.tsx";
 import { useHold } from "../components/held-order.ts";
 import { Failure, Loading } from "../components/states.tsx";
-import { agentSettings } from "../api/agent-settings.ts";
+import { agentSettings } from "../agent-settings.ts";
 import { useAllowed } from "../api/permission.ts";
 import { PageHeader } from "../components/page-header.tsx";
 import { ChangeTable } from "./change-table.tsx";

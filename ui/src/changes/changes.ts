@@ -4,7 +4,7 @@ import { isBuiltIn } from "../access/built-in.ts";
 import type { WriteNeed } from "../api/permission.ts";
 import { ruleOf } from "../mesh/entry-rule.ts";
 import { parseTimeMs } from "../browser.ts";
-import type { Page } from "../app/routes.ts";
+import type { Page } from "../navigation/routes.ts";
 import {
   isMaintenanceCheck,
   isUnreachable,

@@ -4,7 +4,7 @@
  */
 import { Undo2 } from "lucide-static";
 import { useWriteObstacle, type WriteNeed } from "../api/permission.ts";
-import { queryValue, setQueryValue } from "../app/location.ts";
+import { queryValue, setQueryValue } from "../navigation/location.ts";
 import { Icon } from "../components/icon.tsx";
 import { lazy } from "../components/lazy.tsx";
 

@@ -7,7 +7,7 @@ import { useState } from "preact/hooks";
 import { useWriteObstacle } from "../api/permission.ts";
 import { client } from "../api/connection.ts";
 import { reloadQueries, useLoaded } from "../api/live-query.ts";
-import { setQueryValue } from "../app/location.ts";
+import { setQueryValue } from "../navigation/location.ts";
 import { Dialog, DialogHeading } from "../components/dialog.tsx";
 import { Findings } from "../components/findings.tsx";
 import { writeNeedOf } from "./changes.ts";

@@ -1,5 +1,5 @@
 /** The cluster's own health: its servers, the topics of `rollcall status`, storage and backups. */
-import { agentSettings } from "../api/agent-settings.ts";
+import { agentSettings } from "../agent-settings.ts";
 import { client, connection } from "../api/connection.ts";
 import { polled, useLive, useLoaded } from "../api/live-query.ts";
 import { CopyButton } from "../components/copy-button.tsx";

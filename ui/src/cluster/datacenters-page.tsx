@@ -2,7 +2,7 @@
 import { signal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import { serversOf, worstLevel, type Facts } from "../../../src/status/index.ts";
-import { agentSettings } from "../api/agent-settings.ts";
+import { agentSettings } from "../agent-settings.ts";
 import { ICONS } from "./cluster-status.ts";
 import { client, connection } from "../api/connection.ts";
 import {
@@ -13,7 +13,7 @@ import {
 } from "./datacenter-view.ts";
 import { createFactReader, READING_MAX_MS } from "./fact-reader.ts";
 import { polled, useLive } from "../api/live-query.ts";
-import { hrefOf } from "../app/location.ts";
+import { hrefOf } from "../navigation/location.ts";
 import { DatacenterMap, distanceText, ServerMark } from "./datacenter-map.tsx";
 import { manualHref } from "../components/first-step.tsx";
 import { isLoginOpen } from "../login/login-dialog.tsx";

@@ -1,7 +1,7 @@
 /** Connects the `FactReader` of `rollcall status` to the browser. */
 import { classifyError } from "../../../src/errors/index.ts";
 import { FactReader, type FactRequest, type FactResponse } from "../../../src/status/index.ts";
-import { agentSettings } from "../api/agent-settings.ts";
+import { agentSettings } from "../agent-settings.ts";
 import { after, fetchText, wallMs } from "../browser.ts";
 import { RemoteQueue } from "../api/remote-queue.ts";
 import { token } from "../api/token.ts";

@@ -1,6 +1,6 @@
 /** The Cluster page without a leader. Gossip is then the only source that lists the servers. */
 import { noLeaderTitle, serverMembers } from "../../../src/status/index.ts";
-import { agentSettings } from "../api/agent-settings.ts";
+import { agentSettings } from "../agent-settings.ts";
 import { client } from "../api/connection.ts";
 import { polled, useLive } from "../api/live-query.ts";
 import { Card } from "../components/card.tsx";

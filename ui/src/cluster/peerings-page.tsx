@@ -3,12 +3,12 @@
  */
 import type { Peering, ServiceSummary } from "@rollcall/client";
 import { useState } from "preact/hooks";
-import { agentSettings } from "../api/agent-settings.ts";
+import { agentSettings } from "../agent-settings.ts";
 import { parseTimeMs, wallMs } from "../browser.ts";
 import { columnWidths } from "../components/column-widths.ts";
 import { client } from "../api/connection.ts";
 import { polled, useLive } from "../api/live-query.ts";
-import { hrefOf, open } from "../app/location.ts";
+import { hrefOf, open } from "../navigation/location.ts";
 import { ConfirmButton } from "../components/confirm-button.tsx";
 import { Fields } from "../components/fields.tsx";
 import { countText, matchesFilter, needsFilter, TextFilter } from "../components/filters.tsx";
@@ -19,7 +19,7 @@ import { Rows } from "../components/rows.tsx";
 import { CardFailure, Empty, Notice, PartialNote, StaleNote } from "../components/states.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { useAllowed } from "../api/permission.ts";
-import type { Page } from "../app/routes.ts";
+import type { Page } from "../navigation/routes.ts";
 import { compareStatus, STATUS_WORDS, type Status } from "../../../src/status/index.ts";
 import { duration } from "../components/time.ts";
 import { Card } from "../components/card.tsx";

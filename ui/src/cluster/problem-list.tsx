@@ -2,7 +2,7 @@
 import { useState } from "preact/hooks";
 import type { Problem } from "../../../src/status/index.ts";
 import { ICONS } from "./cluster-status.ts";
-import { hrefOf } from "../app/location.ts";
+import { hrefOf } from "../navigation/location.ts";
 import { manualHref } from "../components/first-step.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import "./problem-list.css";

@@ -9,7 +9,7 @@ import { Command, PartialNote } from "../components/states.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { Card } from "../components/card.tsx";
 import { manualHref } from "../components/first-step.tsx";
-import { hrefOf } from "../app/location.ts";
+import { hrefOf } from "../navigation/location.ts";
 import { wallMs } from "../browser.ts";
 
 /** The largest number of names that are listed. Further ones are only counted. */

@@ -4,7 +4,7 @@ import { useRef } from "preact/hooks";
 import { isReadReplica, serversTitle } from "../../../src/status/index.ts";
 import { datacenter } from "../api/connection.ts";
 import type { Live } from "../api/live-query.ts";
-import { hrefOf } from "../app/location.ts";
+import { hrefOf } from "../navigation/location.ts";
 import { parseTimeMs, wallMs } from "../browser.ts";
 import { columnWidths } from "../components/column-widths.ts";
 import { Card } from "../components/card.tsx";

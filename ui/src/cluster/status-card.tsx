@@ -1,12 +1,12 @@
 /** The topics of `rollcall status`, with the same verdicts. */
 import type { Topic } from "../../../src/status/index.ts";
 import { clusterStatus, ICONS } from "./cluster-status.ts";
-import { hrefOf } from "../app/location.ts";
+import { hrefOf } from "../navigation/location.ts";
 import { Card } from "../components/card.tsx";
 import { ProblemList } from "./problem-list.tsx";
 import { Empty } from "../components/states.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
-import type { Page } from "../app/routes.ts";
+import type { Page } from "../navigation/routes.ts";
 
 const SHOWN_PROBLEMS_MAX = 5;
 

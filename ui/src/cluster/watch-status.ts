@@ -5,7 +5,7 @@
  */
 import { computed, effect, signal, untracked } from "@preact/signals";
 import { judgeCluster, worstLevel, type Fact, type Facts } from "../../../src/status/index.ts";
-import { agentSettings } from "../api/agent-settings.ts";
+import { agentSettings } from "../agent-settings.ts";
 import { isTabActive, pause, wallMs } from "../browser.ts";
 import { catalog } from "../api/catalog.ts";
 import { clusterStatus, datacenterFacts, ownFacts, type ClusterStatus } from "./cluster-status.ts";

@@ -3,7 +3,7 @@
  * same list.
  */
 import { STATUS_WORDS, STATUSES, type Status } from "../../../src/status/index.ts";
-import { queryValue, setQueryValue } from "../app/location.ts";
+import { queryValue, setQueryValue } from "../navigation/location.ts";
 
 /** Returns whether the text filter of the page matches one of the texts. */
 export const matchesFilter = (...texts: readonly string[]): boolean =>

@@ -2,7 +2,7 @@
  * The content of an empty page: what belongs there, a command that creates it, and a link to the
  * manual.
  */
-import { agentSettings } from "../api/agent-settings.ts";
+import { agentSettings } from "../agent-settings.ts";
 import { commandLine, type CommandTarget } from "./command-line.ts";
 import { datacenter } from "../api/connection.ts";
 import { Command, withCode } from "./states.tsx";

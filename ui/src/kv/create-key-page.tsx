@@ -4,14 +4,14 @@ import { useWriteObstacle } from "../api/permission.ts";
 import { client } from "../api/connection.ts";
 import { deleteKey, saveKey } from "./kv-changes.ts";
 import { syntaxOf } from "./kv-value.ts";
-import { hrefOf, open, queryValue } from "../app/location.ts";
+import { hrefOf, open, queryValue } from "../navigation/location.ts";
 import { CodeEditor, syntaxWarning } from "../editor/code-editor.tsx";
 import { Dialog } from "../components/dialog.tsx";
 import { Findings } from "../components/findings.tsx";
 import { say, sayChanged } from "../components/messages.tsx";
 import { PageHeader } from "../components/page-header.tsx";
 import { SaveButtons } from "../editor/text-editor.tsx";
-import type { Page } from "../app/routes.ts";
+import type { Page } from "../navigation/routes.ts";
 
 export function CreateKeyPage({ page }: { readonly page: Extract<Page, { name: "create-key" }> }) {
   const { dc, folder } = page;

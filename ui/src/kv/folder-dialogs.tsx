@@ -7,7 +7,7 @@ import { client } from "../api/connection.ts";
 import { copyFolder, createKeys, deleteKeys, type KeyRecord } from "./kv-changes.ts";
 import { sizeOf } from "./read-entries.ts";
 import { useLive } from "../api/live-query.ts";
-import { hrefOf, open } from "../app/location.ts";
+import { hrefOf, open } from "../navigation/location.ts";
 import { useUsage } from "../usage/read-usage.ts";
 import { DEFAULT_PERIOD } from "../usage/usage.ts";
 import { NameField } from "../components/confirm-button.tsx";

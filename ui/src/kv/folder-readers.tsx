@@ -4,7 +4,7 @@ import { Radio } from "lucide-static";
 import { Fragment } from "preact";
 import { catalog } from "../api/catalog.ts";
 import { datacenter } from "../api/connection.ts";
-import { hrefOf } from "../app/location.ts";
+import { hrefOf } from "../navigation/location.ts";
 import { countOf } from "../components/count-of.ts";
 import { Icon } from "../components/icon.tsx";
 import { useUsage } from "../usage/read-usage.ts";

@@ -2,11 +2,11 @@
 import type { StateChange } from "@rollcall/client";
 import { Download, Lock, Plus, Upload } from "lucide-static";
 import { useMemo } from "preact/hooks";
-import { agentSettings } from "../api/agent-settings.ts";
+import { agentSettings } from "../agent-settings.ts";
 import { useLive } from "../api/live-query.ts";
 import { useAllowed } from "../api/permission.ts";
 import { token } from "../api/token.ts";
-import { hrefOf, queryValue } from "../app/location.ts";
+import { hrefOf, queryValue } from "../navigation/location.ts";
 import { authorName } from "../changes/changes.ts";
 import { asArguments, commandLine } from "../components/command-line.ts";
 import { countOf } from "../components/count-of.ts";

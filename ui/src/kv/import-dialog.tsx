@@ -3,7 +3,7 @@ import type { KvEntry } from "@rollcall/client";
 import { useState } from "preact/hooks";
 import { Findings } from "../components/findings.tsx";
 import { useWriteObstacle } from "../api/permission.ts";
-import { agentSettings } from "../api/agent-settings.ts";
+import { agentSettings } from "../agent-settings.ts";
 import { client, consistency, datacenter } from "../api/connection.ts";
 import { reloadQueries } from "../api/live-query.ts";
 import { token } from "../api/token.ts";

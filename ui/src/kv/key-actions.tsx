@@ -5,7 +5,7 @@ import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { client, datacenter, writeObstacle } from "../api/connection.ts";
 import { useAllowed } from "../api/permission.ts";
-import { hrefOf } from "../app/location.ts";
+import { hrefOf } from "../navigation/location.ts";
 import { download } from "../browser.ts";
 import { asArguments, commandLine } from "../components/command-line.ts";
 import { Dialog } from "../components/dialog.tsx";

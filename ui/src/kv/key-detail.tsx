@@ -6,7 +6,7 @@ import { unfilteredVersionOf } from "../../../src/status/index.ts";
 import { writeObstacle } from "../api/connection.ts";
 import { useAllowed } from "../api/permission.ts";
 import { draftOf, setDraft } from "../app/drafts.ts";
-import { hrefOf, open } from "../app/location.ts";
+import { hrefOf, open } from "../navigation/location.ts";
 import { UndoButton } from "../changes/undo-button.tsx";
 import { Card, MoreLink } from "../components/card.tsx";
 import { countOf } from "../components/count-of.ts";

@@ -5,7 +5,7 @@
 import type { KvEntry, KvVersion, StateChange } from "@rollcall/client";
 import { useEffect, useState } from "preact/hooks";
 import { client } from "../api/connection.ts";
-import { hrefOf } from "../app/location.ts";
+import { hrefOf } from "../navigation/location.ts";
 import { parseTimeMs, wallMs } from "../browser.ts";
 import { authorName } from "../changes/changes.ts";
 import { Card } from "../components/card.tsx";

@@ -2,7 +2,7 @@
 import type { KvEntry, StateChange } from "@rollcall/client";
 import { FileText, Folder, KeyRound } from "lucide-static";
 import { useState } from "preact/hooks";
-import { hrefOf, queryValue, setQueryValue } from "../app/location.ts";
+import { hrefOf, queryValue, setQueryValue } from "../navigation/location.ts";
 import { authorName, authorOf } from "../changes/changes.ts";
 import { columnWidths } from "../components/column-widths.ts";
 import { Icon } from "../components/icon.tsx";

@@ -3,7 +3,7 @@ import { ChevronDown, ChevronRight, FileText, Folder, FolderOpen } from "lucide-
 import { useEffect, useState } from "preact/hooks";
 import { client, consistency } from "../api/connection.ts";
 import { polled, useLive, useLoaded } from "../api/live-query.ts";
-import { hrefOf } from "../app/location.ts";
+import { hrefOf } from "../navigation/location.ts";
 import { after } from "../browser.ts";
 import { Icon } from "../components/icon.tsx";
 import { folderOf, foldersOf, isFolder, readNames } from "./read-entries.ts";

@@ -6,7 +6,7 @@ import { client, writeObstacle } from "../api/connection.ts";
 import { useLive } from "../api/live-query.ts";
 import { useAllowed } from "../api/permission.ts";
 import { draftOf, setDraft } from "../app/drafts.ts";
-import { hrefOf, urlOf } from "../app/location.ts";
+import { hrefOf, urlOf } from "../navigation/location.ts";
 import { Card } from "../components/card.tsx";
 import { CopyButton } from "../components/copy-button.tsx";
 import { countOf } from "../components/count-of.ts";

@@ -1,6 +1,6 @@
 /** Key/Value: the folder tree, beside the open folder or key. */
 import { token } from "../api/token.ts";
-import type { Page } from "../app/routes.ts";
+import type { Page } from "../navigation/routes.ts";
 import { FolderView } from "./folder-view.tsx";
 import { OpenKeyDialog } from "./key-actions.tsx";
 import { KeyTree } from "./key-tree.tsx";

@@ -11,10 +11,10 @@
 import { type ACLOIDCMethod } from "@rollcall/client";
 import { signal } from "@preact/signals";
 import { isAclNotFound, reasonOf } from "../api/errors.ts";
-import { agentSettings } from "../api/agent-settings.ts";
+import { agentSettings } from "../agent-settings.ts";
 import { randomSecret, readStorage, writeStorage } from "../browser.ts";
 import { client } from "../api/connection.ts";
-import { replace, urlOf } from "../app/location.ts";
+import { replace, urlOf } from "../navigation/location.ts";
 import { say } from "../components/messages.tsx";
 import { currentCredential, discardToken, storeToken, type Credential } from "../api/token.ts";
 

@@ -2,7 +2,7 @@
 import { useMemo } from "preact/hooks";
 import { datacenter } from "../api/connection.ts";
 import { useLoaded } from "../api/live-query.ts";
-import { queryValue } from "../app/location.ts";
+import { queryValue } from "../navigation/location.ts";
 import { countOf } from "../components/count-of.ts";
 import { CallArrow, FailoverArrow, type Point } from "./arrows.tsx";
 import { OTHER_CALLERS, type Call } from "./calls.ts";

@@ -4,7 +4,7 @@ import type { ComponentChildren } from "preact";
 import { compareStatus, STATUS_WORDS, type Instance } from "../../../src/status/index.ts";
 import { catalog, overview } from "../api/catalog.ts";
 import { datacenter } from "../api/connection.ts";
-import { hrefOf } from "../app/location.ts";
+import { hrefOf } from "../navigation/location.ts";
 import { Icon } from "../components/icon.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { OTHER_CALLERS } from "./calls.ts";

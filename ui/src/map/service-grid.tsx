@@ -1,7 +1,7 @@
 /** All services of a large datacenter at a glance, and the worst of them by name. */
 import type { ServiceHealth } from "../../../src/status/index.ts";
 import { datacenter } from "../api/connection.ts";
-import { hrefOf, setQueryValue } from "../app/location.ts";
+import { hrefOf, setQueryValue } from "../navigation/location.ts";
 import { MoreLink } from "../components/card.tsx";
 import { serviceSubject, SubjectLine } from "./map-card.tsx";
 import { stateOf, type ServiceState } from "./service-state.ts";

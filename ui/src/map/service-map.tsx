@@ -2,9 +2,9 @@
 import { ChevronRight } from "lucide-static";
 import { useRef } from "preact/hooks";
 import type { ServiceHealth } from "../../../src/status/index.ts";
-import { agentSettings } from "../api/agent-settings.ts";
+import { agentSettings } from "../agent-settings.ts";
 import { datacenter } from "../api/connection.ts";
-import { hrefOf, queryValue, setQueryValue } from "../app/location.ts";
+import { hrefOf, queryValue, setQueryValue } from "../navigation/location.ts";
 import { Card } from "../components/card.tsx";
 import { manualHref } from "../components/first-step.tsx";
 import { Icon } from "../components/icon.tsx";

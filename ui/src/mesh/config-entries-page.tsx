@@ -2,13 +2,13 @@
 import { type ConfigKind } from "@rollcall/client";
 import { Plus } from "lucide-static";
 import { reasonOf } from "../api/errors.ts";
-import { agentSettings } from "../api/agent-settings.ts";
+import { agentSettings } from "../agent-settings.ts";
 import { columnWidths } from "../components/column-widths.ts";
 import { commandLine } from "../components/command-line.ts";
 import { CONFIG_KINDS, StoredEntry } from "./config-entries.ts";
 import { client } from "../api/connection.ts";
 import { useLive, withoutIndex, type ReadOptions } from "../api/live-query.ts";
-import { hrefOf } from "../app/location.ts";
+import { hrefOf } from "../navigation/location.ts";
 import { matchesFilter, needsFilter, TextFilter } from "../components/filters.tsx";
 import { FirstStep, shownTarget } from "../components/first-step.tsx";
 import { Rows } from "../components/rows.tsx";

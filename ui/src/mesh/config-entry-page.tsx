@@ -15,7 +15,7 @@ import {
 import { client, writeObstacle } from "../api/connection.ts";
 import { draftOf, setDraft } from "../app/drafts.ts";
 import { useLive, type ReadOptions } from "../api/live-query.ts";
-import { hrefOf, open } from "../app/location.ts";
+import { hrefOf, open } from "../navigation/location.ts";
 import { ConfirmButton } from "../components/confirm-button.tsx";
 import { shownTarget } from "../components/first-step.tsx";
 import { copy, sayChanged } from "../components/messages.tsx";
@@ -23,7 +23,7 @@ import { Failure, Loading, Notice, RequestButton } from "../components/states.ts
 import { LazyTextEditor, TextView } from "../editor/text-view.tsx";
 import { ruleOf } from "./entry-rule.ts";
 import { useAllowed, type WriteNeed } from "../api/permission.ts";
-import type { Page } from "../app/routes.ts";
+import type { Page } from "../navigation/routes.ts";
 import { PageHeader } from "../components/page-header.tsx";
 
 export function ConfigEntryPage({

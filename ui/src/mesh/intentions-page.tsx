@@ -21,14 +21,14 @@ import {
   type Connection,
 } from "./intentions.ts";
 import { useLive, withoutIndex, type ReadOptions } from "../api/live-query.ts";
-import { hrefOf, open, queryValue } from "../app/location.ts";
+import { hrefOf, open, queryValue } from "../navigation/location.ts";
 import { needsFilter, TextFilter } from "../components/filters.tsx";
 import { FirstStep, shownTarget } from "../components/first-step.tsx";
 import { PermissionsDialog } from "./permissions-dialog.tsx";
 import { Rows } from "../components/rows.tsx";
 import { ServiceNames } from "../services/service-names.tsx";
 import { Empty, Failure, Loading, PartialNote, withCode } from "../components/states.tsx";
-import type { Page } from "../app/routes.ts";
+import type { Page } from "../navigation/routes.ts";
 import { PageHeader } from "../components/page-header.tsx";
 import { ServicesTabs } from "../services/services-tabs.tsx";
 import "./intentions-page.css";

@@ -1,5 +1,5 @@
 /** A service's Mesh tab: its connections with their intentions, and its routes. */
-import { hrefOf } from "../app/location.ts";
+import { hrefOf } from "../navigation/location.ts";
 import { Card, MoreLink } from "../components/card.tsx";
 import { RoutingGraph } from "./routing-graph.tsx";
 import { TopologyGraph } from "./topology-graph.tsx";

@@ -7,7 +7,7 @@ import {
 import { reasonOf } from "../api/errors.ts";
 import { client } from "../api/connection.ts";
 import { polled, useLive, type ReadOptions } from "../api/live-query.ts";
-import { hrefOf } from "../app/location.ts";
+import { hrefOf } from "../navigation/location.ts";
 import { isAllowed } from "../api/permission.ts";
 import {
   routingOf,

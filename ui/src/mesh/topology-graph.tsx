@@ -1,13 +1,13 @@
 /** A service's downstreams and upstreams, with their health and whether they may connect. */
 import { type CheckServiceNode } from "@rollcall/client";
 import { isForbidden, reasonOf } from "../api/errors.ts";
-import { agentSettings } from "../api/agent-settings.ts";
+import { agentSettings } from "../agent-settings.ts";
 import { catalog, overview } from "../api/catalog.ts";
 import { client } from "../api/connection.ts";
 import { decide } from "./intention-writes.ts";
 import { ANY, arrow, conditionsOf, type Connection } from "./intentions.ts";
 import { polled, useLive, type ReadOptions } from "../api/live-query.ts";
-import { hrefOf } from "../app/location.ts";
+import { hrefOf } from "../navigation/location.ts";
 import { matchesFilter, needsFilter, TextFilter } from "../components/filters.tsx";
 import { manualHref } from "../components/first-step.tsx";
 import { Graph, type GraphEdge } from "../components/graph.tsx";

@@ -1,5 +1,5 @@
 /** Tells whether ACLs may have removed entries from a response about nodes. */
-import { agentSettings } from "../api/agent-settings.ts";
+import { agentSettings } from "../agent-settings.ts";
 import { token } from "../api/token.ts";
 import { clusterStatus } from "../cluster/cluster-status.ts";
 

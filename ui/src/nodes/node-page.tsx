@@ -7,7 +7,7 @@ import { faults, faultsNote } from "../api/catalog.ts";
 import { columnWidths } from "../components/column-widths.ts";
 import { client } from "../api/connection.ts";
 import { polled, useLive } from "../api/live-query.ts";
-import { hrefOf, queryValue, setQueryValue } from "../app/location.ts";
+import { hrefOf, queryValue, setQueryValue } from "../navigation/location.ts";
 import {
   clockTexts,
   dnsTexts,
@@ -51,7 +51,7 @@ import {
 } from "../components/states.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { distancesFrom, roundTripText, type Distance } from "./round-trip.ts";
-import type { Page } from "../app/routes.ts";
+import type { Page } from "../navigation/routes.ts";
 import { Card } from "../components/card.tsx";
 import { PageHeader } from "../components/page-header.tsx";
 import { Icon } from "../components/icon.tsx";

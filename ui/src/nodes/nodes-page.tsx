@@ -4,7 +4,7 @@ import { catalog, faults, faultsNote } from "../api/catalog.ts";
 import { columnWidths } from "../components/column-widths.ts";
 import { countOf } from "../components/count-of.ts";
 import { datacenter } from "../api/connection.ts";
-import { hrefOf, queryValue } from "../app/location.ts";
+import { hrefOf, queryValue } from "../navigation/location.ts";
 import { nodeHealths, nodesTitle, type NodeHealth } from "./nodes.ts";
 import { Choice, needsFilter, TextFilter } from "../components/filters.tsx";
 import { useHeldOrder } from "../components/held-order.ts";

@@ -4,7 +4,7 @@ import { ArrowRight, Box, FileText, Network, ShieldCheck } from "lucide-static";
 import { useMemo } from "preact/hooks";
 import { useAllowed } from "../api/permission.ts";
 import { usePolled } from "../api/use-polled.ts";
-import { hrefOf } from "../app/location.ts";
+import { hrefOf } from "../navigation/location.ts";
 import { wallMs } from "../browser.ts";
 import { authorName, changeLines, EDIT_KINDS, type ChangeLine } from "../changes/changes.ts";
 import { readHistory } from "../changes/read-history.ts";

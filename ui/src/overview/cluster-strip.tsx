@@ -9,7 +9,7 @@ import {
 } from "../../../src/status/index.ts";
 import { datacenters } from "../api/catalog.ts";
 import { usePolled } from "../api/use-polled.ts";
-import { hrefOf } from "../app/location.ts";
+import { hrefOf } from "../navigation/location.ts";
 import { clusterStatus, datacenterFacts, ownFacts, ICONS } from "../cluster/cluster-status.ts";
 import { MoreLink } from "../components/card.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";

@@ -2,11 +2,11 @@
 import { ArrowRight } from "lucide-static";
 import { useMemo } from "preact/hooks";
 import { worstFirst, type Overview } from "../../../src/status/index.ts";
-import { agentSettings } from "../api/agent-settings.ts";
+import { agentSettings } from "../agent-settings.ts";
 import { catalog, datacenters, overview } from "../api/catalog.ts";
 import { connection } from "../api/connection.ts";
 import { usePolled } from "../api/use-polled.ts";
-import { hrefOf } from "../app/location.ts";
+import { hrefOf } from "../navigation/location.ts";
 import { wallMs } from "../browser.ts";
 import { readHistory } from "../changes/read-history.ts";
 import { clusterStatus } from "../cluster/cluster-status.ts";

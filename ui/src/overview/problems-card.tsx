@@ -3,7 +3,7 @@ import { History } from "lucide-static";
 import { useState } from "preact/hooks";
 import { datacenter } from "../api/connection.ts";
 import { usePolled } from "../api/use-polled.ts";
-import { hrefOf } from "../app/location.ts";
+import { hrefOf } from "../navigation/location.ts";
 import { formatTimeMs, parseTimeMs, wallMs } from "../browser.ts";
 import { Card } from "../components/card.tsx";
 import { manualHref } from "../components/first-step.tsx";

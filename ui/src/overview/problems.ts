@@ -16,7 +16,7 @@ import {
   type ServiceHealth,
   type Topic,
 } from "../../../src/status/index.ts";
-import type { Page } from "../app/routes.ts";
+import type { Page } from "../navigation/routes.ts";
 import { SERVERS_SERVICE } from "../map/calls.ts";
 import { stateOf, type ServiceState } from "../map/service-state.ts";
 

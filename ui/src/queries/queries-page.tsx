@@ -5,7 +5,7 @@ import { client } from "../api/connection.ts";
 import { useLive } from "../api/live-query.ts";
 import { isAllowed } from "../api/permission.ts";
 import { token } from "../api/token.ts";
-import { hrefOf, queryValue, replace, setQueryValue } from "../app/location.ts";
+import { hrefOf, queryValue, replace, setQueryValue } from "../navigation/location.ts";
 import { columnWidths } from "../components/column-widths.ts";
 import { commandLine } from "../components/command-line.ts";
 import { matchesFilter, needsFilter, TextFilter } from "../components/filters.tsx";

@@ -3,12 +3,12 @@ import type { PreparedQuery, PreparedQueryExecuteResponse } from "@rollcall/clie
 import { CornerDownRight, Play } from "lucide-static";
 import { useState } from "preact/hooks";
 import { compareInstances, instanceOf } from "../../../src/status/index.ts";
-import { agentSettings } from "../api/agent-settings.ts";
+import { agentSettings } from "../agent-settings.ts";
 import { client } from "../api/connection.ts";
 import { reloadQueries } from "../api/live-query.ts";
 import { useAllowed } from "../api/permission.ts";
 import { usePolled } from "../api/use-polled.ts";
-import { hrefOf, open, queryValue, setQueryValue } from "../app/location.ts";
+import { hrefOf, open, queryValue, setQueryValue } from "../navigation/location.ts";
 import { Card } from "../components/card.tsx";
 import { ConfirmButton } from "../components/confirm-button.tsx";
 import { Icon } from "../components/icon.tsx";

@@ -11,12 +11,12 @@ import {
   Wrench,
 } from "lucide-static";
 import { datacenters } from "../api/catalog.ts";
-import { agentSettings } from "../api/agent-settings.ts";
+import { agentSettings } from "../agent-settings.ts";
 import { token } from "../api/token.ts";
-import { hrefOf, open, page } from "../app/location.ts";
+import { hrefOf, open, page } from "../navigation/location.ts";
 import { setPreferences } from "../app/preferences.ts";
-import { inDatacenter, type Page } from "../app/routes.ts";
-import { SECTIONS } from "../app/sections.ts";
+import { inDatacenter, type Page } from "../navigation/routes.ts";
+import { SECTIONS } from "../navigation/sections.ts";
 import { copy } from "../components/messages.tsx";
 import { logOut } from "../login/login.ts";
 import { matchesWords, objectOf, searchNames, type Result, type Searchable } from "./search.ts";

@@ -2,7 +2,7 @@
  * Maintenance mode and deregistration at the agent of a node. Only that agent can do both: if a
  * client changed the catalog, the agent would change it back at its next sync.
  */
-import { agentSettings } from "../api/agent-settings.ts";
+import { agentSettings } from "../agent-settings.ts";
 import { client, datacenter } from "../api/connection.ts";
 
 export interface AgentTarget {

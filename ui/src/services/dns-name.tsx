@@ -1,5 +1,5 @@
 /** The DNS name of a service or a prepared query. */
-import { agentSettings } from "../api/agent-settings.ts";
+import { agentSettings } from "../agent-settings.ts";
 import { datacenter } from "../api/connection.ts";
 import { CopyButton } from "../components/copy-button.tsx";
 

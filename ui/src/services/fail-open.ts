@@ -3,7 +3,7 @@
  * off.
  */
 import type { CallOptions, ExplainedInstances } from "@rollcall/client";
-import { agentSettings } from "../api/agent-settings.ts";
+import { agentSettings } from "../agent-settings.ts";
 import { client } from "../api/connection.ts";
 import { polled, reloadQueries, useLive } from "../api/live-query.ts";
 

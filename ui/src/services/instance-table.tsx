@@ -9,7 +9,7 @@ import {
   type RolloutInstance,
 } from "../../../src/status/index.ts";
 import { catalog, faults } from "../api/catalog.ts";
-import { hrefOf } from "../app/location.ts";
+import { hrefOf } from "../navigation/location.ts";
 import { columnWidths } from "../components/column-widths.ts";
 import { Headings } from "../components/rows.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";

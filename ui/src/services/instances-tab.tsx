@@ -8,8 +8,8 @@ import {
   type Instance,
 } from "../../../src/status/index.ts";
 import { faults } from "../api/catalog.ts";
-import { hrefOf } from "../app/location.ts";
-import type { InstanceKey } from "../app/routes.ts";
+import { hrefOf } from "../navigation/location.ts";
+import type { InstanceKey } from "../navigation/routes.ts";
 import { wallMs } from "../browser.ts";
 import { Card } from "../components/card.tsx";
 import { Checks } from "../components/checks.tsx";

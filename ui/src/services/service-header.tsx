@@ -10,9 +10,9 @@ import {
 } from "lucide-static";
 import { useState } from "preact/hooks";
 import { describeInstances, isHalted } from "../../../src/status/index.ts";
-import { agentSettings, dashboardUrlOf } from "../api/agent-settings.ts";
+import { agentSettings, dashboardUrlOf } from "../agent-settings.ts";
 import { catalog, faults, overview } from "../api/catalog.ts";
-import { hrefOf, setQueryValue, urlOf } from "../app/location.ts";
+import { hrefOf, setQueryValue, urlOf } from "../navigation/location.ts";
 import { Icon } from "../components/icon.tsx";
 import { Menu } from "../components/menu.tsx";
 import { copy } from "../components/messages.tsx";

@@ -1,11 +1,11 @@
 /** The list of services, with those that need attention first. */
 import { useMemo } from "preact/hooks";
-import { agentSettings } from "../api/agent-settings.ts";
+import { agentSettings } from "../agent-settings.ts";
 import { catalog, faultsNote, overview } from "../api/catalog.ts";
 import { columnWidths } from "../components/column-widths.ts";
 import { datacenter } from "../api/connection.ts";
 import { useFailOpen, type FailOpenState } from "./fail-open.ts";
-import { hrefOf, queryValue, setQueryValue, urlOf } from "../app/location.ts";
+import { hrefOf, queryValue, setQueryValue, urlOf } from "../navigation/location.ts";
 import { CopyButton } from "../components/copy-button.tsx";
 import { Choice, needsFilter, TextFilter } from "../components/filters.tsx";
 import { LocalFirstStep } from "../components/first-step.tsx";

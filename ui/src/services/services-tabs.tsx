@@ -1,6 +1,6 @@
 /** The tabs of the Services section. */
-import { hrefOf, page } from "../app/location.ts";
-import type { Page } from "../app/routes.ts";
+import { hrefOf, page } from "../navigation/location.ts";
+import type { Page } from "../navigation/routes.ts";
 import { Tabs } from "../components/tabs.tsx";
 
 export function ServicesTabs() {

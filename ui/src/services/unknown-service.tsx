@@ -4,7 +4,7 @@ import { similarNames } from "../../../src/status/index.ts";
 import { datacenters, loadDatacenters, overview } from "../api/catalog.ts";
 import { client } from "../api/connection.ts";
 import { useAllowed } from "../api/permission.ts";
-import { hrefOf } from "../app/location.ts";
+import { hrefOf } from "../navigation/location.ts";
 import { Command, Denied } from "../components/states.tsx";
 
 export function UnknownService({

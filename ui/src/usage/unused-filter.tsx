@@ -2,7 +2,7 @@
  * The filter "unused" of the lists of services, keys and tokens, and the note on the entries whose
  * use is unknown.
  */
-import { queryValue } from "../app/location.ts";
+import { queryValue } from "../navigation/location.ts";
 import type { Usage } from "./read-usage.ts";
 import { PERIODS, periodText, stateOf, type Verdict } from "./usage.ts";
 import { Choice } from "../components/filters.tsx";

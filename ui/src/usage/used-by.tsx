@@ -4,12 +4,12 @@
  */
 import type { Use, UsageReport } from "@rollcall/client";
 import { useState } from "preact/hooks";
-import { agentSettings } from "../api/agent-settings.ts";
+import { agentSettings } from "../agent-settings.ts";
 import { parseTimeMs } from "../browser.ts";
 import { catalog } from "../api/catalog.ts";
 import { client, datacenter } from "../api/connection.ts";
 import { useLoaded } from "../api/live-query.ts";
-import { hrefOf, queryValue, setQueryValue } from "../app/location.ts";
+import { hrefOf, queryValue, setQueryValue } from "../navigation/location.ts";
 import { useUsage, type Usage } from "./read-usage.ts";
 import { dayOf } from "../components/time.ts";
 import { token } from "../api/token.ts";

@@ -1,5 +1,5 @@
 /** The two directions of Diagnose: callers that look a service up, and its own connections. */
-import { hrefOf, page } from "../../app/location.ts";
+import { hrefOf, page } from "../../navigation/location.ts";
 import { Tabs } from "../../components/tabs.tsx";
 
 const TABS = [

@@ -1,11 +1,11 @@
 /** Diagnose: which instances a lookup returns, and why it leaves out the others. */
 import type { ExplainedInstances } from "@rollcall/client";
-import { agentSettings } from "../../api/agent-settings.ts";
+import { agentSettings } from "../../agent-settings.ts";
 import { datacenters, faults, faultsNote } from "../../api/catalog.ts";
 import { columnWidths } from "../../components/column-widths.ts";
 import { client } from "../../api/connection.ts";
 import { useLive, withoutIndex } from "../../api/live-query.ts";
-import { hrefOf, open, queryValue, setQueryValue, urlOf } from "../../app/location.ts";
+import { hrefOf, open, queryValue, setQueryValue, urlOf } from "../../navigation/location.ts";
 import {
   ASK_AS,
   criticalChecks,
@@ -34,7 +34,7 @@ import { Basis, Findings } from "../../components/findings.tsx";
 import { Headings } from "../../components/rows.tsx";
 import { Command, Failure, Loading, PartialNote } from "../../components/states.tsx";
 import { StatusIcon } from "../../components/status-icon.tsx";
-import { inDatacenter, type Page } from "../../app/routes.ts";
+import { inDatacenter, type Page } from "../../navigation/routes.ts";
 import { isSidecar, useMeshEndpoints } from "../../mesh/sidecars.ts";
 import { useFailover } from "../../map/read-failover.ts";
 import { dnsNameOf } from "../dns-name.tsx";

@@ -3,7 +3,7 @@
  * sentences.
  */
 import type { CheckServiceNode, ExplainedInstances } from "@rollcall/client";
-import { agentSettings } from "../../api/agent-settings.ts";
+import { agentSettings } from "../../agent-settings.ts";
 import { instanceKey, instanceOf, type Instance } from "../../../../src/status/index.ts";
 import { shellWord } from "../../components/command-line.ts";
 

@@ -3,7 +3,7 @@ import { FileText, History } from "lucide-static";
 import { parseTimeMs, wallMs } from "../../browser.ts";
 import { changeLines, EDIT_KINDS, kindsOf, type ChangeLine } from "../../changes/changes.ts";
 import { dropsOf, type Drop, type HealthStep } from "./health-steps.ts";
-import { queryValue, setQueryValue } from "../../app/location.ts";
+import { queryValue, setQueryValue } from "../../navigation/location.ts";
 import { HealthChart } from "./health-chart.tsx";
 import { StatusIcon } from "../../components/status-icon.tsx";
 import { UndoButton } from "../../changes/undo-button.tsx";

@@ -2,7 +2,7 @@
 import type { StateChange } from "@rollcall/client";
 import type { ComponentChildren } from "preact";
 import { usePolled } from "../../api/use-polled.ts";
-import { hrefOf, open, setQueryValue } from "../../app/location.ts";
+import { hrefOf, open, setQueryValue } from "../../navigation/location.ts";
 import { parseTimeMs, wallMs } from "../../browser.ts";
 import { useHistory } from "../../changes/read-history.ts";
 import { Card } from "../../components/card.tsx";

@@ -6,7 +6,7 @@
 import type { HealthCheck, StateChange } from "@rollcall/client";
 import { parseTimeMs } from "../../browser.ts";
 import type { RecordedChanges } from "../../changes/changes.ts";
-import type { InstanceKey } from "../../app/routes.ts";
+import type { InstanceKey } from "../../navigation/routes.ts";
 
 export interface PresentHealth {
   readonly service: string;

@@ -1,7 +1,7 @@
 /** Each instance's status over time, found by undoing the recorded changes from the present. */
 import type { HealthCheck, StateChange } from "@rollcall/client";
 import { instanceKey, statusOfChecks, type Status } from "../../../../src/status/index.ts";
-import type { InstanceKey } from "../../app/routes.ts";
+import type { InstanceKey } from "../../navigation/routes.ts";
 import { parseTimeMs, wallMs } from "../../browser.ts";
 import { plannedRestartsOf, type PlannedRestart } from "../../changes/planned-restarts.ts";
 import type { PresentHealth } from "./health-steps.ts";

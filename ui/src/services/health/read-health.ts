@@ -2,7 +2,7 @@
 import type { CallOptions, CheckServiceNode, Client } from "@rollcall/client";
 import { useMemo } from "preact/hooks";
 import { usePolled } from "../../api/use-polled.ts";
-import { queryValue } from "../../app/location.ts";
+import { queryValue } from "../../navigation/location.ts";
 import { wallMs } from "../../browser.ts";
 import { readHistory } from "../../changes/read-history.ts";
 import { healthKeyOf, type ServiceView } from "../service-view.ts";

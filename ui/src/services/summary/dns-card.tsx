@@ -1,7 +1,7 @@
 /** A service's DNS names, each with the answer that it gives now. */
 import type { ExplainedInstances } from "@rollcall/client";
 import type { Status } from "../../../../src/status/index.ts";
-import { agentSettings } from "../../api/agent-settings.ts";
+import { agentSettings } from "../../agent-settings.ts";
 import { usePolled } from "../../api/use-polled.ts";
 import { Card } from "../../components/card.tsx";
 import { StatusIcon } from "../../components/status-icon.tsx";

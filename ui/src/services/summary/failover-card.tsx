@@ -1,7 +1,7 @@
 /** The places that a service's prepared query tries, and the one that answers now. */
 import { Lock } from "lucide-static";
 import { faults } from "../../api/catalog.ts";
-import { hrefOf, setQueryValue } from "../../app/location.ts";
+import { hrefOf, setQueryValue } from "../../navigation/location.ts";
 import { Card } from "../../components/card.tsx";
 import { Empty } from "../../components/states.tsx";
 import { capitalize, describeHealthy, type ServiceView } from "../service-view.ts";

@@ -1,6 +1,6 @@
 /** The rollout of a service's settings, and their last change. */
 import { isHalted, isSettingName } from "../../../../src/status/index.ts";
-import { hrefOf } from "../../app/location.ts";
+import { hrefOf } from "../../navigation/location.ts";
 import { wallMs } from "../../browser.ts";
 import { authorName, changeLines } from "../../changes/changes.ts";
 import { useHistory } from "../../changes/read-history.ts";

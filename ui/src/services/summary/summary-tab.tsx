@@ -1,7 +1,7 @@
 /** The Summary tab: how a service is doing, how to reach it, and who depends on it. */
 import { compareInstances } from "../../../../src/status/index.ts";
 import { faults } from "../../api/catalog.ts";
-import { hrefOf } from "../../app/location.ts";
+import { hrefOf } from "../../navigation/location.ts";
 import { Card, MoreLink } from "../../components/card.tsx";
 import { useHeldOrder } from "../../components/held-order.ts";
 import { Empty } from "../../components/states.tsx";

@@ -3,7 +3,7 @@
  * without loading a page.
  */
 import { computed, signal } from "@preact/signals";
-import { agentSettings } from "../api/agent-settings.ts";
+import { agentSettings } from "../agent-settings.ts";
 import { pageOf, pathOf, type Page } from "./routes.ts";
 
 const base = new URL(".", document.baseURI);

@@ -2,7 +2,7 @@
 import { Card } from "../components/card.tsx";
 import { PageHeader } from "../components/page-header.tsx";
 import { Segmented, type SegmentedProps } from "../components/tabs.tsx";
-import { preferences, setPreferences } from "./preferences.ts";
+import { preferences, setPreferences } from "../preferences.ts";
 import "./preferences-page.css";
 
 const ON_OFF = [

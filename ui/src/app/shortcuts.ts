@@ -7,7 +7,7 @@ import { signal } from "@preact/signals";
 import { hrefOf, open } from "../navigation/location.ts";
 import { datacenter } from "../api/connection.ts";
 import { copy } from "../components/messages.tsx";
-import { preferences } from "./preferences.ts";
+import { preferences } from "../preferences.ts";
 import { SECTIONS } from "../navigation/sections.ts";
 
 export const isSearchOpen = signal(false);

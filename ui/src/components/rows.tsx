@@ -5,7 +5,7 @@
 import { cloneElement, type ComponentChildren, type VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { ColumnWidths } from "./column-widths.ts";
-import { rowHeightPx } from "../app/preferences.ts";
+import { rowHeightPx } from "../preferences.ts";
 
 /** Tables up to this size are rendered completely, which also lets the browser search in them. */
 const COMPLETE_MAX = 150;

@@ -5,7 +5,7 @@
 import { useState } from "preact/hooks";
 import { Findings } from "../components/findings.tsx";
 import { useWriteObstacle, type WriteNeed } from "../api/permission.ts";
-import { setDraft, type Draft, type Version } from "../app/drafts.ts";
+import { setDraft, type Draft, type Version } from "./drafts.ts";
 import { syntaxOf } from "../kv/kv-value.ts";
 import { CodeEditor, syntaxWarning } from "./code-editor.tsx";
 import { Dialog } from "../components/dialog.tsx";

@@ -5,7 +5,7 @@ import { useMemo, useState } from "preact/hooks";
 import { unfilteredVersionOf } from "../../../src/status/index.ts";
 import { writeObstacle } from "../api/connection.ts";
 import { useAllowed } from "../api/permission.ts";
-import { draftOf, setDraft } from "../app/drafts.ts";
+import { draftOf, setDraft } from "../editor/drafts.ts";
 import { hrefOf, open } from "../navigation/location.ts";
 import { UndoButton } from "../changes/undo-button.tsx";
 import { Card, MoreLink } from "../components/card.tsx";

@@ -5,7 +5,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { client, writeObstacle } from "../api/connection.ts";
 import { useLive } from "../api/live-query.ts";
 import { useAllowed } from "../api/permission.ts";
-import { draftOf, setDraft } from "../app/drafts.ts";
+import { draftOf, setDraft } from "../editor/drafts.ts";
 import { hrefOf, urlOf } from "../navigation/location.ts";
 import { Card } from "../components/card.tsx";
 import { CopyButton } from "../components/copy-button.tsx";

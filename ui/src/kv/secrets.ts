@@ -2,7 +2,7 @@
  * Decides which values stay masked until a click. Masking protects a shared screen, not the value:
  * the token may read it anyway.
  */
-import { preferences } from "../app/preferences.ts";
+import { preferences } from "../preferences.ts";
 
 export const MASK = "••••••••••••";
 

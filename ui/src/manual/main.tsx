@@ -5,7 +5,7 @@
  */
 import { computed, signal } from "@preact/signals";
 import { render } from "preact";
-import { applyPreferences, preferences } from "../app/preferences.ts";
+import { applyPreferences, preferences } from "../preferences.ts";
 import { fetchText } from "../browser.ts";
 import { createSearch, type Search, type SearchEntry } from "./search-index.ts";
 import "./manual.css";

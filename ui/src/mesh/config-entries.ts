@@ -3,7 +3,7 @@
  * another change.
  */
 import type { Client, ConfigEntryInput, ConfigKind } from "@rollcall/client";
-import type { Version } from "../app/drafts.ts";
+import type { Version } from "../editor/drafts.ts";
 
 interface KindInfo {
   readonly purpose: string;

@@ -13,7 +13,7 @@ import {
   StoredEntry,
 } from "./config-entries.ts";
 import { client, writeObstacle } from "../api/connection.ts";
-import { draftOf, setDraft } from "../app/drafts.ts";
+import { draftOf, setDraft } from "../editor/drafts.ts";
 import { useLive, type ReadOptions } from "../api/live-query.ts";
 import { hrefOf, open } from "../navigation/location.ts";
 import { ConfirmButton } from "../components/confirm-button.tsx";

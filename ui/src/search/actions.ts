@@ -14,7 +14,7 @@ import { datacenters } from "../api/catalog.ts";
 import { agentSettings } from "../agent-settings.ts";
 import { token } from "../api/token.ts";
 import { hrefOf, open, page } from "../navigation/location.ts";
-import { setPreferences } from "../app/preferences.ts";
+import { setPreferences } from "../preferences.ts";
 import { inDatacenter, type Page } from "../navigation/routes.ts";
 import { SECTIONS } from "../navigation/sections.ts";
 import { copy } from "../components/messages.tsx";

@@ -1,6 +1,6 @@
 /** Settings of this browser, and the effect of those that concern the whole page. */
 import { computed, effect, signal } from "@preact/signals";
-import { readStorage, writeStorage } from "../browser.ts";
+import { readStorage, writeStorage } from "./browser.ts";
 
 const KEY = "rollcall-preferences";
 export interface Preferences {

@@ -7,7 +7,7 @@ import { computed, signal } from "@preact/signals";
 import { agentSettings } from "../agent-settings.ts";
 import { page } from "../navigation/location.ts";
 import { wallMs } from "../browser.ts";
-import { ownFacts } from "../cluster/cluster-status.ts";
+import { ownFacts } from "./cluster-status.ts";
 import { client, datacenter } from "./connection.ts";
 import { LiveQuery, polled, type ReadOptions } from "./live-query.ts";
 import {

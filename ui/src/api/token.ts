@@ -99,3 +99,5 @@ function keptCredential(): Credential | undefined {
   writeStorage("local", KEY, "");
   return undefined;
 }
+
+export const isLoginOpen = signal(false);

@@ -3,12 +3,11 @@ import { CircleUser, Info, Keyboard, LogIn, LogOut } from "lucide-static";
 import { agentSettings } from "../agent-settings.ts";
 import { client } from "../api/connection.ts";
 import { useLoaded } from "../api/live-query.ts";
-import { token } from "../api/token.ts";
+import { token, isLoginOpen } from "../api/token.ts";
 import { Icon } from "../components/icon.tsx";
 import { Menu } from "../components/menu.tsx";
 import { ownChanges, undo } from "../components/messages.tsx";
 import { timeOfDay } from "../components/time.ts";
-import { isLoginOpen } from "../login/login-dialog.tsx";
 import { logOut } from "../login/login.ts";
 import { isKeyListOpen } from "./shortcuts.ts";
 

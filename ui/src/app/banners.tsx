@@ -2,7 +2,7 @@
 import type { Topic } from "../../../src/status/index.ts";
 import { catalog } from "../api/catalog.ts";
 import { checkConnection, connection, connectionSinceMs } from "../api/connection.ts";
-import { clusterStatus, ICONS, isKnownProblem } from "../cluster/cluster-status.ts";
+import { clusterStatus, ICONS, isKnownProblem } from "../api/cluster-status.ts";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { timeOfDay } from "../components/time.ts";
 import { hrefOf, page } from "../navigation/location.ts";

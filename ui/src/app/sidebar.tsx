@@ -5,7 +5,7 @@ import logo from "../../rollcall.svg";
 import { agentSettings } from "../agent-settings.ts";
 import { brokenNodes, catalog, datacenters, loadDatacenters, overview } from "../api/catalog.ts";
 import { datacenter } from "../api/connection.ts";
-import { clusterStatus, isClusterProblem } from "../cluster/cluster-status.ts";
+import { clusterStatus, isClusterProblem } from "../api/cluster-status.ts";
 import { manualHref } from "../components/first-step.tsx";
 import { Icon } from "../components/icon.tsx";
 import { stateOf } from "../map/service-state.ts";

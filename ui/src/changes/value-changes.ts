@@ -4,7 +4,7 @@ import { useMemo } from "preact/hooks";
 import { client } from "../api/connection.ts";
 import { useLoaded } from "../api/live-query.ts";
 import { decodeBase64, textOf } from "../kv/value-text.ts";
-import { readEntries } from "../kv/read-entries.ts";
+import { readEntries } from "../api/read-entries.ts";
 import { shortChange, type ShortChange } from "./short-change.ts";
 
 /** Values can be large, so only the latest writes show theirs. */

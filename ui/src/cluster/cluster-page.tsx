@@ -6,7 +6,7 @@ import { CopyButton } from "../components/copy-button.tsx";
 import { PageHeader } from "../components/page-header.tsx";
 import { Notice } from "../components/states.tsx";
 import { SaveSnapshot } from "./cluster-actions.tsx";
-import { clusterStatus, ICONS } from "./cluster-status.ts";
+import { clusterStatus, ICONS } from "../api/cluster-status.ts";
 import { ClusterTabs } from "./cluster-tabs.tsx";
 import { clusterVerdict, reportOf } from "./cluster-verdict.ts";
 import { NoLeader } from "./no-leader.tsx";

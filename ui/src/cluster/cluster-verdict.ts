@@ -1,6 +1,6 @@
 /** The heading of the Cluster page, and its text for a chat. */
 import type { Level } from "../../../src/status/index.ts";
-import { isClusterProblem, isKnownProblem, type ClusterStatus } from "./cluster-status.ts";
+import { isClusterProblem, isKnownProblem, type ClusterStatus } from "../api/cluster-status.ts";
 
 export interface ClusterVerdict {
   readonly level: Level;

@@ -2,7 +2,7 @@
  * Draws the datacenters around that of the agent, with their servers and their round-trip times.
  * Rows have a fixed height, so the lines need no measuring, and no two of them cross.
  */
-import { ICONS } from "./cluster-status.ts";
+import { ICONS } from "../api/cluster-status.ts";
 import type { DatacenterView, ServerView } from "./datacenter-view.ts";
 import { roundTripText } from "../nodes/round-trip.ts";
 import { StatusIcon } from "../components/status-icon.tsx";

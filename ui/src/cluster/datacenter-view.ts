@@ -15,7 +15,7 @@ import {
   type Problem,
   type Topic,
 } from "../../../src/status/index.ts";
-import { isKnownProblem, problemOfServer } from "./cluster-status.ts";
+import { isKnownProblem, problemOfServer } from "../api/cluster-status.ts";
 import { coordinatesOf, medianMs } from "../nodes/round-trip.ts";
 
 export interface DatacenterSources {

@@ -3,7 +3,7 @@ import { signal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import { serversOf, worstLevel, type Facts } from "../../../src/status/index.ts";
 import { agentSettings } from "../agent-settings.ts";
-import { ICONS } from "./cluster-status.ts";
+import { ICONS } from "../api/cluster-status.ts";
 import { client, connection } from "../api/connection.ts";
 import {
   datacentersTitle,
@@ -16,14 +16,13 @@ import { polled, useLive } from "../api/live-query.ts";
 import { hrefOf } from "../navigation/location.ts";
 import { DatacenterMap, distanceText, ServerMark } from "./datacenter-map.tsx";
 import { manualHref } from "../components/first-step.tsx";
-import { isLoginOpen } from "../login/login-dialog.tsx";
 import { ProblemList } from "./problem-list.tsx";
 import { Loading, Notice } from "../components/states.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
-import { token } from "../api/token.ts";
+import { token, isLoginOpen } from "../api/token.ts";
 import { datacenterNames, NO_DATACENTERS, repeat, whileActive } from "./watch-status.ts";
 import { PageHeader } from "../components/page-header.tsx";
-import { datacenterFacts } from "./cluster-status.ts";
+import { datacenterFacts } from "../api/cluster-status.ts";
 import { ClusterTabs } from "./cluster-tabs.tsx";
 import "./datacenters-page.css";
 

@@ -1,7 +1,7 @@
 /** The problems of `rollcall status`, each with a link to its runbook in the manual. */
 import { useState } from "preact/hooks";
 import type { Problem } from "../../../src/status/index.ts";
-import { ICONS } from "./cluster-status.ts";
+import { ICONS } from "../api/cluster-status.ts";
 import { hrefOf } from "../navigation/location.ts";
 import { manualHref } from "../components/first-step.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";

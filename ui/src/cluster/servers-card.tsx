@@ -13,7 +13,7 @@ import { CardFailure, Empty } from "../components/states.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { duration } from "../components/time.ts";
 import { TransferLeadership } from "./cluster-actions.tsx";
-import { clusterStatus, ICONS, problemOfServer } from "./cluster-status.ts";
+import { clusterStatus, ICONS, problemOfServer } from "../api/cluster-status.ts";
 import { programOf } from "./programs.ts";
 
 /**

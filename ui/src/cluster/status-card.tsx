@@ -1,6 +1,6 @@
 /** The topics of `rollcall status`, with the same verdicts. */
 import type { Topic } from "../../../src/status/index.ts";
-import { clusterStatus, ICONS } from "./cluster-status.ts";
+import { clusterStatus, ICONS } from "../api/cluster-status.ts";
 import { hrefOf } from "../navigation/location.ts";
 import { Card } from "../components/card.tsx";
 import { ProblemList } from "./problem-list.tsx";

@@ -8,7 +8,12 @@ import { judgeCluster, worstLevel, type Fact, type Facts } from "../../../src/st
 import { agentSettings } from "../agent-settings.ts";
 import { isTabActive, pause, wallMs } from "../browser.ts";
 import { catalog } from "../api/catalog.ts";
-import { clusterStatus, datacenterFacts, ownFacts, type ClusterStatus } from "./cluster-status.ts";
+import {
+  clusterStatus,
+  datacenterFacts,
+  ownFacts,
+  type ClusterStatus,
+} from "../api/cluster-status.ts";
 import { client, connection, datacenter } from "../api/connection.ts";
 import { createFactReader, READING_MAX_MS } from "./fact-reader.ts";
 import { token } from "../api/token.ts";

@@ -5,7 +5,7 @@ import { useWriteObstacle } from "../api/permission.ts";
 import { asArguments, commandLine } from "../components/command-line.ts";
 import { client } from "../api/connection.ts";
 import { copyFolder, createKeys, deleteKeys, type KeyRecord } from "./kv-changes.ts";
-import { sizeOf } from "./read-entries.ts";
+import { sizeOf } from "../api/read-entries.ts";
 import { useLive } from "../api/live-query.ts";
 import { hrefOf, open } from "../navigation/location.ts";
 import { useUsage } from "../usage/read-usage.ts";

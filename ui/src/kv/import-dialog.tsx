@@ -13,7 +13,7 @@ import { Dialog } from "../components/dialog.tsx";
 import { say, sayChanged } from "../components/messages.tsx";
 import { formatExport, parseExport, type ExportedKey } from "./export-format.ts";
 import { deleteKeys, putKeys, type KeyRecord } from "./kv-changes.ts";
-import { readEntries, readTree } from "./read-entries.ts";
+import { readEntries, readTree } from "../api/read-entries.ts";
 import { ValueDiff } from "./value-view.tsx";
 
 const [SHOWN_MAX, OPEN_MAX] = [50, 3];

@@ -9,7 +9,7 @@ import { Icon } from "../components/icon.tsx";
 import { RowMenu } from "./key-actions.tsx";
 import { KeyDetail } from "./key-detail.tsx";
 import { agoText } from "./key-history.tsx";
-import { isFolder } from "./read-entries.ts";
+import { isFolder } from "../api/read-entries.ts";
 import { useValues, type FolderRollout } from "./read-folder.ts";
 import { isSecretName } from "./secrets.ts";
 import { ValuePreview } from "./value-view.tsx";

@@ -6,7 +6,7 @@ import { polled, useLive, useLoaded } from "../api/live-query.ts";
 import { hrefOf } from "../navigation/location.ts";
 import { after } from "../browser.ts";
 import { Icon } from "../components/icon.tsx";
-import { folderOf, foldersOf, isFolder, readNames } from "./read-entries.ts";
+import { folderOf, foldersOf, isFolder, readNames } from "../api/read-entries.ts";
 
 const SHOWN_MAX = 100;
 const TYPING_PAUSE_MS = 150;

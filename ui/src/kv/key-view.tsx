@@ -22,7 +22,7 @@ import { agoText, HiddenVersions, KeyHistory, useVersions } from "./key-history.
 import { createKeys, deleteKey, deleteKeys, restoreValue, saveKey } from "./kv-changes.ts";
 import { formatOf } from "./kv-value.ts";
 import { textOf } from "./value-text.ts";
-import { folderOf } from "./read-entries.ts";
+import { folderOf } from "../api/read-entries.ts";
 import { useReplication, useRollouts } from "./read-folder.ts";
 import { ValueView } from "./value-view.tsx";
 

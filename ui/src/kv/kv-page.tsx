@@ -5,7 +5,7 @@ import { FolderView } from "./folder-view.tsx";
 import { OpenKeyDialog } from "./key-actions.tsx";
 import { KeyTree } from "./key-tree.tsx";
 import { KeyView } from "./key-view.tsx";
-import { isFolder } from "./read-entries.ts";
+import { isFolder } from "../api/read-entries.ts";
 import "./kv.css";
 
 export function KvPage({ page: { dc, path } }: { readonly page: Extract<Page, { name: "kv" }> }) {

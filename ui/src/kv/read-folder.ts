@@ -21,7 +21,7 @@ import { useLive, useLoaded, withoutIndex } from "../api/live-query.ts";
 import { useAllowed } from "../api/permission.ts";
 import { after, wallMs } from "../browser.ts";
 import { readHistory } from "../changes/read-history.ts";
-import { readEntries, readFolders, sizeOf } from "./read-entries.ts";
+import { readEntries, readFolders, sizeOf } from "../api/read-entries.ts";
 
 const PAUSE_MIN_MS = 300;
 const RETRY_MS = 5000;

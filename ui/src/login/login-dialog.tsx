@@ -2,7 +2,6 @@
  * The dialog that asks for an ACL token, or sends the user to an identity provider. The page behind
  * it continues after the login.
  */
-import { signal } from "@preact/signals";
 import { useRef } from "preact/hooks";
 import { useLoaded } from "../api/live-query.ts";
 import {
@@ -12,11 +11,9 @@ import {
   readProviders,
   startProviderLogin,
 } from "./login.ts";
-import { wasRejected } from "../api/token.ts";
+import { wasRejected, isLoginOpen } from "../api/token.ts";
 import { Dialog } from "../components/dialog.tsx";
 import "./login.css";
-
-export const isLoginOpen = signal(false);
 
 function close(): void {
   isLoginOpen.value = false;

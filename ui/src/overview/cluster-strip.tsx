@@ -10,7 +10,7 @@ import {
 import { datacenters } from "../api/catalog.ts";
 import { usePolled } from "../api/use-polled.ts";
 import { hrefOf } from "../navigation/location.ts";
-import { clusterStatus, datacenterFacts, ownFacts, ICONS } from "../cluster/cluster-status.ts";
+import { clusterStatus, datacenterFacts, ownFacts, ICONS } from "../api/cluster-status.ts";
 import { MoreLink } from "../components/card.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { coordinatesOf, medianMs, roundTripText } from "../nodes/round-trip.ts";

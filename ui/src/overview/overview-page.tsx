@@ -9,7 +9,7 @@ import { usePolled } from "../api/use-polled.ts";
 import { hrefOf } from "../navigation/location.ts";
 import { wallMs } from "../browser.ts";
 import { readHistory } from "../changes/read-history.ts";
-import { clusterStatus } from "../cluster/cluster-status.ts";
+import { clusterStatus } from "../api/cluster-status.ts";
 import { CopyButton } from "../components/copy-button.tsx";
 import { LocalFirstStep } from "../components/first-step.tsx";
 import { Icon } from "../components/icon.tsx";

@@ -7,7 +7,7 @@ import {
   settingsPrefixesOf,
 } from "../../../src/status/index.ts";
 import { usePolled } from "../api/use-polled.ts";
-import { readFolders } from "../kv/read-entries.ts";
+import { readFolders } from "../api/read-entries.ts";
 import type { ServiceRollout } from "./service-view.ts";
 
 const POLL_MS = 5000;

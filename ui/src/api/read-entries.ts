@@ -1,9 +1,9 @@
 /** Reads the names in a folder, and the values of selected keys. */
 import { ApiError, KvEntry, type CallOptions, type DirEntry } from "@rollcall/client";
 import type { Folder, Prefixes } from "../../../src/status/index.ts";
-import { client } from "../api/connection.ts";
-import type { ReadOptions } from "../api/live-query.ts";
-import { isAllowed } from "../api/permission.ts";
+import { client } from "./connection.ts";
+import type { ReadOptions } from "./live-query.ts";
+import { isAllowed } from "./permission.ts";
 
 /** Older Consul agents accept no more operations in one transaction. */
 const BATCH_MAX = 64;

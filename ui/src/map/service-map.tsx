@@ -9,7 +9,7 @@ import { Card } from "../components/card.tsx";
 import { manualHref } from "../components/first-step.tsx";
 import { Icon } from "../components/icon.tsx";
 import { Segmented } from "../components/tabs.tsx";
-import { ServiceNames } from "../services/service-names.tsx";
+import { ServiceNames } from "../components/service-names.tsx";
 import { callGraphOf, mostCalled, OTHER_CALLERS } from "./calls.ts";
 import { Canvas } from "./canvas.tsx";
 import { FullMap } from "./full-map.tsx";

@@ -16,7 +16,7 @@ import { Empty, Failure, Loading, PartialNote } from "../components/states.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { Icon } from "../components/icon.tsx";
 import { PageHeader } from "../components/page-header.tsx";
-import { ServicesTabs } from "../services/services-tabs.tsx";
+import { ServicesTabs } from "../components/services-tabs.tsx";
 import "./config-entries-page.css";
 
 async function readKind(kind: ConfigKind, options: ReadOptions) {

@@ -26,11 +26,11 @@ import { needsFilter, TextFilter } from "../components/filters.tsx";
 import { FirstStep, shownTarget } from "../components/first-step.tsx";
 import { PermissionsDialog } from "./permissions-dialog.tsx";
 import { Rows } from "../components/rows.tsx";
-import { ServiceNames } from "../services/service-names.tsx";
+import { ServiceNames } from "../components/service-names.tsx";
 import { Empty, Failure, Loading, PartialNote, withCode } from "../components/states.tsx";
 import type { Page } from "../navigation/routes.ts";
 import { PageHeader } from "../components/page-header.tsx";
-import { ServicesTabs } from "../services/services-tabs.tsx";
+import { ServicesTabs } from "../components/services-tabs.tsx";
 import "./intentions-page.css";
 
 type IntentionsPageOf = Extract<Page, { name: "intentions" }>;

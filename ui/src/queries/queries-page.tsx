@@ -14,8 +14,8 @@ import { Icon } from "../components/icon.tsx";
 import { PageHeader } from "../components/page-header.tsx";
 import { Rows } from "../components/rows.tsx";
 import { CardFailure, Empty, PartialNote, RequestButton } from "../components/states.tsx";
-import { dnsNameOf } from "../services/dns-name.tsx";
-import { ServicesTabs } from "../services/services-tabs.tsx";
+import { dnsNameOf } from "../components/dns-name.tsx";
+import { ServicesTabs } from "../components/services-tabs.tsx";
 import { QueryDialog } from "./query-dialog.tsx";
 import { describeTargets, labelOf } from "./query-draft.ts";
 

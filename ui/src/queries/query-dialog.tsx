@@ -3,7 +3,7 @@ import type { PreparedQuery } from "@rollcall/client";
 import { useState } from "preact/hooks";
 import { overview } from "../api/catalog.ts";
 import { Dialog, DialogHeading } from "../components/dialog.tsx";
-import { ServiceNames } from "../services/service-names.tsx";
+import { ServiceNames } from "../components/service-names.tsx";
 import { FailoverFields } from "./failover-fields.tsx";
 import { draftOf, labelOf } from "./query-draft.ts";
 import { QueryForm } from "./query-form.tsx";

@@ -25,8 +25,8 @@ import {
 } from "../components/states.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { secondOfDay } from "../components/time.ts";
-import { DnsName, dnsNameOf } from "../services/dns-name.tsx";
-import { countInstances } from "../services/service-view.ts";
+import { DnsName, dnsNameOf } from "../components/dns-name.tsx";
+import { countInstances } from "../components/count-of.ts";
 import { RecentUsers } from "../usage/used-by.tsx";
 import { useUsage } from "../usage/read-usage.ts";
 import { DEFAULT_PERIOD } from "../usage/usage.ts";

@@ -11,7 +11,7 @@ import { resolveQuery } from "../map/failover.ts";
 import { FailoverFields } from "../queries/failover-fields.tsx";
 import { draftOf, isTemplate, labelOf, selects } from "../queries/query-draft.ts";
 import { QueryForm } from "../queries/query-form.tsx";
-import { dnsNameOf } from "./dns-name.tsx";
+import { dnsNameOf } from "../components/dns-name.tsx";
 import { MaintenanceForm, type DialogProps } from "./maintenance-dialog.tsx";
 import { isServing, type ServiceView } from "./service-view.ts";
 

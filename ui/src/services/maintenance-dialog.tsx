@@ -10,7 +10,8 @@ import { StatusIcon } from "../components/status-icon.tsx";
 import { Segmented } from "../components/tabs.tsx";
 import { endMaintenance, startMaintenance } from "./agent-changes.ts";
 import { AgentFailure } from "./agent-form.tsx";
-import { countInstances, isServing, type ServiceView } from "./service-view.ts";
+import { isServing, type ServiceView } from "./service-view.ts";
+import { countInstances } from "../components/count-of.ts";
 
 type Mode = "start" | "end";
 export type DialogProps = Readonly<{ view: ServiceView; close: () => void }>;

@@ -42,9 +42,6 @@ export const healthKeyOf = (instances: readonly Instance[]): string =>
 export const isServing = ({ status }: Instance): boolean =>
   !["critical", "maintenance", "restarting"].includes(status);
 
-export const countInstances = (count: number): string =>
-  count === 1 ? "1 instance" : `${count.toLocaleString("en")} instances`;
-
 export const capitalize = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
 
 /**

@@ -38,7 +38,7 @@ import { PageHeader } from "../components/page-header.tsx";
 import type { Failover } from "../map/failover.ts";
 import { useFailovers } from "../map/read-failover.ts";
 import { STATE_ICONS, stateOf } from "../map/service-state.ts";
-import { ServicesTabs } from "./services-tabs.tsx";
+import { ServicesTabs } from "../components/services-tabs.tsx";
 import "./services.css";
 
 /** A group of the list. `attention` also has the lines of failing nodes. */

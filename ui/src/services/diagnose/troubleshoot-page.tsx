@@ -6,7 +6,7 @@ import { client } from "../../api/connection.ts";
 import { polled, useLive } from "../../api/live-query.ts";
 import { hrefOf, open, queryValue } from "../../navigation/location.ts";
 import { CopyButton } from "../../components/copy-button.tsx";
-import { ServiceNames } from "../service-names.tsx";
+import { ServiceNames } from "../../components/service-names.tsx";
 import { Command, Failure, Loading, withCode } from "../../components/states.tsx";
 import { StatusIcon } from "../../components/status-icon.tsx";
 import type { Page } from "../../navigation/routes.ts";

@@ -1,7 +1,7 @@
 /** The DNS name of a service or a prepared query. */
 import { agentSettings } from "../agent-settings.ts";
 import { datacenter } from "../api/connection.ts";
-import { CopyButton } from "../components/copy-button.tsx";
+import { CopyButton } from "./copy-button.tsx";
 
 /** Returns the name at this agent, which includes the datacenter if the page shows another one. */
 export function dnsNameOf(name: string, kind: "service" | "query"): string {

@@ -1,7 +1,7 @@
 /** The tabs of the Services section. */
 import { hrefOf, page } from "../navigation/location.ts";
 import type { Page } from "../navigation/routes.ts";
-import { Tabs } from "../components/tabs.tsx";
+import { Tabs } from "./tabs.tsx";
 
 export function ServicesTabs() {
   const { dc, name } = page.value;

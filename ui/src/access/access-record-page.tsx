@@ -14,7 +14,7 @@ import { Icon } from "../components/icon.tsx";
 import { say, sayChanged } from "../components/messages.tsx";
 import { PageHeader } from "../components/page-header.tsx";
 import { Failure, Loading, Notice } from "../components/states.tsx";
-import { MASK } from "../kv/secrets.ts";
+import { MASK } from "../values/secrets.ts";
 import { useUsage } from "../usage/read-usage.ts";
 import { DEFAULT_PERIOD } from "../usage/usage.ts";
 import { RecentUsers, UsedBy } from "../usage/used-by.tsx";

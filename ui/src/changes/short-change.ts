@@ -1,5 +1,5 @@
 /** Shortens the change of a value to a few characters, such as `20 → 0`. */
-import { isMasked, MASK } from "../kv/secrets.ts";
+import { isMasked, MASK } from "../values/secrets.ts";
 
 export interface ShortChange {
   readonly before: string;

@@ -11,7 +11,7 @@ import { setQueryValue } from "../navigation/location.ts";
 import { Dialog, DialogHeading } from "../components/dialog.tsx";
 import { Findings } from "../components/findings.tsx";
 import { writeNeedOf } from "./changes.ts";
-import { ValueDiff } from "../kv/value-view.tsx";
+import { ValueDiff } from "../values/value-view.tsx";
 import { sayChanged } from "../components/messages.tsx";
 
 const [SHOWN_MAX, OPEN_MAX] = [20, 3];

@@ -3,7 +3,7 @@ import type { StateChange } from "@rollcall/client";
 import { useMemo } from "preact/hooks";
 import { client } from "../api/connection.ts";
 import { useLoaded } from "../api/live-query.ts";
-import { decodeBase64, textOf } from "../kv/value-text.ts";
+import { decodeBase64, textOf } from "../values/value-text.ts";
 import { readEntries } from "../api/read-entries.ts";
 import { shortChange, type ShortChange } from "./short-change.ts";
 

@@ -6,7 +6,7 @@ import { useState } from "preact/hooks";
 import { Findings } from "../components/findings.tsx";
 import { useWriteObstacle, type WriteNeed } from "../api/permission.ts";
 import { setDraft, type Draft, type Version } from "./drafts.ts";
-import { syntaxOf } from "../kv/kv-value.ts";
+import { syntaxOf } from "./kv-value.ts";
 import { CodeEditor, syntaxWarning } from "./code-editor.tsx";
 import { Dialog } from "../components/dialog.tsx";
 import { DiffView } from "./diff-view.tsx";

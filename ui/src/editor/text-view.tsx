@@ -1,5 +1,5 @@
 /** Shows the text of a key or a config entry, and loads its editor when that is first opened. */
-import { formatOf, jsonTokens } from "../kv/kv-value.ts";
+import { formatOf, jsonTokens } from "./kv-value.ts";
 import { lazy } from "../components/lazy.tsx";
 import "./editor.css";
 

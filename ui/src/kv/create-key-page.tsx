@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { useWriteObstacle } from "../api/permission.ts";
 import { client } from "../api/connection.ts";
 import { deleteKey, saveKey } from "./kv-changes.ts";
-import { syntaxOf } from "./kv-value.ts";
+import { syntaxOf } from "../editor/kv-value.ts";
 import { hrefOf, open, queryValue } from "../navigation/location.ts";
 import { CodeEditor, syntaxWarning } from "../editor/code-editor.tsx";
 import { Dialog } from "../components/dialog.tsx";

@@ -1,6 +1,6 @@
 /** The format of `rollcall kv export`: a list of `{ key, flags, value }` with Base64 values. */
 import type { KvEntry } from "@rollcall/client";
-import { decodeBase64 } from "./value-text.ts";
+import { decodeBase64 } from "../values/value-text.ts";
 
 export type ExportedKey = Pick<KvEntry, "Key" | "Value" | "exactFlags">;
 

@@ -14,7 +14,7 @@ import { say, sayChanged } from "../components/messages.tsx";
 import { formatExport, parseExport, type ExportedKey } from "./export-format.ts";
 import { deleteKeys, putKeys, type KeyRecord } from "./kv-changes.ts";
 import { readEntries, readTree } from "../api/read-entries.ts";
-import { ValueDiff } from "./value-view.tsx";
+import { ValueDiff } from "../values/value-view.tsx";
 
 const [SHOWN_MAX, OPEN_MAX] = [50, 3];
 

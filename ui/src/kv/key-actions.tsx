@@ -14,7 +14,7 @@ import { Menu } from "../components/menu.tsx";
 import { copy, say, sayChanged } from "../components/messages.tsx";
 import { CopyFolder, DeleteFolder } from "./folder-dialogs.tsx";
 import { createKeys, deleteKey } from "./kv-changes.ts";
-import { textOf } from "./value-text.ts";
+import { textOf } from "../values/value-text.ts";
 import { folderOf } from "../api/read-entries.ts";
 
 type RenderDialog = (close: () => void) => ComponentChildren;

@@ -13,9 +13,9 @@ import { countOf } from "../components/count-of.ts";
 import { Icon } from "../components/icon.tsx";
 import { Segmented } from "../components/tabs.tsx";
 import { actionOf, bylineOf, HiddenVersions, useVersions } from "./key-history.tsx";
-import { textOf } from "./value-text.ts";
+import { textOf } from "../values/value-text.ts";
 import { useReplication, type FolderRollout } from "./read-folder.ts";
-import { ValueDiff, ValueView } from "./value-view.tsx";
+import { ValueDiff, ValueView } from "../values/value-view.tsx";
 
 const VERSIONS_MAX = 4;
 

@@ -10,9 +10,9 @@ import { parseTimeMs, wallMs } from "../browser.ts";
 import { authorName } from "../changes/changes.ts";
 import { Card } from "../components/card.tsx";
 import { duration, momentOf } from "../components/time.ts";
-import { textOf } from "./value-text.ts";
+import { textOf } from "../values/value-text.ts";
 import { useWrites } from "./read-folder.ts";
-import { ValueDiff } from "./value-view.tsx";
+import { ValueDiff } from "../values/value-view.tsx";
 
 /**
  * Returns the versions, latest first; none if the servers keep none, or the token may not write the

@@ -11,8 +11,8 @@ import { KeyDetail } from "./key-detail.tsx";
 import { agoText } from "./key-history.tsx";
 import { isFolder } from "../api/read-entries.ts";
 import { useValues, type FolderRollout } from "./read-folder.ts";
-import { isSecretName } from "./secrets.ts";
-import { ValuePreview } from "./value-view.tsx";
+import { isSecretName } from "../values/secrets.ts";
+import { ValuePreview } from "../values/value-view.tsx";
 
 /** The values of one page fit into one transaction. */
 const PAGE_ROWS = 50;

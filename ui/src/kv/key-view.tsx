@@ -20,11 +20,11 @@ import { FolderReaders } from "./folder-readers.tsx";
 import { KeyActions } from "./key-actions.tsx";
 import { agoText, HiddenVersions, KeyHistory, useVersions } from "./key-history.tsx";
 import { createKeys, deleteKey, deleteKeys, restoreValue, saveKey } from "./kv-changes.ts";
-import { formatOf } from "./kv-value.ts";
-import { textOf } from "./value-text.ts";
+import { formatOf } from "../editor/kv-value.ts";
+import { textOf } from "../values/value-text.ts";
 import { folderOf } from "../api/read-entries.ts";
 import { useReplication, useRollouts } from "./read-folder.ts";
-import { ValueView } from "./value-view.tsx";
+import { ValueView } from "../values/value-view.tsx";
 
 interface KeyProps {
   readonly dc: string;

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { formatOf, hexLines, jsonTokens, syntaxOf } from "./kv-value.ts";
-import { textOf } from "./value-text.ts";
+import { textOf } from "../values/value-text.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 

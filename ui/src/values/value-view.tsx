@@ -3,7 +3,7 @@ import type { KvEntry } from "@rollcall/client";
 import { countOf } from "../components/count-of.ts";
 import { DiffView } from "../editor/diff-view.tsx";
 import { TextView } from "../editor/text-view.tsx";
-import { formatOf, hexLines } from "./kv-value.ts";
+import { formatOf, hexLines } from "../editor/kv-value.ts";
 import { textOf } from "./value-text.ts";
 import { Masked } from "./masked.tsx";
 

@@ -130,3 +130,16 @@ export function describeCause(
   const since = describeSince(Math.max(...causes.map(({ sinceMs }) => sinceMs)));
   return `${result.replace(/\.$/, "")}${since && ` ${since}`}.`;
 }
+
+/**
+ * Why a lookup excludes an instance, as src/rpc/methods/health.ts reports it. Instances with the
+ * reason `registration` are not in the catalog.
+ */
+export type Reason =
+  | Readonly<{ Kind: "check"; CheckID: string; Status: string; Output: string }>
+  | Readonly<{ Kind: "maintenance"; CheckID: string; Notes: string }>
+  | Readonly<{ Kind: "filter"; Filter: string }>
+  | Readonly<{ Kind: "tag"; Tag: string }>
+  | Readonly<{ Kind: "node-meta"; Key: string; Value: string }>
+  | Readonly<{ Kind: "truncation"; Limit: string }>
+  | Readonly<{ Kind: "dns-token"; Error: string }>;

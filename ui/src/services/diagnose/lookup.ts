@@ -6,6 +6,7 @@ import type { CheckServiceNode, ExplainedInstances } from "@rollcall/client";
 import { agentSettings } from "../../agent-settings.ts";
 import { instanceKey, instanceOf, type Instance } from "../../../../src/status/index.ts";
 import { shellWord } from "../../components/command-line.ts";
+import type { Reason } from "../service-view.ts";
 
 /** How a client asks: over HTTP, over HTTP with `?passing`, or over DNS. */
 export const ASK_AS = { http: "HTTP", passing: "HTTP, passing only", dns: "DNS" } as const;
@@ -18,19 +19,6 @@ export interface LookupRequest {
   readonly near: string;
   readonly dc: string;
 }
-
-/**
- * Why a lookup excludes an instance, as src/rpc/methods/health.ts reports it. Instances with the
- * reason `registration` are not in the catalog.
- */
-export type Reason =
-  | Readonly<{ Kind: "check"; CheckID: string; Status: string; Output: string }>
-  | Readonly<{ Kind: "maintenance"; CheckID: string; Notes: string }>
-  | Readonly<{ Kind: "filter"; Filter: string }>
-  | Readonly<{ Kind: "tag"; Tag: string }>
-  | Readonly<{ Kind: "node-meta"; Key: string; Value: string }>
-  | Readonly<{ Kind: "truncation"; Limit: string }>
-  | Readonly<{ Kind: "dns-token"; Error: string }>;
 
 export interface Excluded {
   readonly instance: Instance;

@@ -6,9 +6,8 @@ import { usePolled } from "../../api/use-polled.ts";
 import { Card } from "../../components/card.tsx";
 import { StatusIcon } from "../../components/status-icon.tsx";
 import type { Failover } from "../../map/failover.ts";
-import type { Reason } from "../diagnose/lookup.ts";
 import { DnsName, dnsNameOf } from "../../components/dns-name.tsx";
-import { healthKeyOf, type ServiceView } from "../service-view.ts";
+import { healthKeyOf, type ServiceView, type Reason } from "../service-view.ts";
 import { countInstances } from "../../components/count-of.ts";
 
 type Answer = readonly [status: Status, text: string];

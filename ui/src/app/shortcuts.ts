@@ -9,8 +9,8 @@ import { datacenter } from "../api/connection.ts";
 import { copy } from "../components/messages.tsx";
 import { preferences } from "../preferences.ts";
 import { SECTIONS } from "../navigation/sections.ts";
+import { isSearchOpen } from "../search/search-dialog.tsx";
 
-export const isSearchOpen = signal(false);
 export const isKeyListOpen = signal(false);
 
 /** The shortcuts and their effects, as the help dialog lists them. */

@@ -13,7 +13,7 @@ import { AccountMenu } from "./account-menu.tsx";
 import { hrefOf, open, page } from "../navigation/location.ts";
 import { inDatacenter } from "../navigation/routes.ts";
 import { SECTIONS } from "../navigation/sections.ts";
-import { isSearchOpen } from "./shortcuts.ts";
+import { isSearchOpen } from "../search/search-dialog.tsx";
 import { trailOf } from "../navigation/trail.ts";
 
 /** The sections in the bottom bar of a phone. The others are behind its More button. */

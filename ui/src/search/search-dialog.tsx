@@ -1,7 +1,7 @@
 /** One search for all objects and actions. Names come from memory. */
 import { BookOpen, FileText, Stethoscope, Tag } from "lucide-static";
 import type { ACLToken, Session } from "@rollcall/client";
-import { computed } from "@preact/signals";
+import { computed, signal } from "@preact/signals";
 import { useEffect, useState } from "preact/hooks";
 import { tokenName } from "../access/token-name.ts";
 import { agentSettings } from "../agent-settings.ts";
@@ -11,7 +11,6 @@ import { client, datacenter } from "../api/connection.ts";
 import { hrefOf, localHref, open } from "../navigation/location.ts";
 import { dnsService, searchNames, type Result } from "./search.ts";
 import type { ServiceHealth } from "../../../src/status/index.ts";
-import { isSearchOpen } from "../app/shortcuts.ts";
 import { Dialog } from "../components/dialog.tsx";
 import { manualHref } from "../components/first-step.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
@@ -306,3 +305,5 @@ function tagResults(text: string, dc: string): readonly Result[] {
     run: () => open(hrefOf({ name: "services", dc }, { filter: name })),
   }));
 }
+
+export const isSearchOpen = signal(false);

@@ -103,6 +103,20 @@ const keyOfList = ({ serviceId, checkIds }: CheckList): string =>
  */
 const STATUS_WAIT_MS = 2000;
 
+/**
+ * The share of its TTL, and the longest time, by which the stored expiry of a check may lag. An
+ * update that only moves the expiry by less is not written until the agent stops. After a crash,
+ * the check expires at most that much too early, and never too late.
+ */
+const EXPIRY_LAG_SHARE = 0.1;
+const EXPIRY_LAG_MAX_MS = 60_000;
+
+/** Returns whether a TTL state differs from the written one at most by a later expiry. */
+const isExtension = (written: PersistedTtlState, state: PersistedTtlState): boolean =>
+  written.status === state.status &&
+  written.output === state.output &&
+  written.expiresS <= state.expiresS;
+
 const SERVICES = "services";
 /**
  * The file with the ports of exposed checks. It is not in `checks/`, where Consul expects only
@@ -344,10 +358,9 @@ class DiskRegistrationStore implements RegistrationStore {
       if (record === undefined) return this.#files.remove(path);
       const { checkId: CheckID, output: Output, status: Status, expiresS: Expires } = record;
       // If a power failure loses a later expiry or damages the file, the check only fails sooner.
-      const isExtension =
-        written?.status === Status && written.output === Output && written.expiresS <= Expires;
+      const mode = written !== undefined && isExtension(written, record) ? "overwrite" : "replace";
       const text = encodeTtlState({ CheckID, Output, Status, Expires });
-      await this.#files.write(path, text, isExtension ? "overwrite" : "replace");
+      await this.#files.write(path, text, mode);
       this.#writtenTtlStates.set(id, record);
     });
   }
@@ -367,7 +380,10 @@ class DiskRegistrationStore implements RegistrationStore {
     const expiresS = Math.floor((platform.clock.wallMs() + ttlMs) / 1_000);
     const status = check.Status as CheckStatus;
     const isChange = this.#ttlStates.get(checkId)?.status !== status;
-    this.#ttlStates.set(checkId, { checkId, status, output: check.Output, expiresS });
+    const record = { checkId, status, output: check.Output, expiresS };
+    this.#ttlStates.set(checkId, record);
+    if (!isChange && this.#isWrittenEnough(record, ttlMs)) return this.#statusWrites.get(checkId);
+
     const written = this.#tryOrLog("Failed persisting state for check", checkId, () =>
       this.#writeTtlState(checkId),
     );
@@ -375,6 +391,13 @@ class DiskRegistrationStore implements RegistrationStore {
     if (wait !== undefined) this.#statusWrites.set(checkId, wait);
     await this.#statusWrites.get(checkId);
     if (this.#statusWrites.get(checkId) === wait) this.#statusWrites.delete(checkId);
+  }
+
+  #isWrittenEnough(record: PersistedTtlState, ttlMs: number): boolean {
+    const written = this.#writtenTtlStates.get(record.checkId);
+    if (written === undefined || !isExtension(written, record)) return false;
+    const lagMs = 1_000 * (record.expiresS - written.expiresS);
+    return lagMs < Math.min(EXPIRY_LAG_SHARE * ttlMs, EXPIRY_LAG_MAX_MS);
   }
 
   takeTtlState(checkId: string): TtlResult | undefined {
@@ -497,7 +520,15 @@ class DiskRegistrationStore implements RegistrationStore {
     }
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.#queue[Symbol.asyncDispose]();
+  async [Symbol.asyncDispose](): Promise<void> {
+    const lagging = [...this.#writtenTtlStates.values()].filter(
+      ({ checkId, expiresS }) => expiresS < (this.#ttlStates.get(checkId)?.expiresS ?? 0),
+    );
+    await runInBatches(this.#options.platform.scheduler, lagging, ({ checkId }) =>
+      this.#tryOrLog("Failed persisting state for check", checkId, () =>
+        this.#writeTtlState(checkId),
+      ),
+    );
+    await this.#queue[Symbol.asyncDispose]();
   }
 }

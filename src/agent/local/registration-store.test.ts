@@ -19,6 +19,7 @@ import {
 import { LocalState } from "./local-state.ts";
 import { fileNameOf } from "./registration-codec.ts";
 import { openRegistrationStore } from "./disk-registration-store.ts";
+import { TrackedFiles } from "./tracked-files.ts";
 
 const API = { origin: "api", replaceExistingChecks: false } as const;
 
@@ -473,6 +474,45 @@ test("does not keep the status of a deregistered TTL check for a new one with it
   await clock.until(Promise.all([passed, services.deregisterCheck("mem"), register()]));
   expect(await listFiles(machine, `${CHECKS}/state`)).toEqual([]);
   await stop();
+});
+
+test.each([
+  // TTL and interval of the updates in seconds, and the writes for 60 updates
+  [30, 10, 60],
+  [300, 10, 20],
+  [86_400, 10, 10],
+])("a TTL of %i s that is extended every %i s needs %i writes", async (ttlS, everyS, count) => {
+  const machine = simPlatform({ seed: 1 });
+  const agent = await startRegistrations(machine);
+  await agent.services.registerCheck(check({ Name: "mem", TTL: ttlS * SECOND }), "api");
+  await agent.services.updateTtl("mem", "passing", "fine");
+  const write = vi.spyOn(TrackedFiles.prototype, "write");
+
+  for (let i = 0; i < 60; i += 1) {
+    await machine.clock.run(1000 * everyS);
+    await agent.services.updateTtl("mem", "passing", "fine");
+  }
+  await machine.clock.settle();
+  expect(write).toHaveBeenCalledTimes(count);
+  write.mockRestore();
+  await agent.stop();
+});
+
+test("stores a new output of a long TTL at once, and its last expiry when the agent stops", async () => {
+  const machine = simPlatform({ seed: 1 });
+  const first = await startRegistrations(machine);
+  await first.services.registerCheck(check({ Name: "mem", TTL: 10 * MINUTE }), "api");
+  await first.services.updateTtl("mem", "passing", "old");
+  await first.services.updateTtl("mem", "passing", "new");
+  await machine.clock.run(50_000);
+  expect(await readText(machine, `${CHECKS}/state/${fileNameOf("mem")}`)).toContain("new");
+
+  await first.services.updateTtl("mem", "passing", "new");
+  await first.stop();
+  await machine.clock.run(590_000);
+  const second = await startRegistrations(machine);
+  expect(second.state.checks.get("mem")?.check.Status).toBe("passing");
+  await second.stop();
 });
 
 test("a restart does not extend the TTL of a check", async () => {

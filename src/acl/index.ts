@@ -36,7 +36,12 @@ export {
   type AclResource,
   type Rule,
 } from "./policy-rules.ts";
-export { policiesOfToken, policyIdsOf, type PolicyRecords } from "./token-policies.ts";
+export {
+  digestOfLinks,
+  policiesOfToken,
+  policyIdsOf,
+  type PolicyRecords,
+} from "./token-policies.ts";
 export {
   announcesGateways,
   mergedEntriesOf,

@@ -29,12 +29,18 @@ async function setUp(config: Partial<AclConfig> = {}) {
   const { ID } = await acl.call("ACL.RoleSet", { Role: role });
   const ACLToken = { ...ZERO_TOKEN, Roles: [{ ID, Name: "" }] };
   const token = await acl.call("ACL.TokenSet", { ACLToken, Create: true });
-  const servers = { isDown: false, callCount: 0, outage: new RollcallError("raft/no-leader") };
+  const servers = {
+    isDown: false,
+    ignoresDigest: false,
+    callCount: 0,
+    outage: new RollcallError("raft/no-leader"),
+  };
   const delegate: Delegate = {
     async call(method, args, options) {
       servers.callCount += 1;
       if (servers.isDown) throw servers.outage;
-      return acl.delegate.call(method, args, options);
+      const known = servers.ignoresDigest ? { ...args, LinksDigest: undefined } : args;
+      return acl.delegate.call(method, known, options);
     },
   };
   const memory = testMemory(2 ** 27);
@@ -436,4 +442,71 @@ test("the question about an unused token is not a use of it", async () => {
 
   const other = { IsRefresh: true, Token: token.SecretID, TokenID: "another token" };
   expect(useOfRpc("ACL.TokenRead", other, "")).toBeDefined();
+});
+
+test("one call confirms an unchanged token, even if other tokens and policies change", async () => {
+  const { acl, clock, servers, token, allows } = await setUp();
+  await allows(token.SecretID);
+  await acl.call("ACL.PolicySet", { Policy: { ...ZERO_POLICY, Name: "other" } });
+  await acl.call("ACL.TokenSet", { ACLToken: ZERO_TOKEN, Create: true });
+  await clock.run(TTL_MS);
+
+  servers.callCount = 0;
+  expect(await allows(token.SecretID)).toBe(true);
+  expect(servers.callCount).toBe(1);
+});
+
+type Fixture = Awaited<ReturnType<typeof setUp>>;
+const roleIdOf = ({ token }: Fixture): string => token.Roles?.[0]?.ID ?? "";
+
+test.each<[string, (fixture: Fixture) => Promise<unknown>]>([
+  [
+    "policy changes",
+    ({ acl, policy }) => acl.call("ACL.PolicySet", { Policy: { ...policy, Rules: "" } }),
+  ],
+  ["policy is deleted", ({ acl, policy }) => acl.call("ACL.PolicyDelete", { PolicyID: policy.ID })],
+  [
+    "role changes",
+    (all) =>
+      all.acl.call("ACL.RoleSet", {
+        Role: { ...zeroValue(AclRole), ID: roleIdOf(all), Name: "r" },
+      }),
+  ],
+  ["role is deleted", (all) => all.acl.call("ACL.RoleDelete", { RoleID: roleIdOf(all) })],
+])("a confirmed token loses its permission after its %s", async (_, change) => {
+  const fixture = await setUp();
+  const { clock, token, allows } = fixture;
+  await allows(token.SecretID);
+  await clock.run(TTL_MS);
+  expect(await allows(token.SecretID)).toBe(true);
+
+  await change(fixture);
+  await clock.run(TTL_MS);
+  expect(await allows(token.SecretID)).toBe(false);
+});
+
+test("a token loses an identity although its roles and policies are unchanged", async () => {
+  const { acl, clock, client, token } = await setUp();
+  const mayWrite = async () =>
+    (await client.resolve(token.SecretID)).authorizer.allows("service", "web", "write");
+  const ServiceIdentities = [{ ServiceName: "web", Datacenters: null }];
+  await acl.call("ACL.TokenSet", { ACLToken: { ...token, ServiceIdentities }, Create: false });
+  expect(await mayWrite()).toBe(true);
+
+  await acl.call("ACL.TokenSet", { ACLToken: token, Create: false });
+  await clock.run(TTL_MS);
+  expect(await mayWrite()).toBe(false);
+});
+
+test("reads the roles and policies each time from servers that confirm nothing", async () => {
+  const { acl, clock, servers, token, policy, allows } = await setUp();
+  servers.ignoresDigest = true;
+  await allows(token.SecretID);
+  await clock.run(TTL_MS);
+  expect(await allows(token.SecretID)).toBe(true);
+  expect(servers.callCount).toBe(6);
+
+  await acl.call("ACL.PolicySet", { Policy: { ...policy, Rules: "" } });
+  await clock.run(TTL_MS);
+  expect(await allows(token.SecretID)).toBe(false);
 });

@@ -9,6 +9,9 @@
  *
  * So an unused token stays in the cache, for the next outage. To forget those that were deleted,
  * the client asks about each unused token in the background, at growing intervals.
+ *
+ * One call confirms an unchanged token with its roles and policies. Each token needs its own call,
+ * because that call is also how the servers learn that the token is still in use.
  */
 import { createHash } from "node:crypto";
 import {
@@ -16,6 +19,7 @@ import {
   ALLOW_ALL,
   createAuthorizer,
   DENY_ALL,
+  digestOfLinks,
   policiesOfToken,
   policyIdsOf,
   tokenNotFound,
@@ -81,14 +85,17 @@ export interface AclClientOptions {
 const isForbidden = (error: unknown): boolean =>
   error instanceof RollcallError && error.code === "request/forbidden";
 
+const isSameToken = (token: AclToken | null, known: AclToken | undefined): boolean =>
+  token !== null && token.ModifyIndex === known?.ModifyIndex && sameRecord(token, known);
+
 interface FoundToken {
   readonly token: AclToken;
   readonly policies: readonly NamedPolicy[];
   /**
-   * The modify indexes of the token's roles and policies. They reveal a change that was undone,
-   * which matters because the agent cache can have results from the time in between.
+   * The digest of the token's roles and policies. It reveals a change that was undone, which
+   * matters because the agent cache can have results from the time in between.
    */
-  readonly modifyIndexes: readonly number[];
+  readonly linksDigest: string;
   readonly defaultPolicy: AclConfig["defaultPolicy"];
   readonly resolved: ResolvedToken;
   readonly ruleBytes: number;
@@ -102,7 +109,7 @@ const RULE_BYTES = 128;
 
 function resolveWith(
   defaultPolicy: AclConfig["defaultPolicy"],
-  { token, policies, modifyIndexes }: Pick<FoundToken, "token" | "policies" | "modifyIndexes">,
+  { token, policies, linksDigest }: Pick<FoundToken, "token" | "policies" | "linksDigest">,
 ): FoundToken {
   const authorizer = createAuthorizer(policies, defaultPolicy);
   const text = JSON.stringify([defaultPolicy, policies.map(({ rules }) => rules.rules)]);
@@ -112,7 +119,7 @@ function resolveWith(
   const ruleBytes = policies
     .flatMap(({ rules }) => rules.rules)
     .reduce((sum, rule) => sum + RULE_BYTES + ("name" in rule ? rule.name.length : 0), 0);
-  return { token, policies, modifyIndexes, defaultPolicy, resolved, ruleBytes };
+  return { token, policies, linksDigest, defaultPolicy, resolved, ruleBytes };
 }
 
 interface CachedToken {
@@ -311,12 +318,19 @@ export class AclClient implements PermissionSource {
     const { datacenter, acl } = config();
     const Datacenter = this.#options.source ?? datacenter;
     const query = { ...DEFAULT_QUERY, Datacenter, Consistency, Token: id } as const;
+    const known = this.#cached.get(id)?.found;
     let token: AclToken | null;
     try {
-      const args = { ...query, TokenID: id, TokenIDType: "secret" } as const;
+      const args = {
+        ...query,
+        TokenID: id,
+        TokenIDType: "secret",
+        ...(known && { LinksDigest: known.linksDigest }),
+      } as const;
       const { value } = await delegate.call("ACL.TokenRead", args);
       const isForeign = value.Token?.Local === true && value.SourceDatacenter !== datacenter;
       token = isForeign ? null : value.Token;
+      if (value.HasSameLinks === true && isSameToken(token, known?.token)) return known;
     } catch (error) {
       if (isForbidden(error)) return undefined;
       throw error;
@@ -338,8 +352,8 @@ export class AclClient implements PermissionSource {
       policy: (policyId: string) => policies.get(policyId),
       role: (roleId: string) => roles.get(roleId),
     };
-    const modifyIndexes = [...roles.values(), ...policies.values()].map((one) => one.ModifyIndex);
-    const found = { token, policies: policiesOfToken(records, token, datacenter), modifyIndexes };
+    const linksDigest = digestOfLinks(records, token);
+    const found = { token, policies: policiesOfToken(records, token, datacenter), linksDigest };
     return resolveWith(acl.defaultPolicy, found);
   }
 }

@@ -56,6 +56,11 @@ export interface TokenQuery extends QueryOptions {
    * ignore this field.
    */
   readonly Expanded?: boolean;
+  /**
+   * The `digestOfLinks` of the roles and policies that the caller has cached for the token. It
+   * applies only to a read by secret. Consul and Rollcall 2.0 ignore this field.
+   */
+  readonly LinksDigest?: string;
 }
 /** The additions to a token for `Expanded`. */
 const EXPANSION = {
@@ -75,6 +80,8 @@ export interface TokenAnswer {
   readonly Redacted: boolean;
   /** The datacenter of a local token; "" for a global one. */
   readonly SourceDatacenter: string;
+  /** Whether the server confirms `LinksDigest`, so the caller need not read those records again. */
+  readonly HasSameLinks?: boolean;
 }
 export interface TokenListQuery extends QueryOptions {
   readonly IncludeLocal: boolean;
@@ -197,27 +204,44 @@ export const ACL = {
     // A full heap must not refuse this call, because agents resolve the tokens of deletes with it.
     isVital: true,
     args: convertedQueryArgs(
-      { Expanded: extension(bool()), TokenID: text(), TokenIDType: text<"secret" | "accessor">() },
       {
-        toWire: ({ Expanded = false, TokenID, TokenIDType }: TokenQuery) => ({
+        Expanded: extension(bool()),
+        LinksDigest: extension(text()),
+        TokenID: text(),
+        TokenIDType: text<"secret" | "accessor">(),
+      },
+      {
+        toWire: ({ Expanded = false, LinksDigest = "", TokenID, TokenIDType }: TokenQuery) => ({
           Expanded,
+          LinksDigest,
           TokenID,
           TokenIDType,
         }),
         fromWire: (wire) => {
-          const { Expanded, TokenID, TokenIDType } = wire;
-          return { ...toQuery(wire), TokenID, TokenIDType, ...(Expanded ? { Expanded } : {}) };
+          const { Expanded, LinksDigest, TokenID, TokenIDType } = wire;
+          const extensions = {
+            ...(Expanded && { Expanded }),
+            ...(LinksDigest !== "" && { LinksDigest }),
+          };
+          return { ...toQuery(wire), TokenID, TokenIDType, ...extensions };
         },
       },
     ),
     reply: answer(
-      { ...EXPANSION, Redacted: bool(), SourceDatacenter: text(), Token: pointer(AclToken) },
       {
-        toWire: ({ Expansion = NO_EXPANSION, ...value }: TokenAnswer) => ({
+        ...EXPANSION,
+        HasSameLinks: extension(bool()),
+        Redacted: bool(),
+        SourceDatacenter: text(),
+        Token: pointer(AclToken),
+      },
+      {
+        toWire: ({ Expansion = NO_EXPANSION, HasSameLinks = false, ...value }: TokenAnswer) => ({
           ...value,
+          HasSameLinks,
           ...Expansion,
         }),
-        fromWire: ({ Redacted, SourceDatacenter, Token, ...wire }) => {
+        fromWire: ({ HasSameLinks, Redacted, SourceDatacenter, Token, ...wire }) => {
           const {
             AgentACLDefaultPolicy,
             AgentACLDownPolicy,
@@ -236,6 +260,7 @@ export const ACL = {
             Token,
             Redacted,
             SourceDatacenter,
+            ...(HasSameLinks && { HasSameLinks }),
             ...(ResolvedByAgent === "" ? {} : { Expansion }),
           };
         },

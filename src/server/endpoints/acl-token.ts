@@ -1,5 +1,5 @@
 /** ACL.Token*: reads and writes tokens. */
-import { expandToken, requireAccess, tokenNotFound } from "../../acl/index.ts";
+import { digestOfLinks, expandToken, requireAccess, tokenNotFound } from "../../acl/index.ts";
 import { refused } from "../../errors/index.ts";
 import {
   isExpired,
@@ -111,6 +111,11 @@ export const aclTokenHandlers: Handlers<"ACL.Token"> = {
     if (Token === null || isExpired(Token, context.platform.clock.wallMs())) {
       reportMissing(context, "token");
       return { ...answer, value: { ...answer.value, Token: null } };
+    }
+    // The secret also permits reading the roles and policies, so this reply reveals nothing more.
+    if (!isByAccessor && args.LinksDigest !== undefined && args.Expanded !== true) {
+      const HasSameLinks = args.LinksDigest === digestOfLinks(context.store.view().acl, Token);
+      return { ...answer, value: { ...answer.value, HasSameLinks } };
     }
     // A client that knows the secret of a token may read that token.
     const Redacted = isByAccessor && !(await maySeeSecrets(context, args.Token));

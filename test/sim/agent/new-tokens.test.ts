@@ -3,13 +3,14 @@
  *
  * @module-tag ci
  */
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { simPlatform } from "../../../src/platform/sim/index.ts";
 import {
   startAgentCluster,
   startTestAgent,
   type ClusterAgent,
 } from "../../../src/agent/testkit.ts";
+import { RpcPool } from "../../../src/rpc/index.ts";
 
 const ROOT = "11111111-1111-4111-8111-111111111111";
 const CHOSEN = "22222222-2222-4222-8222-222222222222";
@@ -139,4 +140,29 @@ test("a secondary datacenter accepts a new global token, and refuses a deleted o
   world.network.links.partition([first.host], ["10.0.2.1"]);
   await world.clock.run(30_000);
   expect([await server.register(SecretID), await client.register(SecretID)]).toEqual([403, 403]);
+});
+
+test("a client agent confirms a token with one call, until its policy changes", async () => {
+  await using servers = await startServers();
+  const { cluster, leader } = servers;
+  const policy = await leader.put("policy", {
+    Name: "p",
+    Rules: 'agent_prefix "" { policy = "read" }',
+  });
+  const role = await leader.put("role", { Name: "r", Policies: [{ ID: policy.ID }] });
+  const { SecretID } = await leader.put("token", { Roles: [{ ID: role.ID }] });
+  const client = connect(await cluster.addClient(acl()));
+  using call = vi.spyOn(RpcPool.prototype, "call");
+  const readAfterTtl = async () => {
+    await cluster.world.clock.run(30_000);
+    call.mockClear();
+    const { status } = await client.send("GET", "/v1/agent/self", SecretID);
+    const calls = call.mock.calls.filter(([, , args]) => JSON.stringify(args).includes(SecretID));
+    return { status, callCount: calls.length };
+  };
+
+  expect(await readAfterTtl()).toEqual({ status: 200, callCount: 3 });
+  expect(await readAfterTtl()).toEqual({ status: 200, callCount: 1 });
+  await leader.put(`policy/${policy.ID}`, { Name: "p", Rules: 'operator = "read"' });
+  expect(await readAfterTtl()).toEqual({ status: 403, callCount: 3 });
 });

@@ -59,6 +59,18 @@ function scheduleOn(platform: SimPlatform, options: Partial<BackupScheduleOption
 const filesOn = async ({ disk }: SimPlatform): Promise<readonly string[]> =>
   ((await disk.list(DIRECTORY)) ?? []).map(({ name }) => name.replace(/^dc1-\d+T\d+Z-/, ""));
 
+test("the first round of each term ends only when its backup exists", async () => {
+  const platform = simPlatform({ seed: 1 });
+  const schedule = scheduleOn(platform);
+  for (const _term of [1, 2]) {
+    const { firstRound } = schedule;
+    using _leading = schedule.start();
+    expect(firstRound.aborted).toBe(false);
+    await eventually(platform, () => firstRound.aborted, true);
+    expect(schedule.status.Healthy).toBe(true);
+  }
+});
+
 test("a restart and a new leader continue the schedule", async () => {
   const platform = simPlatform({ seed: 1 });
   const first = scheduleOn(platform);

@@ -57,6 +57,7 @@ export class BackupSchedule {
   /** The newest backup that this process has verified. */
   #newest: BackupName | undefined;
   #lastError = "";
+  #firstRound = new AbortController();
 
   constructor(options: BackupScheduleOptions) {
     this.#options = options;
@@ -66,7 +67,18 @@ export class BackupSchedule {
   start(): Disposable {
     const stopped = new AbortController();
     void this.#run(stopped.signal);
-    return { [Symbol.dispose]: () => stopped.abort() };
+    return {
+      [Symbol.dispose]: () => {
+        stopped.abort();
+        this.#firstRound.abort();
+        this.#firstRound = new AbortController();
+      },
+    };
+  }
+
+  /** Aborts once this server, as the new leader, has found a backup or tried to make one. */
+  get firstRound(): AbortSignal {
+    return this.#firstRound.signal;
   }
 
   get status(): BackupStatus {
@@ -122,6 +134,7 @@ export class BackupSchedule {
         this.#lastError = messageOf(error);
         logger.error("backup failed", { location, error: this.#lastError });
       }
+      if (!signal.aborted) this.#firstRound.abort();
       await new Deadline(platform.clock, delayMs).wait(signal);
     }
   }

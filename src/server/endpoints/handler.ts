@@ -156,7 +156,9 @@ export interface Replication {
 }
 /** The reports that operators request about this server, or about all servers. */
 export interface Reports {
-  readonly backups: () => BackupStatus;
+  readonly backups: () => Promise<BackupStatus>;
+  /** Returns the servers, with their health as the leader has checked it. */
+  readonly serverHealth: () => Promise<readonly ServerState[]>;
   readonly storage: () => StorageUsage;
   /** Collects the report of each server. */
   readonly servers: (request: ReportsRequest) => Promise<readonly ServerReport[]>;

@@ -35,11 +35,10 @@ export const statusHandlers: Handlers<"Status"> = {
 };
 
 export const operatorHandlers: Handlers<"Operator"> = {
-  "Operator.Servers": ({ leadership, store }) => {
+  "Operator.Servers": async ({ reports, store }) => {
+    const servers = await reports.serverHealth();
     const view = store.view();
-    return leadership
-      .servers()
-      .map((server) => ({ ...server, Meta: view.node(server.Name)?.Meta ?? {} }));
+    return servers.map((server) => ({ ...server, Meta: view.node(server.Name)?.Meta ?? {} }));
   },
   "Operator.Usage": queryHandler(() => ({
     cacheKey: cacheKeyOf("Operator.Usage"),

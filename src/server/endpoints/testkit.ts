@@ -163,7 +163,8 @@ export function endpointsUnderTest(
     history,
     replication: { readOnlyPrefixes: [], states: () => [] },
     reports: {
-      backups: () => NO_BACKUPS,
+      backups: async () => NO_BACKUPS,
+      serverHealth: async () => [],
       storage: () => ({ SizeBytes: store.sizeBytes, QuotaBytes: 0 }),
       verifyReplicas: async () => ({ Index: 0, Tables: [], Servers: [] }),
       servers: async () => [],

@@ -72,6 +72,7 @@ export class Autopilot implements Disposable {
   readonly #warnings: RepeatLimit;
   #timer: Disposable | undefined;
   readonly #voterChanges = new SerialQueue();
+  readonly #firstCheck = new AbortController();
   #checkCount = 0;
   #isClosed = false;
 
@@ -83,6 +84,12 @@ export class Autopilot implements Disposable {
   /** Checks the servers now and then every `HEALTH_INTERVAL_MS`. */
   async start(): Promise<void> {
     await this.#check();
+    this.#firstCheck.abort();
+  }
+
+  /** Aborts after the first health check. Until then, all servers count as unhealthy. */
+  get firstCheck(): AbortSignal {
+    return this.#firstCheck.signal;
   }
 
   /** State of all Raft peers at the last health check. */
@@ -108,6 +115,7 @@ export class Autopilot implements Disposable {
 
   [Symbol.dispose](): void {
     this.#isClosed = true;
+    this.#firstCheck.abort();
     this.#timer?.[Symbol.dispose]();
   }
 

@@ -254,6 +254,11 @@ export class LeaderRoutines {
     return this.#autopilot?.states ?? statesOf(consensus, lookup.all, platform.clock);
   }
 
+  /** Aborts once a new leader has checked the health of the servers. */
+  get firstHealthCheck(): AbortSignal {
+    return this.#autopilot?.firstCheck ?? AbortSignal.abort();
+  }
+
   get replications(): readonly KvReplicationState[] {
     return [
       ...this.#replicators.map(({ state }) => state),

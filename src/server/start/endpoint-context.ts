@@ -1,6 +1,6 @@
 /** Creates what the handlers of RPC methods use. */
 import { NO_BACKUPS, type Verification } from "../../model/index.ts";
-import { onThreads, OrderedFailover } from "../../platform/index.ts";
+import { onThreads, OrderedFailover, pause } from "../../platform/index.ts";
 import { outcomeOf, type RpcPool } from "../../rpc/index.ts";
 import type { BackupSchedule } from "../backup/index.ts";
 import {
@@ -142,6 +142,12 @@ function createLeadership(setup: ServerSetup, { raft, rpc, leader }: EndpointOpt
   };
 }
 
+/**
+ * A new leader has not yet checked the servers or found a backup, and would report both as failed.
+ * So these reports wait this long for it. The check of a dead server takes two seconds.
+ */
+const NEW_LEADER_MS = 3500;
+
 function createReports(setup: ServerSetup, options: EndpointOptions): Reports {
   const {
     state: { store, quota },
@@ -149,13 +155,21 @@ function createReports(setup: ServerSetup, options: EndpointOptions): Reports {
     rpc,
     acl,
     backups,
+    leader,
     usage,
     notifications,
   } = options;
   const { clock } = setup.platform;
   const leftoverKeys = new LeftoverKeys(setup.platform, store);
   return {
-    backups: () => backups?.status ?? NO_BACKUPS,
+    backups: async () => {
+      if (backups !== undefined) await pause(clock, NEW_LEADER_MS, backups.firstRound);
+      return backups?.status ?? NO_BACKUPS;
+    },
+    serverHealth: async () => {
+      await pause(clock, NEW_LEADER_MS, leader.routines.firstHealthCheck);
+      return leader.routines.serverStates;
+    },
     storage: () => quota.usage,
     servers: (args) =>
       reportServers({ ...setup, store, consensus, rpc, usage, notifications, leftoverKeys }, args),

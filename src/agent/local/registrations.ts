@@ -12,6 +12,7 @@ import type { LocalState } from "./local-state.ts";
 import type { RegistrationContext } from "./registration-context.ts";
 import { RegistrationMemory } from "./registration-memory.ts";
 import type { RegistrationStore } from "./registration-store.ts";
+import { watchWrapperTokens } from "./wrapper-tokens.ts";
 
 export interface RegistrationsOptions extends RegistrationContext {
   readonly store: RegistrationStore;
@@ -27,13 +28,15 @@ export interface RegistrationsOptions extends RegistrationContext {
   readonly nameConflict: AntiEntropyOptions["nameConflict"];
 }
 
-/** The caller disposes of `antiEntropy`, `proxySettings` and `runners`. */
+/** The caller disposes of `antiEntropy`, `proxySettings`, `runners` and `tokenWatch`. */
 export interface Registrations {
   readonly state: LocalState;
   readonly services: LocalServices;
   readonly runners: CheckRunners;
   readonly antiEntropy: AntiEntropy;
   readonly proxySettings: ProxySettings;
+  /** Undefined if access control is disabled. */
+  readonly tokenWatch: Disposable | undefined;
   /**
    * Writes changes to the catalog. Resolves after `SYNC_TIMEOUT_MS` at the latest; the sync then
    * continues.
@@ -97,5 +100,6 @@ export function createRegistrations(options: RegistrationsOptions): Registration
   const memory = new RegistrationMemory(options.memory.open("local", ""));
   const services = new LocalServices({ ...options, runners, sync, memory });
   const endSync = (): Promise<void> => waitAtMost(clock, SYNC_TIMEOUT_MS, antiEntropy.end());
-  return { state, services, runners, antiEntropy, proxySettings, sync, endSync };
+  const tokenWatch = options.permissions && watchWrapperTokens({ ...options, delegate, sync });
+  return { state, services, runners, antiEntropy, proxySettings, tokenWatch, sync, endSync };
 }

@@ -218,6 +218,25 @@ describe("an agent that cannot update the catalog", { tags: "ci" }, () => {
     expect(await dc.tagged()).toEqual([]);
   });
 
+  test("says so within seconds if the token of an idle `rollcall run` is deleted", async () => {
+    await using dc = await startDatacenter({ hcl: ACL });
+    const rules = 'service "web" { policy = "write" }';
+    const wrapped = { ...WEB, Check: { ...WEB.Check, CheckID: "web:run" } };
+    const [old, current] = [await dc.createToken(rules), await dc.createToken(`${rules} `)];
+    for (const { SecretID } of [old, current]) {
+      await dc.send("c1", "PUT /v1/agent/service/register", wrapped, SecretID);
+      await dc.clock.run(10_000);
+    }
+
+    await dc.send("s1", `DELETE /v1/acl/token/${old.AccessorID}`);
+    await dc.clock.run(20_000);
+    expect(dc.updates("s1")).toEqual([]);
+
+    await dc.send("s1", `DELETE /v1/acl/token/${current.AccessorID}`);
+    await dc.clock.run(6000);
+    expect(await dc.tagged()).toEqual(["c1 token-denied:web"]);
+  });
+
   test("says so if it may not deregister a service", async () => {
     await using dc = await startDatacenter({ hcl: ACL });
     const agent = await dc.createToken(

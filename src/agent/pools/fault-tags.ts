@@ -48,6 +48,8 @@ interface FaultTag {
    * Time for which a fault must last before it is announced, and be over before it is withdrawn.
    */
   readonly delayMs: Readonly<Record<"announce" | "withdraw", number>>;
+  /** Whether a value can't be a passing fault, and so is announced without that delay. */
+  readonly isCertain?: (value: string) => boolean;
 }
 
 export function announceFaults(
@@ -78,6 +80,7 @@ export function announceFaults(
     // The delay is longer than an election and the retry after it, which are no faults of this
     // agent.
     delayMs: { announce: 30_000, withdraw: 0 },
+    isCertain: (value) => value.startsWith("token-denied:"),
   });
 
   announceTag(base, lan, {
@@ -127,7 +130,10 @@ function announceTag({ scope, platform, logger }: Base, pool: Serf, tag: FaultTa
   const { clock } = platform;
   const random = platform.random.fork(tag.name);
   let waiting: { readonly sinceMs: number; readonly spreadMs: number } | undefined;
+  /** Makes an announcement that is due before the next poll. */
+  let timer: Disposable | undefined;
   const update = (): void => {
+    timer?.[Symbol.dispose]();
     if (pool.state !== "alive") return;
     const { [tag.name]: announced = "", ...others } = pool.local.tags;
     const value = tag.read() ?? announced;
@@ -136,8 +142,13 @@ function announceTag({ scope, platform, logger }: Base, pool: Serf, tag: FaultTa
       sinceMs: clock.now(),
       spreadMs: random.float() * pool.stats().members * SPREAD_MS_PER_MEMBER,
     };
-    const delayMs = tag.delayMs[value === "" ? "withdraw" : "announce"];
-    if (clock.now() < waiting.sinceMs + delayMs + waiting.spreadMs) return;
+    const kind = value === "" ? "withdraw" : "announce";
+    const delayMs = tag.isCertain?.(value) === true ? 0 : tag.delayMs[kind];
+    const remainingMs = waiting.sinceMs + delayMs + waiting.spreadMs - clock.now();
+    if (remainingMs > 0) {
+      if (remainingMs < POLL_MS) timer = clock.after(Math.ceil(remainingMs), update);
+      return;
+    }
     waiting = undefined;
     // The local tags have changed even if the broadcast times out, so a failure is only logged.
     pool.setTags(value === "" ? others : { ...others, [tag.name]: value }).catch((error) => {
@@ -145,6 +156,7 @@ function announceTag({ scope, platform, logger }: Base, pool: Serf, tag: FaultTa
     });
   };
   scope.use(everyAligned(clock, POLL_MS, update));
+  scope.defer(() => timer?.[Symbol.dispose]());
 }
 
 /**

@@ -34,6 +34,7 @@ export async function restoreLocalState(
   scope.use(antiEntropy);
   scope.use(local.proxySettings);
   scope.use(local.runners);
+  if (local.tokenWatch !== undefined) scope.use(local.tokenWatch);
 
   {
     // Without a leader each registration would delay the start, and a sync would deregister the

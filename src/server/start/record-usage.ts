@@ -43,6 +43,7 @@ export function recordUsage(setup: ServerSetup, options: UsageOptions): ServerUs
     recorder.usage = usage.recorder;
     scope.use(store.observe(usage.recorder.lostServices));
     scope.use(store.observe(usage.recorder.expiringTokens));
+    scope.use(store.observe(usage.deletedTokens));
   }
   return scope.use(usage);
 }

@@ -15,6 +15,7 @@ import type {
   UsageRequest,
   UsageVerdict,
 } from "../../model/index.ts";
+import type { DeletedToken } from "./deleted-tokens.ts";
 import { HIDDEN, RowViewer } from "./row-viewer.ts";
 import type { Run } from "./server-runs.ts";
 import { UnseenUses, type UnseenUseSources } from "./unseen-uses.ts";
@@ -37,6 +38,7 @@ interface ReportSources extends UnseenUseSources {
   readonly recordedSinceMs: number;
   readonly nowMs: number;
   readonly requiresKeyList: boolean;
+  readonly findDeletedToken?: (accessor: string) => DeletedToken | undefined;
 }
 
 /** Returns whether a row matters for a question. A merged row matters for each name of its kind. */

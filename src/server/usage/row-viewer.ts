@@ -11,6 +11,7 @@ import {
   type UsageEdge,
 } from "../../model/index.ts";
 import type { ReadView } from "../state/index.ts";
+import type { DeletedToken } from "./deleted-tokens.ts";
 import { DELETED_SUBJECTS, kindAndName, MANY, VISIT, type Row } from "./usage-table.ts";
 
 export const HIDDEN = "(hidden)";
@@ -22,11 +23,13 @@ interface ViewerOptions {
   readonly requiresKeyList: boolean;
   /** Returns the permissions of a token, or undefined if it has expired. */
   readonly authorizerOf: (token: AclToken) => Authorizer | undefined;
+  readonly findDeletedToken?: (accessor: string) => DeletedToken | undefined;
 }
 
 export class RowViewer {
   readonly #options: ViewerOptions;
   readonly #authorizer: Authorizer | undefined;
+  readonly #deletedTokens = new Map<string, DeletedToken | undefined>();
   readonly #servicesByNode = new Map<string, readonly string[]>();
 
   /**
@@ -114,9 +117,15 @@ export class RowViewer {
     return foldCase(From) === foldCase(To) ? undefined : { FromKind: "service", From, To };
   }
 
-  /** Whether the token of a row no longer exists, as far as the caller may know that. */
+  /**
+   * Whether the token of a row no longer exists, as far as the caller may know that, and names no
+   * service.
+   */
   hasDeletedToken({ accessor }: Row): boolean {
-    return accessor !== "" && this.mayRead("acl", "") && !this.#options.view().acl.token(accessor);
+    if (accessor === "" || !this.mayRead("acl", "")) return false;
+    return (
+      !this.#options.view().acl.token(accessor) && this.#servicesOfToken(accessor).length === 0
+    );
   }
 
   /**
@@ -139,16 +148,27 @@ export class RowViewer {
    */
   #servicesOfToken(accessor: string): readonly string[] {
     const { acl } = this.#options.view();
-    const token = this.mayRead("acl", "") ? acl.token(accessor) : undefined;
+    if (!this.mayRead("acl", "")) return [];
+    const stored = acl.token(accessor);
+    const deleted = stored === undefined ? this.#findDeletedToken(accessor) : undefined;
+    const token = stored ?? deleted?.token;
     if (token === undefined) return [];
 
     const roles = (token.Roles ?? []).flatMap(({ ID }) => acl.role(ID) ?? []);
     const identities = [token, ...roles].flatMap((one) => one.ServiceIdentities ?? []);
     if (identities.length > 0) return identities.map(({ ServiceName }) => ServiceName);
 
-    return (this.#options.authorizerOf(token)?.ownServices ?? []).map((name) =>
+    const authorizer = deleted?.authorizer ?? this.#options.authorizerOf(token);
+    return (authorizer?.ownServices ?? []).map((name) =>
       name.endsWith(SIDECAR_SUFFIX) ? name.slice(0, -SIDECAR_SUFFIX.length) : name,
     );
+  }
+
+  #findDeletedToken(accessor: string): DeletedToken | undefined {
+    if (!this.#deletedTokens.has(accessor)) {
+      this.#deletedTokens.set(accessor, this.#options.findDeletedToken?.(accessor));
+    }
+    return this.#deletedTokens.get(accessor);
   }
 
   #servicesOfAgent(agent: string): readonly string[] {

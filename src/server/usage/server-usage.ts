@@ -33,6 +33,7 @@ import type { KnownServer, PoolMember, RpcPool } from "../../rpc/index.ts";
 import type { TokenResolver } from "../access/index.ts";
 import type { Store } from "../state/index.ts";
 import { buildReport, concerns } from "./build-report.ts";
+import { DeletedTokens } from "./deleted-tokens.ts";
 import { SAVE_INTERVAL_MS, ServerRuns, type Run } from "./server-runs.ts";
 import { decodeTable, encodeRows, encodeSummary, type Summary } from "./table-text.ts";
 import { UsageRecorder } from "./usage-recorder.ts";
@@ -67,6 +68,7 @@ interface ServerUsageOptions {
 }
 
 export class ServerUsage implements AsyncDisposable {
+  readonly deletedTokens: DeletedTokens;
   readonly recorder: UsageRecorder;
   readonly #options: ServerUsageOptions;
   readonly #table: UsageTable;
@@ -103,6 +105,7 @@ export class ServerUsage implements AsyncDisposable {
     this.#options = options;
     this.#table = new UsageTable(memory.cache("usage"));
     const { datacenter, nodeName } = config;
+    this.deletedTokens = new DeletedTokens(options.store, options.config.datacenter);
     this.recorder = new UsageRecorder({
       ...options,
       clock,
@@ -249,6 +252,7 @@ export class ServerUsage implements AsyncDisposable {
         view: () => store.view(),
         hasOtherDatacenters: hasOtherDatacenters(),
         authorizerOf: ({ SecretID }: AclToken) => this.#options.tokens?.peek(SecretID)?.authorizer,
+        findDeletedToken: (accessor: string) => this.deletedTokens.find(accessor),
         requiresKeyList: config.acl.enableKeyListPolicy,
       };
       return this.#pace(buildReport(query, sources, caller?.authorizer));

@@ -179,3 +179,22 @@ test("oversized keys are refused, and the instances keep serving", async () => {
     ["v1"],
   ]);
 });
+
+test("a service keeps its arrows on the map after its token is deleted", async () => {
+  await using cluster = await startOrdersCluster();
+  // With a second service on the node, only the token shows which of them makes the lookups.
+  const db = { Name: "db", Port: 5432 };
+  await cluster.request("PUT", "agent/service/register", db, cluster.clients);
+  const Rules = 'service "orders" { policy = "write" } service "db" { policy = "read" }';
+  await cluster.request("PUT", "acl/policy", { Name: "calls", Rules });
+  const Policies = [{ Name: "calls" }, { Name: "nodes" }];
+  await cluster.request("PUT", `acl/token/${accessorOf(1)}`, { Policies });
+  cluster.start({ flags: ["-upstream=db:9191"] });
+  await cluster.clock.run(5000);
+
+  await cluster.request("DELETE", `acl/token/${accessorOf(1)}`);
+  await cluster.clock.run(5000);
+  expect(JSON.parse(await cluster.request("GET", "usage/graph"))).toMatchObject({
+    Edges: [{ FromKind: "service", From: "orders", To: "db" }],
+  });
+});

@@ -150,6 +150,23 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: AgentService;
   };
+  /** Announce that an instance is about to stop. */
+  "PUT /v1/agent/drain/:service": {
+    readonly query: {};
+    readonly body: undefined;
+    readonly answer: unknown;
+  };
+  /** List the instances that are about to stop. */
+  "GET /v1/agent/drains": {
+    readonly query: {
+      /** Makes this a blocking query: if this is the current `X-Consul-Index`, the response waits for the next announcement. */
+      readonly index?: number | string;
+      /** The maximum time a request with `index` waits. Default: 5 minutes; at most 10 minutes. */
+      readonly wait?: string;
+    };
+    readonly body: undefined;
+    readonly answer: readonly DrainNotice[] | null;
+  };
   /** List this agent's checks. */
   "GET /v1/agent/checks": {
     readonly query: {
@@ -3304,6 +3321,17 @@ export interface DiscoveryTarget {
   readonly Name?: string;
   /** Locality-aware routing isn't supported, so `Mode` must be empty. */
   readonly PrioritizeByLocality?: DiscoveryPrioritizeByLocality | null;
+}
+
+export interface DrainNotice {
+  /** The name of the instance's node. */
+  readonly Node: string;
+  /** The ID of the instance. */
+  readonly ServiceID: string;
+  /** The name of the instance's service. */
+  readonly ServiceName: string;
+  /** The time for which the notice still applies, in milliseconds. */
+  readonly RemainingMs: number;
 }
 
 export interface EnvoyExtension {

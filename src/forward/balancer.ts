@@ -8,6 +8,8 @@
  * - An instance that has refused or stayed silent is tried last for ten seconds, unless an attempt
  *   succeeds earlier. Silence doesn't count if the winner has taken even longer, as on a slow
  *   link.
+ * - A draining instance comes after all others, even those that have refused, because it can accept a
+ *   connection and then reset it. Of several, the one that has announced it last comes last.
  */
 import type { Duplex } from "node:stream";
 import { messageOf } from "../errors/index.ts";
@@ -35,6 +37,8 @@ export interface BalancerOptions<T extends Target> {
   readonly timeoutMs: number;
   /** Makes one attempt, including any TLS handshake. */
   readonly dial: (target: T, signal: AbortSignal) => Promise<Duplex>;
+  /** Returns the time until which a target is draining, or 0 if it is not. */
+  readonly drainEndOf?: (target: T) => number;
   /** Reports an attempt that was refused, or that was given up after its silence. */
   readonly onFailure: (target: T, reason: string) => void;
 }
@@ -164,10 +168,11 @@ export class Balancer<T extends Target> {
   }
 
   #pick(tried: ReadonlySet<Backend<T>>): Backend<T> | undefined {
-    const { clock, random } = this.#options;
+    const { clock, random, drainEndOf = () => 0 } = this.#options;
     const nowMs = clock.now();
     const isAvoided = (one: Backend<T>): boolean => one.silentCount > 0 || one.avoidUntilMs > nowMs;
     const order = (a: Backend<T>, b: Backend<T>): number =>
+      drainEndOf(a.target) - drainEndOf(b.target) ||
       Number(isAvoided(a)) - Number(isAvoided(b)) ||
       a.connectionCount * b.target.weight - b.connectionCount * a.target.weight;
 

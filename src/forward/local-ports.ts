@@ -1,6 +1,7 @@
 /** The local ports of `rollcall forward` and `rollcall run -upstream`. */
 import { DisposableScope, hostPort, type Logger, type Platform } from "../platform/index.ts";
 import { ConnectionSlots } from "./connection-slots.ts";
+import { DrainingInstances } from "./draining-instances.ts";
 import type { InstanceList, SendGet } from "./instance-reader.ts";
 import type { StateFile } from "./saved-instances.ts";
 import type { TrafficTable } from "./traffic.ts";
@@ -37,12 +38,14 @@ export async function openLocalPorts(options: LocalPortsOptions): Promise<LocalP
   const { platform, logger, get } = options;
   const slots = new ConnectionSlots(platform, logger);
   const scope = new DisposableScope();
+  const draining = scope.use(new DrainingInstances(platform.clock, get));
+  const shared = { platform, logger, get, slots, draining };
   const ports: { readonly title: string; readonly upstream: Upstream }[] = [];
   try {
     for (const settings of options.upstreams) {
       const label = labelOf(settings);
       const own = { settings, traffic: options.traffic.of(label), file: options.fileOf(label) };
-      const upstream = scope.use(await Upstream.listen({ platform, logger, get, slots, ...own }));
+      const upstream = scope.use(await Upstream.listen({ ...shared, ...own }));
       ports.push({ title: `Forwarding ${hostPort(settings.listen)} to ${label}`, upstream });
     }
   } catch (error) {
@@ -50,6 +53,7 @@ export async function openLocalPorts(options: LocalPortsOptions): Promise<LocalP
     throw error;
   }
   for (const { upstream } of ports) upstream.start();
+  draining.start();
 
   return {
     describe: (signal) =>

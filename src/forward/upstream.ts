@@ -18,6 +18,7 @@ import {
 } from "../platform/index.ts";
 import { Balancer, type Connection } from "./balancer.ts";
 import type { ConnectionSlots } from "./connection-slots.ts";
+import type { DrainingInstances } from "./draining-instances.ts";
 import { FIRST_ANSWER_MS, followInstances } from "./follow-instances.ts";
 import type { InstanceList, SendGet } from "./instance-reader.ts";
 import type { Instance } from "./instance.ts";
@@ -33,6 +34,7 @@ export interface UpstreamOptions {
   readonly slots: ConnectionSlots;
   readonly get: SendGet;
   readonly settings: UpstreamSettings;
+  readonly draining?: DrainingInstances;
   /** The file for the latest instances. Without it, nothing is saved. */
   readonly file?: StateFile | undefined;
   /**
@@ -57,7 +59,7 @@ export class Upstream implements AsyncDisposable {
   #onIdle = (): void => {};
 
   private constructor(options: UpstreamOptions) {
-    const { platform, settings, meshTls } = options;
+    const { platform, settings, meshTls, draining } = options;
     const { clock, random, network } = platform;
     this.#options = options;
     this.#repeats = new RepeatLimit(clock);
@@ -70,6 +72,7 @@ export class Upstream implements AsyncDisposable {
           instance.address,
           meshTls ? { signal, tls: meshTls(instance) } : { signal },
         ),
+      drainEndOf: (instance) => draining?.drainEndOf(instance) ?? 0,
       onFailure: ({ address }, error) =>
         this.#log("warn", "Cannot connect to an instance; preferring the others", {
           instance: hostPort(address),

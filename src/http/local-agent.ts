@@ -7,6 +7,7 @@ import type {
   CaRoots,
   CheckDefinition,
   CheckServiceNode,
+  DrainNotice,
   HealthCheck,
   IssuedCertificate,
   NodeService,
@@ -186,6 +187,14 @@ export interface LocalAgent {
     waitMs: number,
     signal: AbortSignal,
   ): Promise<void>;
+
+  /** The notices of instances that are about to stop (agent/pools/drain-notices.ts). */
+  readonly drainNotices: {
+    readonly index: number;
+    list(): readonly DrainNotice[];
+    send(service: NodeService): void;
+    waitForNotice(waitMs: number, signal: AbortSignal): Promise<void>;
+  };
 
   /** Returns the roots of the service mesh from the agent's cache. */
   caRoots(

@@ -130,6 +130,7 @@ export function fakeAgent(overrides: Partial<LocalAgent> = {}): FakeAgent {
     fireEvent: async (event) => ({ ...event, ID: "", Version: 1, LTime: 0 }),
     events: () => [],
     waitForEventChange: record("waitForEventChange"),
+    drainNotices: { index: 1, list: () => [], send() {}, waitForNotice: record("waitForNotice") },
     refusedServices: () => [],
     caRoots: () => Promise.reject(new RollcallError("dc/unknown")),
     leafCertificate: () => Promise.reject(new RollcallError("dc/unknown")),

@@ -85,7 +85,8 @@ export {
   unknownFieldsOf,
   withUnknownFieldsOf,
 } from "./schema/unknown-fields.ts";
-export { isProcessCheck } from "./reports/run-reports.ts";
+export * from "./reports/drain-notice.ts";
+export { isProcessCheck, STARTING_OUTPUT } from "./reports/run-reports.ts";
 export * from "./reports/top.ts";
 export * from "./reports/usage-report.ts";
 export * from "./reports/verification.ts";

@@ -3,7 +3,7 @@
  * from it. The agent runs the probes, so the instance's health outlives the wrapper's token.
  */
 import { messageOf } from "../errors/index.ts";
-import { waitAtMost } from "../platform/index.ts";
+import { pause, waitAtMost } from "../platform/index.ts";
 import {
   classifyProcessOutput,
   formatPrefixes,
@@ -24,6 +24,8 @@ import type { StateFile } from "./state-file.ts";
 
 /** How long the killed children of the previous app may still hold its port. */
 const PORT_RELEASE_MS = 2000;
+/** How long a drain waits for its first notice, which an agent can hold up early in an outage. */
+const FIRST_NOTICE_MS = 5000;
 /** The exit codes by which shells and runtimes report SIGKILL and SIGTERM. */
 const [KILLED, TERMINATED] = [137, 143];
 const NO_SETTINGS_OUTPUT = "The app can't start, because it has no settings yet";
@@ -228,8 +230,16 @@ export class Instance implements Disposable {
     const mayBeListed = run?.hasPassed === true || !this.#registration.isInSync;
     const hasCallers = service.Port > 0 && mayBeListed && run?.health !== "failing";
 
+    // An instance with a check command is never left to its probes, so an outage isn't known yet.
+    const mayBeCutOff = this.#isLeftToProbes || run?.hasCheckCommand === true;
+    using notices =
+      hasCallers && mayBeCutOff
+        ? this.#registration.announceDrain(this.#isLeftToProbes)
+        : undefined;
+
     this.#withdrawal = reason;
-    await this.#registration.flush();
+    const announced = notices && pause(platform.clock, FIRST_NOTICE_MS, notices.firstSent);
+    await Promise.all([this.#registration.flush(), announced]);
     if (run === undefined) return;
 
     if (hasCallers && run.end === undefined && run.stopLevel === "none") {

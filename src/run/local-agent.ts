@@ -12,6 +12,8 @@ import type { RunOptions } from "./run-options.ts";
  * next read shows whether a request that took too long has had its effect.
  */
 const TIMEOUT_MS = 3000;
+/** Early in an outage, an agent can wait seven seconds for the servers to confirm a token. */
+const ANNOUNCE_TIMEOUT_MS = 10_000;
 
 type Registered = Readonly<{ Service: string; Address: string; Port: number }>;
 type Member = Readonly<{ Name: string; Addr: string }>;
@@ -119,6 +121,12 @@ export class LocalAgent implements Disposable {
     await this.#call("PUT", path, token, { body });
   }
 
+  /** Announces by gossip that the instance is about to stop. A Consul agent ignores the request. */
+  async announceDrain(): Promise<void> {
+    const path = `drain/${this.#options.service.ID}`;
+    await this.#call("PUT", path, this.#api.token ?? "", { timeoutMs: ANNOUNCE_TIMEOUT_MS });
+  }
+
   async deregisterCheck(id: string, token: string): Promise<void> {
     await this.#call("PUT", `check/deregister/${id}`, token);
   }
@@ -132,7 +140,7 @@ export class LocalAgent implements Disposable {
     method: "GET" | "PUT",
     path: string,
     token: string,
-    rest?: { query?: Query; body?: string },
+    rest?: { query?: Query; body?: string; timeoutMs?: number },
   ) {
     const { Name, Connect } = this.#options.service;
     const needs = `service:write on ${Name}${Connect ? ", and on its sidecar if it has one" : ""}`;

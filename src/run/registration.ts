@@ -5,6 +5,7 @@
  */
 import type { HealthCheck } from "@rollcall/client";
 import { messageOf } from "../errors/index.ts";
+import { DRAIN_NOTICE_MS } from "../model/index.ts";
 import { alignedDelayMs, pause, waitAtMost } from "../platform/index.ts";
 import { runCheckId } from "../status/index.ts";
 import type { AgentApi } from "./agent-api.ts";
@@ -21,6 +22,12 @@ const STARTUP_INTERVAL_MS = 250;
 const RENEWAL_MS = 10_000;
 /** How long a drain or an exit waits for the agent to learn of it. */
 const FLUSH_MS = 3000;
+/**
+ * The pauses between the notices of a drain. The first ones are short, because gossip can lose a
+ * notice among dead servers that aren't marked as failed yet. A notice outlasts two of the longest.
+ */
+const ANNOUNCE_PAUSES_MS = [250, 250, 250, 250, 500, 500, 1000, 1000];
+const ANNOUNCE_PAUSE_MAX_MS = DRAIN_NOTICE_MS / 2.5;
 /** After this time, a probe that an earlier wrapper has left shows the current app's health. */
 const PROBE_FRESH_MS = 5000;
 /** The most rounds of reading and writing that one change takes, with room to spare. */
@@ -84,6 +91,30 @@ export class Registration implements Disposable {
   /** Whether the wrapper depends on a token that its file no longer has. */
   get keepsPreviousToken(): boolean {
     return this.#tokenWarning.isRaised;
+  }
+
+  /**
+   * Until it is disposed, tells callers by gossip that the instance is about to stop. It does so
+   * only if they may not learn that from the catalog.
+   *
+   * @param isCutOff whether that is already known
+   * @returns `firstSent`, which aborts once the first notice is sent, has failed, or isn't needed
+   */
+  announceDrain(isCutOff: boolean): Disposable & { readonly firstSent: AbortSignal } {
+    const [stopped, sent] = [new AbortController(), new AbortController()];
+    void this.#keepAnnouncing(isCutOff, () => sent.abort(), stopped.signal);
+    return { firstSent: sent.signal, [Symbol.dispose]: () => stopped.abort() };
+  }
+
+  async #keepAnnouncing(isCutOff: boolean, onSent: () => void, signal: AbortSignal): Promise<void> {
+    if (!isCutOff && (await this.findSuccessorProblem()) === undefined) return onSent();
+    for (let count = 0; !signal.aborted; count += 1) {
+      // The sync fails for the same reasons, and reports them.
+      await this.#agent.announceDrain().catch(() => {});
+      onSent();
+      const pauseMs = ANNOUNCE_PAUSES_MS[count] ?? ANNOUNCE_PAUSE_MAX_MS;
+      await pause(this.#options.platform.clock, pauseMs, signal);
+    }
   }
 
   /** Returns why a new wrapper might not be able to register the instance, if there is a reason. */

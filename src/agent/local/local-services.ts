@@ -12,7 +12,9 @@ import {
   ZERO_CHECK,
   NODE_MAINTENANCE,
   SERVICE_MAINTENANCE_PREFIX,
+  STARTING_OUTPUT,
   checkTypeOf,
+  isProcessCheck,
   sameRecord,
   sidecarDefinition,
   sidecarId,
@@ -357,6 +359,9 @@ export class LocalServices {
     const startsCritical =
       initial === "" || initial === "critical" || (isNewTtl && store.keepLapsedTtlState(CheckID));
     const previous = entry?.check ?? (saved && { Status: saved.status, Output: saved.output });
+    // A registration can't set an output. Until the wrapper's first update, each start of an app
+    // would look like a failure without a reason.
+    const isStarting = isNewTtl && startsCritical && isProcessCheck(definition);
 
     const check: HealthCheck = {
       ...ZERO_CHECK,
@@ -365,7 +370,7 @@ export class LocalServices {
       Name: definition.Name,
       Notes: definition.Notes,
       Status: previous?.Status ?? (startsCritical ? "critical" : initial),
-      Output: previous?.Output ?? "",
+      Output: previous?.Output ?? (isStarting ? STARTING_OUTPUT : ""),
       ServiceID,
       ServiceName: instance?.service.Service ?? "",
       ServiceTags: instance?.service.Tags ?? null,

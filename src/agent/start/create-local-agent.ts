@@ -26,7 +26,7 @@ export function createLocalAgent(
   base: Base,
   cluster: Cluster,
   local: Registrations,
-  { membership: { userEvents }, mesh, changes, departure }: LocalAgentParts,
+  { membership: { userEvents, drainNotices }, mesh, changes, departure }: LocalAgentParts,
 ): LocalAgent {
   const { options, platform, config, nodeId, metrics, tls } = base;
   return {
@@ -37,6 +37,7 @@ export function createLocalAgent(
     events: () => userEvents.events,
     waitForEventChange: (seen, waitMs, signal) =>
       staggerAfter(platform, "events", userEvents.waitForChange(seen, waitMs, signal), signal),
+    drainNotices,
 
     caRoots: (blocking, signal) => mesh.roots.wait(blocking, signal),
     leafCertificate: (request, signal) => mesh.leaves.get(request, signal),

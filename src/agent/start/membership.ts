@@ -1,6 +1,7 @@
 /** Starts the tasks that an agent has as a member of its gossip pools. */
 import type { DnsAccess } from "../dns-access.ts";
 import type { Registrations } from "../local/registrations.ts";
+import { DrainNotices } from "../pools/drain-notices.ts";
 import { announceFaults } from "../pools/fault-tags.ts";
 import { createUserEvents, handlePoolEvents } from "../pools/pool-events.ts";
 import { PoolJoiner } from "../pools/pool-joiner.ts";
@@ -13,6 +14,7 @@ import type { Cluster } from "./cluster.ts";
 /** The parts of an agent's membership that the later phases use. */
 export interface Membership {
   readonly userEvents: UserEvents;
+  readonly drainNotices: DrainNotices;
   /** The result of the check of the DNS token, which a gossip tag announces. */
   readonly dnsAccess: DnsAccess;
   /** Joins the configured addresses. It makes no attempt before one of its methods is called. */
@@ -32,6 +34,14 @@ export function startMembership(
 
   const userEvents = createUserEvents(base, cluster, delegate, local.state);
   handlePoolEvents(base, cluster, delegate, local, userEvents);
+  const drainNotices = scope.use(
+    new DrainNotices({
+      clock: platform.clock,
+      logger,
+      nodeName: config().nodeName,
+      pool: pools.lan,
+    }),
+  );
 
   const dnsAccess: DnsAccess = { fault: "" };
   announceFaults(base, cluster, local.antiEntropy, dnsAccess);
@@ -49,5 +59,5 @@ export function startMembership(
       markAsJoining: () => (role.kind === "client" ? role.markAsJoining() : undefined),
     }),
   );
-  return { userEvents, dnsAccess, joiner };
+  return { userEvents, drainNotices, dnsAccess, joiner };
 }

@@ -242,7 +242,8 @@ describe("a prepared query that no longer returns an instance", () => {
       { Service: "db", Nodes: entries },
     ].map((json) => JSON.stringify(json));
     await platform.network.listen({ host: "127.0.0.1", port: 8500 }, (stream) =>
-      stream.on("data", () => {
+      stream.on("data", (request: Buffer) => {
+        if (request.includes("/v1/agent/drains")) return;
         const body = bodies.shift();
         if (body) stream.write(`HTTP/1.1 200 OK\r\nContent-Length: ${body.length}\r\n\r\n${body}`);
       }),

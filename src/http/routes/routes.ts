@@ -9,6 +9,7 @@ import { aclTokenRoutes } from "./acl-token.ts";
 import { aclRestoreRoute } from "./acl-restore.ts";
 import { aclRoutes } from "./acl.ts";
 import { agentCheckRoutes } from "./agent-check.ts";
+import { agentDrainRoutes } from "./agent-drain.ts";
 import { agentHealthRoutes } from "./agent-health.ts";
 import { agentHostRoutes } from "./agent-host.ts";
 import { agentMetricsRoutes } from "./agent-metrics.ts";
@@ -46,6 +47,7 @@ import { watchRoutes } from "./watch.ts";
 const API_ROUTES: readonly Route[] = [
   ...agentRoutes,
   ...agentServiceRoutes,
+  ...agentDrainRoutes,
   ...agentCheckRoutes,
   ...agentHealthRoutes,
   ...agentMetricsRoutes,

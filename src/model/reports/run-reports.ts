@@ -29,6 +29,11 @@ export function rolloutProblems(
 /** Returns the last crash report of an instance whose app keeps crashing, or "". */
 export const crashReportOf = ({ Meta }: NodeService): string => Meta?.["run-crashes"] ?? "";
 
+/** The output of a critical process check while its app is starting. */
+export const STARTING_OUTPUT = "The app is starting";
+
 /** Whether this is the check that a wrapper updates for its instance. */
-export const isProcessCheck = ({ CheckID, ServiceID }: HealthCheck): boolean =>
-  CheckID === `${ServiceID}:run`;
+export const isProcessCheck = ({
+  CheckID,
+  ServiceID,
+}: Pick<HealthCheck, "CheckID" | "ServiceID">): boolean => CheckID === `${ServiceID}:run`;

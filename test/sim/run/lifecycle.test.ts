@@ -412,3 +412,16 @@ describe("a new token file", () => {
     }
   });
 });
+
+test("the catalog explains a new instance's critical check from its first moment", async () => {
+  await using cluster = await startOrdersCluster();
+  cluster.world.network.links.everywhere({ latency: { kind: "uniform", minMs: 20, maxMs: 20 } });
+  cluster.start().interpret = () => "sick";
+
+  const outputs = new Set<string | undefined>();
+  for (let count = 0; count < 40; count += 1) {
+    const check = await cluster.processCheck();
+    if (check !== undefined) outputs.add(check.Output);
+  }
+  expect([...outputs]).toEqual(["The app is starting"]);
+});

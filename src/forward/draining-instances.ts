@@ -1,0 +1,87 @@
+/**
+ * Follows the agent's notices of instances that are about to stop. While the servers are down, such
+ * an instance stays in the last list, and an app that is stopping resets the connections that it
+ * has not accepted yet.
+ */
+import { DrainNotice, jsonDecoder, list } from "../model/index.ts";
+import { backoffMs, deadlineSignal, pause, type Clock } from "../platform/index.ts";
+import type { SendGet } from "./instance-reader.ts";
+import type { Instance } from "./instance.ts";
+
+const WAIT_S = 300;
+const REQUEST_TIMEOUT_MS = (WAIT_S + 30) * 1000;
+/** The least time between two requests, which bounds the load from many notices. */
+const QUERY_INTERVAL_MS = 100;
+const RETRY = { firstMs: 250, maxMs: 4000 } as const;
+/** The time after which an agent without these notices, such as Consul, is asked again. */
+const UNSUPPORTED_RETRY_MS = 600_000;
+
+const decodeNotices = jsonDecoder(list(DrainNotice), { unknown: "ignore" });
+const keyOf = (node: string, id: string): string => JSON.stringify([node, id]);
+
+export class DrainingInstances implements Disposable {
+  readonly #clock: Clock;
+  readonly #get: SendGet;
+  readonly #stopped = new AbortController();
+  #untilMs: ReadonlyMap<string, number> = new Map();
+
+  constructor(clock: Clock, get: SendGet) {
+    this.#clock = clock;
+    this.#get = get;
+  }
+
+  /** Follows the notices until it is disposed. */
+  start(): void {
+    void this.#follow(this.#stopped.signal);
+  }
+
+  /** Returns the time until which the instance is draining, or 0 if it is not. */
+  drainEndOf({ node, id }: Instance): number {
+    if (this.#untilMs.size === 0) return 0;
+    const untilMs = this.#untilMs.get(keyOf(node, id)) ?? 0;
+    return untilMs > this.#clock.now() ? untilMs : 0;
+  }
+
+  [Symbol.dispose](): void {
+    this.#stopped.abort();
+  }
+
+  async #follow(signal: AbortSignal): Promise<void> {
+    let index = 0n;
+    let failureCount = 0;
+    while (!signal.aborted) {
+      let delayMs: number;
+      try {
+        index = await this.#read(index, signal);
+        failureCount = 0;
+        delayMs = index === 0n ? UNSUPPORTED_RETRY_MS : QUERY_INTERVAL_MS;
+      } catch {
+        // The reads of the instances fail for the same reasons, and report them.
+        [index, failureCount] = [0n, failureCount + 1];
+        delayMs = backoffMs(failureCount, RETRY);
+      }
+      await pause(this.#clock, delayMs, signal);
+    }
+  }
+
+  /** Returns the index for the next read, or 0 if the agent has no such endpoint. */
+  async #read(index: bigint, signal: AbortSignal): Promise<bigint> {
+    using deadline = deadlineSignal(this.#clock, REQUEST_TIMEOUT_MS, { signal });
+    const query = [
+      ["index", String(index)],
+      ["wait", `${WAIT_S}s`],
+    ] as const;
+    const response = await this.#get("/v1/agent/drains", query, deadline.signal);
+    if (response.status === 404) return 0n;
+    if (response.status !== 200) throw new Error(`the agent responded with ${response.status}`);
+
+    const nowMs = this.#clock.now();
+    this.#untilMs = new Map(
+      decodeNotices(response.body)?.map((one) => [
+        keyOf(one.Node, one.ServiceID),
+        nowMs + one.RemainingMs,
+      ]),
+    );
+    return response.index;
+  }
+}

@@ -64,7 +64,9 @@ function restartsOfInstance(instance: string, changes: readonly StateChange[]): 
     }
 
     if (Kind === "check") {
-      open?.changes.push(change);
+      // A stop ends with the instance's removal, which the history lists before that of its checks.
+      const justEnded = Action === "deleted" && restarts.at(-1)?.toMs === atMs;
+      (justEnded ? restarts.at(-1) : open)?.changes.push(change);
       if (Status === "critical" || Status === "warning") failing.add(CheckID);
       else failing.delete(CheckID);
     } else if (Action !== "changed") failing.clear();

@@ -54,6 +54,13 @@ test.each([
   expect(recoveriesOf(changesOf(story).toReversed(), 100, () => 2)).toMatchObject(expected);
 });
 
+test("a planned stop is no problem", () => {
+  const [stop] = changesOf("a restarts") as [StateChange];
+  const removal = { ...stop, Action: "deleted", Time: formatTimeMs(5), Status: "", Output: "" };
+  const changes = [{ ...removal, Before: "critical" }, { ...removal, Kind: "service" }, stop];
+  expect(recoveriesOf(changes, 100, () => 2)).toEqual([]);
+});
+
 test("a restart that takes too long is a problem", () => {
   const [restart, end] = changesOf("a restarts, a returns") as [StateChange, StateChange];
   const changes = [{ ...end, Time: formatTimeMs(PLANNED_MAX_MS) }, restart];

@@ -1,16 +1,21 @@
 """A shop. Gunicorn serves `app`, which queues each order, and Celery runs `jobs`, which store it."""
 
 import os
+import time
 import uuid
-from contextlib import closing
+from contextlib import closing, suppress
+from threading import Thread
 
 import psycopg2
-from celery import Celery
+from celery import Celery, signals
 from flask import Flask
+from kombu.exceptions import OperationalError
+from redis import Redis, RedisError
 
 DISCOUNT = int(os.environ["DISCOUNT"])
 REDIS = "redis://:{REDIS_PASSWORD}@127.0.0.1:{REDIS_PORT}".format_map(os.environ)
 
+redis = Redis.from_url(REDIS, decode_responses=True)
 app = Flask(__name__)
 jobs = Celery("shop", broker=REDIS)
 jobs.conf.update(
@@ -36,11 +41,29 @@ def query(sql, *values):
 def store_order(order_id, price):
     # A job can run twice, so the second run must change nothing.
     query("INSERT INTO orders VALUES (%s, %s) ON CONFLICT DO NOTHING", order_id, price)
+    redis.zrem("unstored", f"{order_id} {price}")
+
+
+def requeue_old_orders():
+    """Celery can drop the job that a worker is fetching as it stops, whatever its settings."""
+    while True:
+        time.sleep(10)
+        with suppress(RedisError, OperationalError):
+            for entry in redis.zrangebyscore("unstored", 0, time.time() - 60):
+                order_id, price = entry.split()
+                redis.zadd("unstored", {entry: time.time()}, xx=True)
+                store_order.delay(order_id, int(price))
+
+
+@signals.worker_ready.connect
+def start_requeuing(**_):
+    Thread(target=requeue_old_orders, daemon=True).start()
 
 
 @app.post("/orders")
 def place_order():
     order = {"id": str(uuid.uuid4()), "price": 100 - DISCOUNT}
+    redis.zadd("unstored", {"{id} {price}".format_map(order): time.time()})
     store_order.delay(order["id"], order["price"])
     return order, 202
 

@@ -19,7 +19,15 @@ const XDS = "test/interop/mesh/xds-comparison/";
 const PROCEDURES = "test/interop/consul-1.16/operator-procedures/";
 const MESH_ENTRIES = "test/interop/mesh/mesh-entries.test.ts";
 /** Each platform needs both cores, so each has a part of its own. */
-const PLATFORMS = ["docker", "systemd", "outages", "kubernetes", "game-day/guides"];
+const PLATFORMS = [
+  "docker",
+  "systemd",
+  "outages",
+  "kubernetes",
+  "game-day/changes",
+  "game-day/failures",
+  "game-day/guides",
+];
 const platformFiles = (prefix: string): string => `test/interop/platforms/${prefix}`;
 
 /** A part of the suite, or several parts of the same kind. */

@@ -31,8 +31,9 @@ export const SIZES = {
 /** The selector for the rows of a list, without its column headings. */
 export const ENTRY_ROWS = ".row:not(.headings), .key-row:not(.key-headings)";
 
-export const openBrowser = (): Promise<Browser> =>
-  chromium.launch({ executablePath: CHROMIUM, args: FLAGS.split(" ") });
+/** @param executablePath Chromium, or a script that starts it */
+export const openBrowser = (executablePath = CHROMIUM): Promise<Browser> =>
+  chromium.launch({ executablePath, args: FLAGS.split(" ") });
 
 export interface CheckedPage extends AsyncDisposable {
   readonly page: Page;

@@ -9,7 +9,7 @@
  *   succeeds earlier. Silence doesn't count if the winner has taken even longer, as on a slow
  *   link.
  * - A draining instance comes after all others, even those that have refused, because it can accept a
- *   connection and then reset it. Of several, the one that has announced it last comes last.
+ *   connection and then reset it. Of several, the latest to announce that comes last.
  */
 import type { Duplex } from "node:stream";
 import { messageOf } from "../errors/index.ts";

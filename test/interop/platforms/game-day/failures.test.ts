@@ -62,7 +62,7 @@ async function restartApps(cluster: ShopCluster): Promise<void> {
 const NO_LEADER = /no leader|cannot reach any server/i;
 /** Matches the unreachable servers, and the facts that are unknown without them. */
 const WITHOUT_SERVERS =
-  /(server-\d|dc1) is unreachable|state is unknown|problems may be hidden|No known Consul servers|No response within|No server (has responded|appears to be sending)|no server could resolve the token|:8300: connect/;
+  /(server-\d|dc1) is (unreachable|unhealthy)|state is unknown|problems may be hidden|No known Consul servers|No response within|No server (has responded|appears to be sending)|no server could resolve the token|:8300: connect/;
 
 playGameDay("failures", [
   {
@@ -131,7 +131,7 @@ playGameDay("failures", [
       await fail(() => cluster.machines.turnOff(SERVERS[1], "power cut"));
       await cluster.machines.boot(SERVERS[1]);
     },
-    problem: /server-2.*(unreachable|not respond|failed)/,
+    problem: /server-2 is (unreachable|unhealthy)/,
     effects: /no leader|is unknown|No response within|server-2 did not report/i,
   },
   {

@@ -36,12 +36,7 @@ export {
   type AclResource,
   type Rule,
 } from "./policy-rules.ts";
-export {
-  digestOfLinks,
-  policiesOfToken,
-  policyIdsOf,
-  type PolicyRecords,
-} from "./token-policies.ts";
+export { policiesOfToken, policyIdsOf, type PolicyRecords } from "./token-policies.ts";
 export {
   announcesGateways,
   mergedEntriesOf,

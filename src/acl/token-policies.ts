@@ -1,7 +1,6 @@
 /**
  * Collects the policies of a token: its own, and those of its roles, identities and legacy rules.
  */
-import { createHash } from "node:crypto";
 import { oncePer, type AclPolicy, type AclRole, type AclToken } from "../model/index.ts";
 import type { NamedPolicy } from "./authorizer.ts";
 import {
@@ -79,20 +78,6 @@ function requireLimitedRules(
 export function policyIdsOf(token: AclToken, roles: readonly AclRole[]): readonly string[] {
   const links = [token, ...roles].flatMap(({ Policies }) => Policies ?? []);
   return [...new Set(links.map(({ ID }) => ID))];
-}
-
-/**
- * Returns a digest of the versions of a token's roles and policies. It changes if one of them is
- * written or deleted, even if a later write undoes that change.
- */
-export function digestOfLinks(records: PolicyRecords, token: AclToken): string {
-  const roles = (token.Roles ?? []).flatMap(({ ID }) => records.role(ID) ?? []);
-  const policies = policyIdsOf(token, roles).flatMap((id) => records.policy(id) ?? []);
-  // After a restore, an index can be used again, so the hash of the content counts too.
-  const versions = [...roles, ...policies].map(
-    ({ ID, ModifyIndex, Hash }) => `${ID} ${ModifyIndex} ${Hash?.join()}`,
-  );
-  return createHash("sha256").update(versions.join("\n")).digest("base64");
 }
 
 const toNamedPolicy = oncePer(({ ID, Name, Rules, Syntax }: AclPolicy): NamedPolicy => {

@@ -19,7 +19,6 @@ import {
   ALLOW_ALL,
   createAuthorizer,
   DENY_ALL,
-  digestOfLinks,
   policiesOfToken,
   policyIdsOf,
   tokenNotFound,
@@ -50,6 +49,7 @@ import {
 } from "../platform/index.ts";
 import { DEFAULT_QUERY } from "./methods/query.ts";
 import type { Delegate } from "./methods/table.ts";
+import { digestOfLinks } from "./links-digest.ts";
 
 /**
  * The estimated memory of a cached token without its rules, and of a request that waits for a

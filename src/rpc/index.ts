@@ -48,6 +48,7 @@ export type {
   RemoteMethods,
 } from "./methods/table.ts";
 export { AclClient, type AclClientOptions } from "./acl-client.ts";
+export { digestOfLinks } from "./links-digest.ts";
 export {
   agentRateLimited,
   interruptionOf,

@@ -1,5 +1,5 @@
 /** ACL.Token*: reads and writes tokens. */
-import { digestOfLinks, expandToken, requireAccess, tokenNotFound } from "../../acl/index.ts";
+import { expandToken, requireAccess, tokenNotFound } from "../../acl/index.ts";
 import { refused } from "../../errors/index.ts";
 import {
   isExpired,
@@ -10,7 +10,7 @@ import {
   type AclToken,
   type AclTokenListStub,
 } from "../../model/index.ts";
-import type { TokenListQuery, TokenQuery } from "../../rpc/index.ts";
+import { digestOfLinks, type TokenListQuery, type TokenQuery } from "../../rpc/index.ts";
 import { aclCommand, indexRow, type IndexView } from "../state/index.ts";
 import { reportMissing, requireLookupId } from "./acl-id.ts";
 import { findAll } from "./acl-links.ts";

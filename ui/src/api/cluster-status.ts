@@ -1,6 +1,6 @@
 /**
- * The verdict of `rollcall status`, for the header, the banners and the pages. watch-status.ts
- * computes it.
+ * The verdict of `rollcall status`, for the header, the banners and the pages.
+ * cluster/watch-status.ts computes it.
  */
 import { signal } from "@preact/signals";
 import type {

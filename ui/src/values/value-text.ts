@@ -1,4 +1,4 @@
-/** Decodes values. The first page needs this, but not the formats of kv-value.ts. */
+/** Decodes values. The first page needs this, but not the formats of editor/kv-value.ts. */
 
 /**
  * Decodes a value as text for the editor. Returns undefined for bytes that an editor would change:

@@ -23,7 +23,8 @@ Usage: rollcall run -name=NAME [-port=PORT] [options] -- COMMAND [ARG...]
 
   Runs an app as a service: registers it with the local agent, which checks its
   health every second, and drains it on SIGTERM or Ctrl-C. If the app exits, so
-  does this command, with the same exit code. For a worker, leave out -port.
+  does this command, with the same exit code, unless it has new settings to roll
+  back. For a worker, leave out -port.
 
       $ rollcall run -name=web -port=8000 -- python3 -m http.server 8000
 

@@ -53,7 +53,7 @@ const MEANINGS_BY_PATH: Readonly<Record<string, string>> = {
 
 /**
  * Returns the description of a route's path parameter. Returns "" for a parameter without a
- * meaning, which a test in scripts/codegen/ reports.
+ * meaning, which a test in scripts/lint/ reports.
  */
 export function pathParameterMeaning({ prefix, parameter = "" }: Route): string {
   const [, own] =

@@ -14,8 +14,8 @@ import { LIMITS, type Limit } from "../../src/limits/index.ts";
 import { jwt } from "../../src/server/login/jwt.ts";
 import { kubernetes } from "../../src/server/login/kubernetes.ts";
 import { oidc } from "../../src/server/login/oidc.ts";
-import { ApiRecords } from "./api-records.ts";
-import { CONFIG_BLOCKS } from "./config-blocks.ts";
+import { ApiRecords } from "../codegen/api-records.ts";
+import { CONFIG_BLOCKS } from "../codegen/config-blocks.ts";
 
 /**
  * The name includes that of the record or command, because "Name of the policy" says nothing about

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { KEYS } from "../../src/config/keys/table.ts";
-import { REFUSALS } from "./refusals.ts";
+import { REFUSALS } from "../codegen/refusals.ts";
 
 const REFUSED_BY_CONSUL = /^(tls\.|api_compatibility$|raft_protocol$|connect\.virtual_ip_cidr_)/;
 

@@ -9,7 +9,7 @@ import {
   TESTED_ELSEWHERE,
 } from "../../test/interop/consul-1.16/api-comparison/extra-requests.ts";
 import { ROUTES } from "../../src/http/routes/routes.ts";
-import { CONSUL_DIFFERENCES } from "./consul-differences.ts";
+import { CONSUL_DIFFERENCES } from "../codegen/consul-differences.ts";
 
 test("scripts/codegen/consul-differences.ts lists each operation that Consul does not have", () => {
   const patterns = CONSUL_DIFFERENCES.flatMap(({ http = [] }) => http);

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { START_LIMIT_MS, type AgentPair } from "../harness/agent-pair.ts";
+import { START_LIMIT_MS, type AgentPair } from "./agent-pair.ts";
 import { sum } from "../harness/statistics.ts";
 import { retry } from "../mix/load.ts";
 import { countsOf, type Counts } from "./table.ts";

@@ -1,6 +1,6 @@
 /**
  * Counts the function calls, promises and allocated heap bytes of common operations, and fails if a
- * count is over 5 % above `counts/stored.json`. It cannot see native code, or work that waits for a
+ * count is over 5 % above `stored.json`. It cannot see native code, or work that waits for a
  * timer. Needs Linux.
  *
  *     npm run counts                  compares with the stored table
@@ -11,13 +11,13 @@ import { Resolver } from "node:dns/promises";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { buildPreviousRelease } from "../test/interop/cluster/previous-release.ts";
-import { Probes } from "./counts/probes.ts";
-import { countsOf, findProblems, type Counts, type Table } from "./counts/table.ts";
-import { AgentPair, send } from "./harness/agent-pair.ts";
-import { median } from "./harness/statistics.ts";
+import { buildPreviousRelease } from "../../test/interop/cluster/previous-release.ts";
+import { Probes } from "./probes.ts";
+import { countsOf, findProblems, type Counts, type Table } from "./table.ts";
+import { AgentPair, send } from "./agent-pair.ts";
+import { median } from "../harness/statistics.ts";
 
-const STORED = join(import.meta.dirname, "counts/stored.json");
+const STORED = join(import.meta.dirname, "stored.json");
 const WARM_UP_COUNT = 4;
 const SAMPLE_COUNT = 9;
 /** Five seconds, in which the agents elect a leader, join, and finish their deferred work. */
@@ -96,7 +96,7 @@ if (process.platform !== "linux") {
 }
 
 const table = await measureAll(
-  previous ? join(await buildPreviousRelease(), "../..") : join(import.meta.dirname, ".."),
+  previous ? join(await buildPreviousRelease(), "../..") : join(import.meta.dirname, "../.."),
 );
 console.table(table);
 

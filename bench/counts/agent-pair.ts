@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { nextAddress } from "../../test/interop/harness/addresses.ts";
 import { retry } from "../mix/load.ts";
 import { SecureAgent } from "../mix/secure-agent.ts";
-import type { Command } from "./processes.ts";
+import type { Command } from "../harness/processes.ts";
 
 export const START_LIMIT_MS = 120_000;
 const MANAGEMENT_TOKEN = "11111111-1111-4111-8111-111111111111";

@@ -2,7 +2,7 @@
  * Measures the web UI's Overview page in Chromium, against a server on loopback with ACLs. It needs
  * Linux and `npm run bundle`, takes under three minutes, and fails if a figure exceeds its budget.
  *
- *     npx node bench/overview-cost.ts [SERVICE_COUNT...]
+ *     npx node bench/features/overview.ts [SERVICE_COUNT...]
  *
  * - Usable: from the start of a navigation with an empty cache until the map has its cards.
  * - Failure: from the write of a failed check until the heading names it.
@@ -15,15 +15,15 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { eventually, ROLLCALL } from "../test/interop/harness/programs.ts";
-import { openBrowser } from "../test/interop/ui/browser.ts";
+import { eventually, ROLLCALL } from "../../test/interop/harness/programs.ts";
+import { openBrowser } from "../../test/interop/ui/browser.ts";
 import {
   ACL_FLAG,
   geometryOf,
   MapCluster,
   numberedServices,
-} from "../test/interop/ui/map-cluster.ts";
-import { Program, stopAll } from "./harness/processes.ts";
+} from "../../test/interop/ui/map-cluster.ts";
+import { Program, stopAll } from "../harness/processes.ts";
 
 const BUDGET = { usableMs: 1500, failureMs: 2000, idlePercent: 1 };
 const IDLE_MS = 60_000;

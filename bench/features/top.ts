@@ -2,17 +2,17 @@
  * Measures what a recording of `rollcall top` costs: the CPU time of a server for each call, with
  * and without it, in turns. Needs a build, wrk and dnsperf, and takes about 100 seconds.
  *
- *     npx node bench/top-cost.ts [source|token|method|subject]
+ *     npx node bench/features/top.ts [source|token|method|subject]
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { Cluster } from "./harness/cluster.ts";
-import { loadDns, loadHttp } from "./harness/load.ts";
-import type { Command } from "./harness/processes.ts";
-import { send, sendAll } from "./harness/requests.ts";
+import { Cluster } from "../harness/cluster.ts";
+import { loadDns, loadHttp } from "../harness/load.ts";
+import type { Command } from "../harness/processes.ts";
+import { send, sendAll } from "../harness/requests.ts";
 
 const ROUNDS = 12;
 /** More subjects than a recording has rows: its most expensive case. */
@@ -20,7 +20,7 @@ const KEYS = Array.from({ length: 2000 }, (_, at) => `/v1/kv/app/${at}/value`);
 const READS = KEYS.map((path) => ({ path }));
 
 const directory = mkdtempSync(join(tmpdir(), "rollcall-top-"));
-const command: Command = [fileURLToPath(new URL("../bin/rollcall", import.meta.url))];
+const command: Command = [fileURLToPath(new URL("../../bin/rollcall", import.meta.url))];
 const cluster = await new Cluster({ name: "rollcall", command }, directory, { clients: 1 }).start();
 const [server, client] = [cluster.servers[0], cluster.client()];
 cluster.cpuSeconds = () => server.program.exactCpuSeconds();

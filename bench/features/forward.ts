@@ -3,7 +3,7 @@
  * direct connection, and prints a Markdown table. Takes about two and a half minutes. Needs a
  * build, Linux, `haproxy` and `wrk`.
  *
- *     npx node bench/forward-cost.ts [ROUNDS] [SECONDS]
+ *     npx node bench/features/forward.ts [ROUNDS] [SECONDS]
  *
  * Each proxy has one thread. The caller is wrk. Another HAProxy answers its small requests, and
  * this process its large ones. Each figure is the median of the rounds.
@@ -14,12 +14,12 @@ import { createServer } from "node:http";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { Cluster } from "./harness/cluster.ts";
-import { Program, runCommand, stopAll } from "./harness/processes.ts";
-import { send, waitFor } from "./harness/requests.ts";
-import { median } from "./harness/statistics.ts";
+import { Cluster } from "../harness/cluster.ts";
+import { Program, runCommand, stopAll } from "../harness/processes.ts";
+import { send, waitFor } from "../harness/requests.ts";
+import { median } from "../harness/statistics.ts";
 
-const ROLLCALL = fileURLToPath(new URL("../bin/rollcall", import.meta.url));
+const ROLLCALL = fileURLToPath(new URL("../../bin/rollcall", import.meta.url));
 const [ROUNDS = 3, SECONDS = 3] = process.argv.slice(2).map(Number);
 const PORTS = { small: 18_081, large: 18_082 } as const;
 const HOSTS = { app: "127.9.0.1", haproxy: "127.9.0.2", forward: "127.9.0.3", run: "127.9.0.4" };

@@ -2,7 +2,7 @@
  * Measures the private memory and the CPU time of an idle `rollcall run`, with an HTTP check,
  * settings and a token file. Needs a build and Linux.
  *
- *     npx node bench/run-cost.ts [MINUTES]
+ *     npx node bench/features/run.ts [MINUTES]
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -11,11 +11,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { Cluster } from "./harness/cluster.ts";
-import { send } from "./harness/requests.ts";
+import { Cluster } from "../harness/cluster.ts";
+import { send } from "../harness/requests.ts";
 
-const ROLLCALL = fileURLToPath(new URL("../bin/rollcall", import.meta.url));
-const APP = fileURLToPath(new URL("../test/interop/cluster/orders-app.cjs", import.meta.url));
+const ROLLCALL = fileURLToPath(new URL("../../bin/rollcall", import.meta.url));
+const APP = fileURLToPath(new URL("../../test/interop/cluster/orders-app.cjs", import.meta.url));
 const START_MS = 15_000;
 
 const directory = mkdtempSync(join(tmpdir(), "rollcall-run-"));

@@ -28,9 +28,19 @@ function helpOf({ usage, flags }: Command): string {
     return dedented.startsWith("    ") ? dedented : dedented.replaceAll(/[<*_]/g, String.raw`\$&`);
   });
   const own = flags.filter(({ name }) => !SHARED.has(name));
-  return [`    ${first.replace(/^Usage: /, "")}`, text.join("\n").trim(), flagTable(own)].join(
-    "\n\n",
-  );
+  const synopsis = `    ${first.replace(/^Usage: /, "")}`;
+  return [synopsis, text.join("\n").trim(), commonFlagsOf(flags) + flagTable(own)].join("\n\n");
+}
+
+/** Returns a paragraph that says which common flags a command takes, or "" if it takes none. */
+function commonFlagsOf(flags: readonly CommandFlag[]): string {
+  const taken = flags.map(({ name }) => name).filter((name) => SHARED.has(name));
+  const missing = [...SHARED].filter((name) => !taken.includes(name));
+  const list = (names: readonly string[]) => names.map((name) => `\`-${name}\``).join(", ");
+
+  if (taken.length === 0) return "";
+  if (taken.length < missing.length) return `Common flags: only ${list(taken)}.\n\n`;
+  return `Common flags: all${missing.length > 0 ? ` except ${list(missing)}` : ""}.\n\n`;
 }
 
 function flagTable(flags: readonly CommandFlag[]): string {

@@ -1,5 +1,5 @@
-/** The map of the sources stays complete: ARCHITECTURE.md, and the README of each module. */
-import { existsSync, globSync, readdirSync, readFileSync } from "node:fs";
+/** The maps stay complete: ARCHITECTURE.md, and the READMEs of the modules, test/ and bench/. */
+import { existsSync, globSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
 
@@ -32,4 +32,18 @@ test("each module has a short README with its invariant, its first file and its 
     return hasParts && text.trimEnd().split("\n").length <= README_LINES_MAX;
   };
   expect(modules.filter((folder) => !isComplete(join(folder, "README.md")))).toEqual([]);
+});
+
+test.for([
+  { folder: "test", patterns: ["*", "*/*"] },
+  { folder: "bench", patterns: ["*", "features/*"] },
+])("$folder/README.md links to each folder and each program", ({ folder, patterns }) => {
+  const cwd = join(ROOT, folder);
+  const isListed = (path: string): boolean =>
+    statSync(join(cwd, path)).isDirectory() || (folder === "bench" && path.endsWith(".ts"));
+  const paths = globSync(patterns, { cwd }).map((path) => path.replaceAll("\\", "/"));
+  expect(paths.length).toBeGreaterThan(10);
+
+  const page = read(join(folder, "README.md"));
+  expect(paths.filter((path) => isListed(path) && !page.includes(`](${path})`))).toEqual([]);
 });

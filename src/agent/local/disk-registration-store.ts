@@ -104,18 +104,17 @@ const keyOfList = ({ serviceId, checkIds }: CheckList): string =>
 const STATUS_WAIT_MS = 2000;
 
 /**
- * The share of its TTL, and the longest time, by which the stored expiry of a check may lag. An
- * update that only moves the expiry by less is not written until the agent stops. After a crash,
- * the check expires at most that much too early, and never too late.
+ * The share of its TTL, and the longest time, by which the stored expiry of a check with frequent
+ * updates is ahead, so that the next updates need no write. The exact expiry is written when it is
+ * reached, or when the agent stops. After a crash, the check expires at most that much too late,
+ * and never too early.
  */
-const EXPIRY_LAG_SHARE = 0.1;
-const EXPIRY_LAG_MAX_MS = 60_000;
+const EXPIRY_MARGIN_SHARE = 0.1;
+const EXPIRY_MARGIN_MAX_MS = 60_000;
 
-/** Returns whether a TTL state differs from the written one at most by a later expiry. */
-const isExtension = (written: PersistedTtlState, state: PersistedTtlState): boolean =>
-  written.status === state.status &&
-  written.output === state.output &&
-  written.expiresS <= state.expiresS;
+/** Returns whether a TTL state differs from `base` at most by a later expiry. */
+const isExtension = (base: PersistedTtlState, state: PersistedTtlState): boolean =>
+  base.status === state.status && base.output === state.output && base.expiresS <= state.expiresS;
 
 const SERVICES = "services";
 /**
@@ -172,6 +171,8 @@ class DiskRegistrationStore implements RegistrationStore {
   readonly #ttlStates = new Map<string, PersistedTtlState>();
   /** The TTL states whose last write has succeeded. */
   readonly #writtenTtlStates = new Map<string, PersistedTtlState>();
+  /** The checks whose stored expiry may be ahead. Each timer ends at the exact expiry. */
+  readonly #margins = new Map<string, Readonly<{ seconds: number; timer: Disposable }>>();
   /** The paths of expired and damaged TTL states. They stay until all checks are restored. */
   readonly #lapsedTtlStates = new Set<string>();
   /** The writes in progress that change the status of a check, by check ID. */
@@ -269,6 +270,7 @@ class DiskRegistrationStore implements RegistrationStore {
       // file of the old one is removed.
       this.#ttlStates.delete(id);
       this.#restoredTtlStates.delete(id);
+      this.#dropMargin(id);
     }
     await Promise.all([
       ...[...owners].map((owner) => this.#queue.run(owner, () => this.#saveOwner(owner))),
@@ -354,8 +356,9 @@ class DiskRegistrationStore implements RegistrationStore {
       const written = this.#writtenTtlStates.get(id);
       this.#writtenTtlStates.delete(id);
       if (!this.#options.state.checks.has(id)) this.#ttlStates.delete(id);
-      const record = this.#ttlStates.get(id);
-      if (record === undefined) return this.#files.remove(path);
+      const exact = this.#ttlStates.get(id);
+      if (exact === undefined) return this.#files.remove(path);
+      const record = { ...exact, expiresS: exact.expiresS + (this.#margins.get(id)?.seconds ?? 0) };
       const { checkId: CheckID, output: Output, status: Status, expiresS: Expires } = record;
       // If a power failure loses a later expiry or damages the file, the check only fails sooner.
       const mode = written !== undefined && isExtension(written, record) ? "overwrite" : "replace";
@@ -381,8 +384,9 @@ class DiskRegistrationStore implements RegistrationStore {
     const status = check.Status as CheckStatus;
     const isChange = this.#ttlStates.get(checkId)?.status !== status;
     const record = { checkId, status, output: check.Output, expiresS };
+    this.#updateMargin(record, ttlMs);
     this.#ttlStates.set(checkId, record);
-    if (!isChange && this.#isWrittenEnough(record, ttlMs)) return this.#statusWrites.get(checkId);
+    if (this.#isCoveredByMargin(record)) return this.#statusWrites.get(checkId);
 
     const written = this.#tryOrLog("Failed persisting state for check", checkId, () =>
       this.#writeTtlState(checkId),
@@ -393,11 +397,38 @@ class DiskRegistrationStore implements RegistrationStore {
     if (this.#statusWrites.get(checkId) === wait) this.#statusWrites.delete(checkId);
   }
 
-  #isWrittenEnough(record: PersistedTtlState, ttlMs: number): boolean {
+  /** Gives a check a margin if its update follows the previous one within less than that time. */
+  #updateMargin(record: PersistedTtlState, ttlMs: number): void {
+    const { checkId } = record;
+    const previous = this.#ttlStates.get(checkId);
+    this.#dropMargin(checkId);
+    if (previous === undefined || !isExtension(previous, record)) return;
+    const seconds = Math.floor(Math.min(EXPIRY_MARGIN_SHARE * ttlMs, EXPIRY_MARGIN_MAX_MS) / 1_000);
+    if (record.expiresS - previous.expiresS >= seconds) return;
+
+    const { clock } = this.#options.platform;
+    const timer = clock.after(ttlMs, () => void this.#writeExactExpiry(checkId));
+    this.#margins.set(checkId, { seconds, timer });
+  }
+
+  #dropMargin(checkId: string): void {
+    this.#margins.get(checkId)?.timer[Symbol.dispose]();
+    this.#margins.delete(checkId);
+  }
+
+  async #writeExactExpiry(checkId: string): Promise<void> {
+    this.#dropMargin(checkId);
+    await this.#tryOrLog("Failed persisting state for check", checkId, () =>
+      this.#writeTtlState(checkId),
+    );
+  }
+
+  /** Returns whether the file of a check has this state, with an expiry within the margin. */
+  #isCoveredByMargin(record: PersistedTtlState): boolean {
     const written = this.#writtenTtlStates.get(record.checkId);
-    if (written === undefined || !isExtension(written, record)) return false;
-    const lagMs = 1_000 * (record.expiresS - written.expiresS);
-    return lagMs < Math.min(EXPIRY_LAG_SHARE * ttlMs, EXPIRY_LAG_MAX_MS);
+    const margin = this.#margins.get(record.checkId);
+    if (written === undefined || margin === undefined) return false;
+    return isExtension(record, written) && written.expiresS <= record.expiresS + margin.seconds;
   }
 
   takeTtlState(checkId: string): TtlResult | undefined {
@@ -521,13 +552,8 @@ class DiskRegistrationStore implements RegistrationStore {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    const lagging = [...this.#writtenTtlStates.values()].filter(
-      ({ checkId, expiresS }) => expiresS < (this.#ttlStates.get(checkId)?.expiresS ?? 0),
-    );
-    await runInBatches(this.#options.platform.scheduler, lagging, ({ checkId }) =>
-      this.#tryOrLog("Failed persisting state for check", checkId, () =>
-        this.#writeTtlState(checkId),
-      ),
+    await runInBatches(this.#options.platform.scheduler, [...this.#margins.keys()], (id) =>
+      this.#writeExactExpiry(id),
     );
     await this.#queue[Symbol.asyncDispose]();
   }

@@ -118,6 +118,13 @@ test.each<[question: UsageRequest["Question"], name: string, verdict: string, cl
   ["service", "WEB", "used", { rows: [{ subject: "service web" }] }],
   ["service", "db", "unknown: It does not exist", {}],
   ["service", "web", "unknown: A server has merged rows", { rows: [{ subject: "other service" }] }],
+  // The service has the index 1, and the key 2. A younger one may have existed before.
+  ["service", "web", "unknown: It was created", { rows: [{ subject: "other deleted 0" }] }],
+  ["service", "web", "unknown: It was created", { rows: [{ subject: "other deleted" }] }],
+  ["service", "web", "unused", { rows: [{ subject: "other deleted 1" }] }],
+  ["service", "web", "unused", { rows: [{ subject: "other deleted 0", lastMs: 0 }] }],
+  ["key", "app/config/port", "unknown: It was created", { rows: [{ subject: "other deleted 1" }] }],
+  ["key", "app/config/port", "unused", { rows: [{ subject: "other deleted 2" }] }],
   ["service", "web", "unknown: Proxies", { commands: [exportService("*")] }],
   ["service", "web", "unknown: Proxies", { commands: [exportService("Web")] }],
   ["service", "web", "unused", { commands: [exportService("db")] }],

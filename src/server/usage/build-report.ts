@@ -19,7 +19,14 @@ import type { DeletedToken } from "./deleted-tokens.ts";
 import { HIDDEN, RowViewer } from "./row-viewer.ts";
 import type { Run } from "./server-runs.ts";
 import { UnseenUses, type UnseenUseSources } from "./unseen-uses.ts";
-import { dayOf, daysBefore, kindAndName, mergeUses, RESOLUTION_MS } from "./usage-table.ts";
+import {
+  dayOf,
+  daysBefore,
+  kindAndName,
+  mergeIndexOf,
+  mergeUses,
+  RESOLUTION_MS,
+} from "./usage-table.ts";
 import type { LastUse, Row, UsageTable } from "./usage-table.ts";
 
 /**
@@ -48,6 +55,7 @@ export function concerns(
 ): boolean {
   if (Question === "token") return foldCase(row.accessor) === foldCase(Name);
   if (Question !== "service" && Question !== "key" && Question !== "graph") return true;
+  if (mergeIndexOf(row.subject) !== undefined) return Question !== "graph";
   const [kind, name] = kindAndName(row.subject);
   if (kind === "other") return name === (Question === "key" ? "key" : "service");
   if (Question !== "key") {
@@ -116,6 +124,8 @@ class ReportBuilder {
   readonly #explained = new Set<string>();
   /** The rows of deleted tokens, which become edges only after all others. */
   readonly #orphans: Row[] = [];
+  /** The lowest Raft index at which uses of deleted names in the period were merged. */
+  #mergeIndex = Infinity;
 
   constructor(query: UsageRequest, sources: ReportSources, authorizer: Authorizer | undefined) {
     this.#query = query;
@@ -222,6 +232,9 @@ class ReportBuilder {
   #index(row: Row): void {
     const [kind, name] = kindAndName(row.subject);
     if (kind === "prefix") this.#prefixLengths.add(name.length);
+    if (this.#isInPeriod(row)) {
+      this.#mergeIndex = Math.min(this.#mergeIndex, mergeIndexOf(row.subject) ?? Infinity);
+    }
     const subject = kind === "service" ? foldCase(row.subject) : row.subject;
     for (const key of [subject, `token ${foldCase(row.accessor)}`]) {
       this.#latest.set(key, later(this.#latest.get(key), row) ?? row);
@@ -258,7 +271,9 @@ class ReportBuilder {
   ): UsageVerdict {
     const isUsed = this.#isInPeriod(last);
     const isMerged = this.#isInPeriod(this.#latest.get(`other ${Kind}`));
-    const Reason = isUsed ? "" : unseenUse() || (this.#gaps[0] ?? (isMerged ? MERGED : ""));
+    const mergedUse = (): string =>
+      isMerged ? MERGED : this.#unseen.ofEarlierRecord(Kind, Name, this.#mergeIndex);
+    const Reason = isUsed ? "" : unseenUse() || (this.#gaps[0] ?? mergedUse());
     const Verdict = isUsed ? "used" : Reason === "" ? "unused" : "unknown";
     const LastNode = last === undefined ? "" : this.#viewer.agent(last.agent);
     return {

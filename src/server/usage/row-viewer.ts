@@ -12,7 +12,7 @@ import {
 } from "../../model/index.ts";
 import type { ReadView } from "../state/index.ts";
 import type { DeletedToken } from "./deleted-tokens.ts";
-import { DELETED_SUBJECTS, kindAndName, MANY, VISIT, type Row } from "./usage-table.ts";
+import { kindAndName, MANY, mergeIndexOf, VISIT, type Row } from "./usage-table.ts";
 
 export const HIDDEN = "(hidden)";
 
@@ -73,7 +73,7 @@ export class RowViewer {
    */
   subject(subject: string): string {
     const [kind, name] = kindAndName(subject);
-    if (subject === DELETED_SUBJECTS) return "(deleted)";
+    if (mergeIndexOf(subject) !== undefined) return "(deleted)";
     if (kind === "other") return "(others)";
     if (kind === "service" || kind === "query") return this.mayRead(kind, name) ? name : HIDDEN;
     if (kind === "" || this.#authorizer === undefined) return name;
@@ -90,7 +90,7 @@ export class RowViewer {
     const subject = row.subject.startsWith(VISIT) ? row.subject.slice(VISIT.length) : row.subject;
     const [kind, name] = kindAndName(subject);
     const Name = this.subject(subject);
-    const mergedKind = subject === DELETED_SUBJECTS ? "" : name;
+    const mergedKind = mergeIndexOf(subject) === undefined ? name : "";
     const shownKind = kind === "other" ? mergedKind : kind === "prefix" ? "key" : kind;
     const isNamed = accessor !== "" && accessor !== MANY && this.mayRead("acl", "");
     const token = isNamed ? this.#options.view().acl.token(accessor) : undefined;

@@ -444,7 +444,8 @@ export class ServerUsage implements AsyncDisposable {
     this.recorder.listLostServices();
     return this.#tableLoops.run(async () => {
       await this.#pace(this.#table.expire(this.#nowMs, isDeleted));
-      await this.#pace(this.#table.mergeDeletedSubjects(isGone));
+      const now = { wallMs: this.#nowMs, index: store.lastIndex };
+      await this.#pace(this.#table.mergeDeletedSubjects(now, isGone));
     });
   }
 

@@ -3,7 +3,7 @@
  * method returns "" if there is none.
  */
 import type { Authorizer } from "../../acl/index.ts";
-import { foldCase, type AclToken } from "../../model/index.ts";
+import { foldCase, type AclToken, type UsageKind } from "../../model/index.ts";
 import type { ReadView } from "../state/index.ts";
 
 const NOT_FOUND = "It does not exist, and the servers do not record calls for nonexistent names.";
@@ -18,6 +18,11 @@ const MAY_REGISTER =
   "A token has write access to a registered service or node, and agents only send that token when the registration changes.";
 const DELETED_TOKEN =
   "A token was used during this period and then deleted (a login token, for example), and it may have had this policy.";
+const CREATED_LATER =
+  "It was created after a server had merged the rows of deleted names, so a use of an earlier record with this name may be missing.";
+
+/** The number of keys or instances that are searched for an old one. */
+const SEARCHED_RECORDS_MAX = 100;
 
 export interface UnseenUseSources {
   /** Returns a view of the state, which is valid only until the next step of a report. */
@@ -70,6 +75,27 @@ export class UnseenUses {
     const view = this.#sources.view();
     if (view.keysAfter(prefix, "").next().done === true) return NOT_FOUND;
     return view.hasLockUnder(group) ? LOCKED : "";
+  }
+
+  /**
+   * Returns why a service or a group of keys may have been used before it was deleted and created
+   * again, or "".
+   *
+   * @param mergeIndex the Raft index from which uses of deleted names were merged; Infinity if none
+   */
+  ofEarlierRecord(kind: UsageKind, name: string, mergeIndex: number): string {
+    if (mergeIndex === Infinity || (kind !== "service" && kind !== "key")) return "";
+    const view = this.#sources.view();
+    const keys = () => (name.endsWith("/") ? view.keysAfter(name, "") : [view.key(name)]);
+    const records = kind === "key" ? keys() : view.instances(name).map(({ Service }) => Service);
+
+    let count = 0;
+    for (const record of records) {
+      if (record !== undefined && record.CreateIndex <= mergeIndex) return "";
+      count += 1;
+      if (count === SEARCHED_RECORDS_MAX) break;
+    }
+    return CREATED_LATER;
   }
 
   ofToken(token: AclToken | undefined): string {

@@ -136,10 +136,25 @@ test("the rows of short-lived subjects that are gone have a fixed share", () => 
     table.add({ ...row("t", "node a", `service job-${at}`), lastMs: NOW_MS - at });
   }
 
-  Array.from(table.mergeDeletedSubjects((subject) => subject !== "service exists"));
+  const merge = (wallMs: number, index: number) =>
+    Array.from(table.mergeDeletedSubjects({ wallMs, index }, (name) => name !== "service exists"));
+  merge(NOW_MS, 7);
   const kept = ["service exists", "visit service exists", "service nightly", "service job-0"];
   expect(namesOf(table, "t").slice(0, 4)).toEqual(kept.map((subject) => `node a: ${subject}`));
-  expect(namesOf(table, "t").at(-1)).toBe("node a: other deleted");
+  expect(namesOf(table, "t").at(-1)).toBe("node a: other deleted 7");
   expect(table.sizeBytes).toBeLessThan(0.51 * MIB);
   expect(table.sizeBytes).toBeGreaterThan(0.49 * MIB);
+
+  // The merges of one day share a row, and the rows that no period includes become one.
+  const merged = () => namesOf(table, "t").filter((name) => name.includes("deleted"));
+  for (const [daysLater, index] of [
+    [0, 8],
+    [1, 9],
+  ] as const) {
+    table.add(row("t", "node a", `service late-${index}`, 1));
+    merge(NOW_MS + daysLater * DAY_MS, index);
+  }
+  expect(merged()).toEqual(["node a: other deleted 7", "node a: other deleted 9"]);
+  Array.from(table.expire(NOW_MS + 100 * DAY_MS, () => false));
+  expect(merged()).toEqual(["*: other deleted"]);
 });

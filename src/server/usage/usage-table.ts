@@ -43,10 +43,15 @@ const DELETED_RATIO = 0.25;
  */
 const SHORT_LIVED_BYTES = 512 * 1024;
 /**
- * The subject of the merged rows of short-lived services, keys and queries. They no longer exist,
- * so unlike other merged rows, these do not put a verdict in doubt.
+ * The subject of the merged rows of short-lived services, keys and queries that no longer existed.
+ * A Raft index from before the merge follows it. A name can come back, so these rows put in doubt
+ * the verdicts on the records that were created after that index, but no others.
  */
-export const DELETED_SUBJECTS = "other deleted";
+const DELETED_SUBJECTS = "other deleted";
+
+/** Returns the index in such a subject, or 0 if it has none. Undefined for other subjects. */
+export const mergeIndexOf = (subject: string): number | undefined =>
+  subject.startsWith(DELETED_SUBJECTS) ? Number(subject.slice(DELETED_SUBJECTS.length)) : undefined;
 
 export interface LastUse {
   lastMs: number;
@@ -97,6 +102,7 @@ export function kindAndName(text: string): readonly [kind: string, name: string]
 function otherSubjectOf(subject: string): string {
   const [kind, name] = kindAndName(subject);
   if (subject.startsWith(VISIT)) return VISIT + otherSubjectOf(name);
+  if (mergeIndexOf(subject) !== undefined) return DELETED_SUBJECTS;
   return kind === "" || kind === "other" ? subject : `other ${kind === "prefix" ? "key" : kind}`;
 }
 
@@ -121,6 +127,8 @@ const copyOf = (text: string): string => JSON.parse(JSON.stringify(text)) as str
 export class UsageTable {
   readonly #tokens = new Map<string, TokenRows>();
   readonly #maxBytes: number;
+  /** The first merge of deleted subjects on a day. All merges of that day share its rows. */
+  #firstMerge: Readonly<{ day: number; index: number }> | undefined;
   sizeBytes = 0;
 
   constructor(maxBytes = Infinity) {
@@ -183,14 +191,18 @@ export class UsageTable {
    * Merges the rows of the subjects that were used on a single day and no longer exist, except for
    * the latest ones. The caller may wait at each step.
    *
+   * @param now the time, and the Raft index of the state
    * @param isDeleted gets a subject such as `service web`
    */
-  *mergeDeletedSubjects(isDeleted: (subject: string) => boolean): Generator<void, void> {
+  *mergeDeletedSubjects(
+    now: Readonly<{ wallMs: number; index: number }>,
+    isDeleted: (subject: string) => boolean,
+  ): Generator<void, void> {
     const candidates: Row[] = [];
     for (const accessor of this.accessors()) {
       for (const row of this.rowsOf(accessor)) {
         const subject = row.subject.replace(VISIT_PREFIX, "");
-        const isNamed = subject !== otherSubjectOf(subject);
+        const isNamed = subject !== otherSubjectOf(subject) && mergeIndexOf(subject) === undefined;
         if (row.days === 1n && isNamed && isDeleted(subject)) candidates.push(row);
         yield;
       }
@@ -199,12 +211,12 @@ export class UsageTable {
     let sizeBytes = 0;
     for (const row of candidates.toSorted(latestFirst)) {
       sizeBytes += sizeOfRow(row.subject);
-      if (sizeBytes > SHORT_LIVED_BYTES) this.#mergeIntoDeleted(row);
+      if (sizeBytes > SHORT_LIVED_BYTES) this.#mergeIntoDeleted(row, dayOf(now.wallMs), now.index);
       yield;
     }
   }
 
-  #mergeIntoDeleted(row: Row): void {
+  #mergeIntoDeleted(row: Row, day: number, index: number): void {
     const token = this.#tokens.get(row.accessor);
     const uses = token?.byAgent.get(row.agent);
     // The row may have been renewed or merged since it was listed.
@@ -212,7 +224,9 @@ export class UsageTable {
     uses.delete(row.subject);
     token.sizeBytes -= sizeOfRow(row.subject);
     this.sizeBytes -= sizeOfRow(row.subject);
-    this.#put({ ...row, subject: DELETED_SUBJECTS });
+
+    if (this.#firstMerge?.day !== day) this.#firstMerge = { day, index };
+    this.#put({ ...row, subject: `${DELETED_SUBJECTS} ${this.#firstMerge.index}` });
   }
 
   #put({ accessor, agent, subject, lastMs, days, isDns, watchRound }: Row): void {

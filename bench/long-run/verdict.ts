@@ -9,6 +9,8 @@ const WINDOW_MINUTES = 10;
 /** The first hour is for warming up, and the last one is judged. */
 const JUDGED_MINUTES = 60;
 const REQUIRED_MINUTES = 120;
+/** One in ten minutes. A run goes on if it fails to kill a leader, but then proves less. */
+const REQUIRED_KILLS = 12;
 export const GROWTH_MAX = 0.05;
 export const RATIO_MAX = 2;
 
@@ -34,7 +36,7 @@ export interface AgentVerdict {
 
 export interface Verdict {
   readonly minutes: number;
-  /** Whether the run has lasted two hours of real time, and all its lives have ended. */
+  /** Whether the run has lasted two hours of real time with all kills, and its lives have ended. */
   readonly isComplete: boolean;
   readonly agents: readonly AgentVerdict[];
   /** Whether every acknowledged write was verified, and no agent has crashed. */
@@ -90,12 +92,13 @@ export function judge(run: LongRun): Verdict {
   const last = samplesOf(run, "rollcall").at(-1);
   const counts = last?.counts ?? NO_COUNTS;
   const hasEnded = last?.isFinal === true;
+  const isLongEnough = run.speed === 1 && Math.round(minutes) >= REQUIRED_MINUTES;
   const faults = counts.lost + counts.staleReads + counts.abandoned + counts.crashes;
   const isAllVerified = !hasEnded || counts.verified === counts.acknowledged;
 
   return {
     minutes,
-    isComplete: hasEnded && run.speed === 1 && Math.round(minutes) >= REQUIRED_MINUTES,
+    isComplete: hasEnded && isLongEnough && counts.kills >= REQUIRED_KILLS,
     agents,
     isCorrect: faults === 0 && counts.verified > 0 && isAllVerified,
     isFlat: agents.length > 0 && agents.every(({ growth }) => growth < GROWTH_MAX),

@@ -33,7 +33,7 @@ function runOf({ minutes = 120, memoryMB = () => 90, counts, hasConsul = true }:
         minute,
         isFinal: minute > 120,
         load: 1,
-        counts: { ...NO_COUNTS, acknowledged: 9, verified: 9, ...counts },
+        counts: { ...NO_COUNTS, acknowledged: 9, verified: 9, kills: 12, ...counts },
         agents: { a: { uptimeMinutes: minute, privateMB, openFiles: 1, diskMB: 1 } },
       };
     }),
@@ -52,6 +52,7 @@ test.each<[string, Course, missed: (keyof Verdict)[]]>([
   ["a lost write", { counts: { lost: 1 } }, ["isCorrect"]],
   ["a write that was never verified", { counts: { verified: 8 } }, ["isCorrect"]],
   ["a crash", { counts: { crashes: 1 } }, ["isCorrect"]],
+  ["a leader that it failed to kill", { counts: { kills: 11 } }, ["isComplete"]],
   ["an early end", { minutes: 40 }, ["isComplete", "isFlat"]],
 ])("judges a run with %s", (_, course, missed) => {
   const verdict = judge(runOf(course));

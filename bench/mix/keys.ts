@@ -119,22 +119,25 @@ export class Keys {
    * Writes with `cas`. A write that has failed during an election can still be applied later, and
    * without `cas` it would then replace a newer version.
    */
-  async #write(key: WatchedKey) {
-    const { path, token, startedVersion, modifyIndex } = key;
+  async #write(key: WatchedKey): Promise<void> {
+    const { path, token, startedVersion, writtenVersion, modifyIndex } = key;
     const agent = this.#load.pick(this.#agents);
-    const body = valueOf(startedVersion);
-    await this.#load.write(agent, { path: `${path}?cas=${modifyIndex}`, token, body });
+    const request = { path: `${path}?cas=${modifyIndex}`, token, body: valueOf(startedVersion) };
+    const written = await this.#load.write(agent, request);
+    if (written === undefined) return;
 
     // The response has no index, and it is `false` if an earlier attempt has been applied.
     const read = await this.#load.write(agent, { method: "GET", path, token });
     if (read === undefined) return;
-    if (versionOf(read.text) !== String(startedVersion)) {
-      this.#load.onWrong(
-        `${path}: read version ${versionOf(read.text)} after version ${startedVersion}`,
-      );
-    }
+    const version = Number(versionOf(read.text));
     key.modifyIndex = entryOf(read.text).ModifyIndex;
-    key.writtenVersion = startedVersion;
+    key.writtenVersion = version;
+    if (version === startedVersion) return;
+
+    // A change that the load gave up has been applied after all, so this one had an old index.
+    const isOvertaken = written.text.trim() === "false" && version > writtenVersion;
+    if (isOvertaken && version < startedVersion) return this.#write(key);
+    this.#load.onWrong(`${path}: read version ${version} after version ${startedVersion}`);
   }
 }
 
@@ -148,6 +151,8 @@ interface Lock {
   readonly watched: WatchedState;
   /** The first contender holds the lock. */
   readonly contenders: [Contender, Contender];
+  /** Whether a handover has not ended, so that the holder is unknown. The next one repeats it. */
+  isInHandover: boolean;
 }
 
 /** Each lock has two contenders. Both watch it, as the locks of Consul's Go client do. */
@@ -167,7 +172,7 @@ export class Locks {
       const path = `/v1/kv/${team}/locks/${i}`;
       const watched = new WatchedState(load, "lock", path, (text) => entryOf(text).Session ?? "");
       const contender = (place: number) => ({ agent: inTurn(agents, place), token, session: "" });
-      return { path, watched, contenders: [contender(i), contender(i + 1)] };
+      return { path, watched, contenders: [contender(i), contender(i + 1)], isInHandover: false };
     });
   }
 
@@ -199,13 +204,29 @@ export class Locks {
   }
 
   async #handOver(lock: Lock) {
-    const { path, watched, contenders } = lock;
+    const { watched, contenders } = lock;
     const [holder, next] = contenders;
-    const early = await this.#send(lock, "acquire", next);
-    if (early?.text.trim() === "true") this.#load.onWrong(`${path}: two sessions hold the lock`);
+    if (!lock.isInHandover) await this.#checkExclusion(lock);
+    lock.isInHandover = true;
     await watched.change("", () => this.#send(lock, "release", holder));
     await watched.change(next.session, () => this.#send(lock, "acquire", next));
+    // After the stop of the load, a request fails without an error.
+    if (this.#load.isStopped) return;
     contenders.reverse();
+    lock.isInHandover = false;
+  }
+
+  /** Checks that the second contender cannot get the lock while the holder's session lives. */
+  async #checkExclusion(lock: Lock) {
+    const [{ agent, token, session }, next] = lock.contenders;
+    const early = await this.#send(lock, "acquire", next);
+    if (early?.text.trim() !== "true") return;
+
+    const path = `/v1/session/info/${session}?consistent`;
+    const info = await this.#load.write(agent, { method: "GET", path, token });
+    if (info === undefined) return;
+    if (info.text.includes(session)) this.#load.onWrong(`${lock.path}: two sessions hold the lock`);
+    else this.#load.onError(`${lock.path}: the session of the holder has expired`);
   }
 
   #send({ path }: Lock, verb: "acquire" | "release", { agent, token, session }: Contender) {

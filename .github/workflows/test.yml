@@ -1,6 +1,7 @@
 # Each change runs the gate on Node 24, the npm packages and the embedded agent on Node 20.19, and a smoke test of the executables
 # for Windows and macOS. Each night and each release also run every part of the nightly suite,
-# and a comparison of the pinned Node programs with the signed lists of the Node project. Each night, Stryker also mutates one module.
+# and a comparison of the pinned Node programs with the signed lists of the Node project. Each night, Stryker also mutates one module,
+# and the quick suite runs on the newest LTS release of Node.
 # In the gate and in the parts, a test fails if its program is missing. The gate's tests with Consul 1.16.4 have a job of their own.
 name: test
 on:
@@ -63,6 +64,22 @@ jobs:
       - run: npm run build
       # Neither `npm run` nor `npx`, because they would select Node 24.
       - run: node node_modules/vitest/vitest.mjs run test/interop/packaging/packages.test.ts test/interop/agent/embedding.test.ts
+
+  # src/platform/node/v8-settings.test.ts names the flags of V8 that are gone. A new Node can appear on any day, so a release does not wait for this job.
+  newest-node:
+    if: github.event_name == 'schedule'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
+      - uses: actions/setup-node@49933ea5288caeca8642d1e84afbd3f7d6820020 # v4.4.0
+        with:
+          node-version: lts/*
+          check-latest: true
+      - run: node scripts/install.mjs
+      # The npm scripts and bin/rollcall run the Node behind this link.
+      - run: ln -sf "$(command -v node)" node_modules/.bin/node && node_modules/.bin/node --version
+      - run: npm test
 
   # As in a release, Linux builds the executables of all systems.
   executables:

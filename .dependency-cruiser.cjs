@@ -10,6 +10,7 @@ const MODULES = {
   "encoding/syntax": [],
   platform: ["errors"],
   "encoding/msgpack": ["errors"],
+  "encoding/der": ["errors"],
   limits: ["encoding/msgpack", ...BASE],
   "encoding/go": ["encoding/msgpack", "errors"],
   "encoding/json": ["encoding/go", "encoding/msgpack", "errors"],
@@ -42,8 +43,8 @@ const MODULES = {
     "encoding/msgpack",
     ...BASE,
   ],
-  tls: ["mesh/csr", "rpc", "config", "model", "encoding/go", ...BASE],
-  "mesh/csr": ["model", "encoding/go", "errors"],
+  tls: ["encoding/der", "rpc", "config", "model", "encoding/go", ...BASE],
+  "mesh/csr": ["encoding/der", "model", "encoding/go", "errors"],
   "mesh/ca": ["mesh/csr", "model", "encoding/go", ...BASE],
   "mesh/discovery-chain": ["model", "encoding/go", "errors"],
   "mesh/config-entries": [

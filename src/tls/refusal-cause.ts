@@ -3,7 +3,7 @@
  * authority or a wrong key usage. Nothing here decides whether a peer is trusted.
  */
 import type { X509Certificate } from "node:crypto";
-import { contentOf, readDer, TAG } from "../mesh/csr/index.ts";
+import { contentOf, readDer, TAG } from "../encoding/der/index.ts";
 import { nameOf, parseValidity } from "./tls-files.ts";
 
 export type TlsRole = "server" | "client";

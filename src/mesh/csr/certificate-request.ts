@@ -10,7 +10,7 @@ import { refused, RollcallError } from "../../errors/index.ts";
 import { ipText, parseIp } from "../../encoding/go/index.ts";
 import { LimitError, LIMITS } from "../../limits/index.ts";
 import { hasUsableSize } from "../../model/index.ts";
-import { bytesOf, contentOf, der, readDer, TAG, type DerValue } from "./der.ts";
+import { bytesOf, contentOf, der, readDer, TAG, type DerValue } from "../../encoding/der/index.ts";
 import { EC_ALGORITHMS, RSA_ALGORITHM } from "./private-key.ts";
 
 /** The names that a certificate is valid for (subject alternative names, RFC 5280 §4.2.1.6). */

@@ -4,7 +4,6 @@
  */
 export { createCertificateRequest, readCertificateRequest, toPem } from "./certificate-request.ts";
 export type { AlternativeNames, CertificateRequest } from "./certificate-request.ts";
-export { contentOf, readDer, TAG } from "./der.ts";
 export { NO_SUPPORTED_KEY, readPrivateKey } from "./private-key.ts";
 export { authorityUri, parseSpiffeId, spiffeUri, trustDomainOf } from "./spiffe-id.ts";
 export type { SpiffeId } from "./spiffe-id.ts";

@@ -2,7 +2,7 @@ import { generateKeyPairSync, type KeyObject } from "node:crypto";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { toPem } from "./certificate-request.ts";
-import { der, TAG } from "./der.ts";
+import { der, TAG } from "../../encoding/der/index.ts";
 import { readPrivateKey } from "./private-key.ts";
 import { keyWithLongExponent } from "./testkit.ts";
 

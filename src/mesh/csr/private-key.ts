@@ -5,7 +5,7 @@
  */
 import { createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
 import { hasUsableSize } from "../../model/index.ts";
-import { bytesOf, contentOf, readDer, TAG, type DerValue } from "./der.ts";
+import { bytesOf, contentOf, readDer, TAG, type DerValue } from "../../encoding/der/index.ts";
 
 /** The content of an `AlgorithmIdentifier`, in hexadecimal (RFC 3279 §2.3.1). */
 export const RSA_ALGORITHM = "06092a864886f70d0101010500";

@@ -1,0 +1,1 @@
+export { bytesOf, contentOf, der, readDer, TAG, type DerValue } from "./der.ts";

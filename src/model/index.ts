@@ -16,7 +16,7 @@ export * from "./schema/common-meanings.ts";
 export * from "./mesh/chain-entries.ts";
 export * from "./mesh/config-entry.ts";
 export * from "./mesh/jwt-provider.ts";
-export * from "./mesh/proxy-settings.ts";
+export * from "./catalog/proxy-settings.ts";
 export * from "./mesh/config-entry-codec.ts";
 export type { HeaderChanges, HeaderModifiers } from "./mesh/entry-fields.ts";
 export * from "./mesh/gateway-entries.ts";

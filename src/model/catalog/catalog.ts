@@ -2,16 +2,12 @@
  * Nodes, services and checks, in the format of Consul's HTTP API ("Catalog", "Health") and of its
  * Raft log.
  */
-import { MESH_MEANINGS } from "../mesh/mesh-meanings.ts";
+import { MESH_MEANINGS } from "./mesh-meanings.ts";
 import { CHECK_MEANINGS } from "./check-meanings.ts";
 import { NODE_MEANINGS, SERVICE_MEANINGS } from "./catalog-meanings.ts";
 import { COMMON_MEANINGS, RAFT_INDEXES } from "../schema/common-meanings.ts";
 import { foldCase } from "./fold-case.ts";
-import {
-  AccessLogsConfig,
-  EnvoyExtension,
-  TransparentProxyConfig,
-} from "../mesh/proxy-settings.ts";
+import { AccessLogsConfig, EnvoyExtension, TransparentProxyConfig } from "./proxy-settings.ts";
 import {
   alias,
   any,

@@ -4,7 +4,6 @@
  */
 import { compareKeys } from "../../encoding/go/index.ts";
 import type { NodeService } from "./catalog.ts";
-import { WAN_FEDERATION_KEY } from "../mesh/federation-state.ts";
 
 /**
  * The largest number of pairs in metadata. Consul has the same limits for the metadata of config
@@ -73,3 +72,6 @@ function isLongerThan(text: string, maxBytes: number): boolean {
   if (text.length * 3 <= maxBytes) return false;
   return text.length > maxBytes || encoder.encode(text).length > maxBytes;
 }
+
+/** The only reserved key that the metadata of a service can have. */
+export const WAN_FEDERATION_KEY = "consul-wan-federation";

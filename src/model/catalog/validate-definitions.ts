@@ -9,7 +9,7 @@ import { foldCase } from "./fold-case.ts";
 import type { CheckDefinition, ServiceDefinition } from "./definitions.ts";
 import { validateServiceMeta } from "./metadata.ts";
 import { validatePorts } from "./service-ports.ts";
-import { exposeProblems, upstreamProblems } from "../mesh/validate-upstreams.ts";
+import { exposeProblems, upstreamProblems } from "./validate-upstreams.ts";
 
 export type CheckType =
   | "script"

@@ -1,5 +1,5 @@
 /** The config entries of API gateways, their routes and their certificates. */
-import { MESH_MEANINGS } from "./mesh-meanings.ts";
+import { MESH_MEANINGS } from "../catalog/mesh-meanings.ts";
 import { ENTRY_HEAD, ENTRY_TAIL, newest, PassiveHealthCheck } from "./entry-fields.ts";
 import { GatewayTlsConfig, SdsConfig, ServiceTlsConfig } from "./gateway-entries.ts";
 import {

@@ -2,7 +2,7 @@
  * The config entries of discovery chains: `service-router`, `service-splitter` and
  * `service-resolver`.
  */
-import { MESH_MEANINGS } from "./mesh-meanings.ts";
+import { MESH_MEANINGS } from "../catalog/mesh-meanings.ts";
 import { COMMON_MEANINGS } from "../schema/common-meanings.ts";
 import { ENTRY_HEAD, ENTRY_TAIL, HEADER_CHANGES, later, newest } from "./entry-fields.ts";
 import {

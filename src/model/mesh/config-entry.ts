@@ -1,7 +1,7 @@
 /**
  * Config entries: cluster-wide settings of the service mesh (Consul docs: "Configuration Entries").
  */
-import { MESH_MEANINGS } from "./mesh-meanings.ts";
+import { MESH_MEANINGS } from "../catalog/mesh-meanings.ts";
 import { SERVICE_MEANINGS } from "../catalog/catalog-meanings.ts";
 import { COMMON_MEANINGS } from "../schema/common-meanings.ts";
 import {
@@ -24,7 +24,11 @@ import { ENTRY_HEAD, ENTRY_TAIL, later, newest, PassiveHealthCheck } from "./ent
 import { IngressGateway, TerminatingGateway } from "./gateway-entries.ts";
 import { ServiceIntentions } from "./intention.ts";
 import { JwtProvider } from "./jwt-provider.ts";
-import { AccessLogsConfig, EnvoyExtension, TransparentProxyConfig } from "./proxy-settings.ts";
+import {
+  AccessLogsConfig,
+  EnvoyExtension,
+  TransparentProxyConfig,
+} from "../catalog/proxy-settings.ts";
 import {
   alias,
   any,

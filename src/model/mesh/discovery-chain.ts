@@ -1,5 +1,5 @@
 /** Discovery chains: how a proxy reaches a service (Consul HTTP API, "Discovery Chain"). */
-import { MESH_MEANINGS } from "./mesh-meanings.ts";
+import { MESH_MEANINGS } from "../catalog/mesh-meanings.ts";
 import { MeshGatewayConfig } from "../catalog/catalog.ts";
 import {
   FailoverPolicy,
@@ -8,7 +8,7 @@ import {
   ServiceRoute,
   ServiceSplit,
 } from "./chain-entries.ts";
-import { EnvoyExtension, TransparentProxyConfig } from "./proxy-settings.ts";
+import { EnvoyExtension, TransparentProxyConfig } from "../catalog/proxy-settings.ts";
 import { later } from "./entry-fields.ts";
 import {
   bool,

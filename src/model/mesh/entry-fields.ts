@@ -1,5 +1,5 @@
 /** The fields that several kinds of config entries have. */
-import { MESH_MEANINGS } from "./mesh-meanings.ts";
+import { MESH_MEANINGS } from "../catalog/mesh-meanings.ts";
 import { RAFT_INDEXES } from "../schema/common-meanings.ts";
 import {
   described,

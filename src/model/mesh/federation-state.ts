@@ -6,6 +6,7 @@
 import { RAFT_INDEXES } from "../schema/common-meanings.ts";
 import { CheckServiceNode, type NodeService } from "../catalog/catalog.ts";
 import { int, list, omitEmpty, struct, text, time, type Static } from "../schema/schema.ts";
+import { WAN_FEDERATION_KEY } from "../catalog/metadata.ts";
 
 export const FederationState = struct("FederationState", {
   Datacenter: text({ description: "The name of the datacenter that this record describes." }),
@@ -30,9 +31,6 @@ export const FederationStateRequest = struct("FederationStateRequest", {
   Token: text(),
 });
 export type FederationStateRequest = Static<typeof FederationStateRequest>;
-
-/** The only reserved key that the metadata of a service can have. */
-export const WAN_FEDERATION_KEY = "consul-wan-federation";
 
 /** Whether an instance is a mesh gateway that also passes on the connections between servers. */
 export const exposesServers = ({ Kind, Meta }: Pick<NodeService, "Kind" | "Meta">): boolean =>

@@ -1,5 +1,5 @@
 /** The config entries of ingress and terminating gateways. */
-import { MESH_MEANINGS } from "./mesh-meanings.ts";
+import { MESH_MEANINGS } from "../catalog/mesh-meanings.ts";
 import {
   ENTRY_HEAD,
   ENTRY_TAIL,

@@ -2,7 +2,7 @@
  * A service to which an ingress or terminating gateway leads (Consul HTTP API, "Catalog", "List
  * Services for Gateway").
  */
-import { MESH_MEANINGS } from "./mesh-meanings.ts";
+import { MESH_MEANINGS } from "../catalog/mesh-meanings.ts";
 import { RAFT_INDEXES } from "../schema/common-meanings.ts";
 import {
   bool,

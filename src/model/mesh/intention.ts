@@ -3,7 +3,7 @@
  * Servers store one config entry `service-intentions` for each destination. An `Intention` is the
  * view of one of its sources.
  */
-import { MESH_MEANINGS } from "./mesh-meanings.ts";
+import { MESH_MEANINGS } from "../catalog/mesh-meanings.ts";
 import { COMMON_MEANINGS, RAFT_INDEXES } from "../schema/common-meanings.ts";
 import { blake2b256 } from "../acl/blake2b.ts";
 import { ENTRY_HEAD, ENTRY_TAIL, newest } from "./entry-fields.ts";

@@ -4,7 +4,7 @@
  */
 import { ExposeConfig, MeshGatewayConfig } from "../catalog/catalog.ts";
 import { DestinationConfig, PROXY_MODE } from "./config-entry.ts";
-import { AccessLogsConfig, EnvoyExtension } from "./proxy-settings.ts";
+import { AccessLogsConfig, EnvoyExtension } from "../catalog/proxy-settings.ts";
 import { any, list, map, struct, text, type Static } from "../schema/schema.ts";
 import { PeeredServiceName } from "./virtual-ip.ts";
 

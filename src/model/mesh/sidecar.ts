@@ -6,7 +6,7 @@
 import { ZERO_PROXY, type ConnectProxyConfig, type NodeService } from "../catalog/catalog.ts";
 import { CheckDefinition, type ServiceDefinition } from "../catalog/definitions.ts";
 import { SECOND } from "../../encoding/go/index.ts";
-import { isBuiltExtension } from "./proxy-settings.ts";
+import { isBuiltExtension } from "../catalog/proxy-settings.ts";
 import { zeroValue } from "../schema/zero-value.ts";
 
 export const sidecarId = (serviceId: string): string => `${serviceId}-sidecar-proxy`;

@@ -1,5 +1,5 @@
 /** Validates the upstreams and exposed paths of a sidecar, with Consul's error texts. */
-import type { ConnectProxyConfig, Upstream } from "../catalog/catalog.ts";
+import type { ConnectProxyConfig, Upstream } from "./catalog.ts";
 import { goQuote, PORT_MAX } from "../../encoding/go/index.ts";
 
 /** Yields at most one error text for each upstream. */

@@ -20,7 +20,7 @@ export * from "./catalog/proxy-settings.ts";
 export * from "./mesh/config-entry-codec.ts";
 export type { HeaderChanges, HeaderModifiers } from "./mesh/entry-fields.ts";
 export * from "./mesh/gateway-entries.ts";
-export * from "./schema/struct-hash.ts";
+export * from "./mesh/struct-hash.ts";
 export * from "./mesh/connect-ca.ts";
 export * from "./catalog/coordinate.ts";
 export * from "./catalog/definitions.ts";

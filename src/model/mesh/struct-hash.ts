@@ -4,9 +4,15 @@
  * those of their fields in any order.
  */
 import { encodeGoText } from "../../encoding/msgpack/index.ts";
-import { CONFIG_ENTRIES, type ConfigEntry, type ConfigEntryKind } from "../mesh/config-entry.ts";
-import { fieldKind, valuesOf, type FieldSchema, type Static, type TSchema } from "./schema.ts";
-import { isZeroValue } from "./zero-value.ts";
+import { CONFIG_ENTRIES, type ConfigEntry, type ConfigEntryKind } from "./config-entry.ts";
+import {
+  fieldKind,
+  valuesOf,
+  type FieldSchema,
+  type Static,
+  type TSchema,
+} from "../schema/schema.ts";
+import { isZeroValue } from "../schema/zero-value.ts";
 
 /** The low and the high 32 bits: bigints would take ten times as long. */
 type Hash = readonly [low: number, high: number];

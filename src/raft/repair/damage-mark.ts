@@ -69,6 +69,3 @@ export async function saveDamageMark(
 export async function clearDamageMark({ disk, directory }: Location): Promise<void> {
   for (const name of FILES) await disk.remove(`${directory}/${name}`);
 }
-
-/** Returns the directory of the files that a repair has set aside. */
-export const damagedDirectoryOf = (directory: string): string => `${directory}/damaged`;

@@ -17,13 +17,8 @@ import type { RaftOptions } from "../api.ts";
 import type { Applier } from "../applier.ts";
 import { votersOf, type Configuration, type ServerId } from "../core/configuration.ts";
 import type { RaftCore } from "../core/core.ts";
-import {
-  clearDamageMark,
-  damagedDirectoryOf,
-  NO_DAMAGE,
-  saveDamageMark,
-  type DamageMark,
-} from "./damage-mark.ts";
+import { clearDamageMark, NO_DAMAGE, saveDamageMark, type DamageMark } from "./damage-mark.ts";
+import { damagedDirectoryOf } from "../snapshots/snapshot-store.ts";
 import { latestOf } from "../core/entry.ts";
 import { saveKnownVoters } from "./known-voters.ts";
 import type { Snapshotter } from "../snapshots/snapshotter.ts";

@@ -21,13 +21,13 @@ import {
   type ServerId,
 } from "../core/configuration.ts";
 import {
-  damagedDirectoryOf,
   NO_DAMAGE,
   readDamageMark,
   saveDamageMark,
   type DamageMark,
   type Location,
 } from "./damage-mark.ts";
+import { damagedDirectoryOf } from "../snapshots/snapshot-store.ts";
 import {
   BEFORE_FIRST,
   fromWalEntry,

@@ -21,7 +21,6 @@ import type { SnapshotSink, SnapshotStore, StoredSnapshot } from "../api.ts";
 import { repairedTerm } from "../core/check-message.ts";
 import { fromWireConfiguration, toWireConfiguration, votersOf } from "../core/configuration.ts";
 import { Crc64 } from "./crc64.ts";
-import { damagedDirectoryOf } from "../repair/damage-mark.ts";
 import { isMoreUpToDate } from "../core/entry.ts";
 import type { SnapshotMeta } from "../core/raft-log.ts";
 import { SLICE_BYTES, Slicer } from "./snapshot-stream.ts";
@@ -399,3 +398,6 @@ async function* readSlices(
   if (slices === undefined) throw new RollcallError("disk/failed", `no snapshot ${id}`);
   yield* slices;
 }
+
+/** Returns the directory of the files that a repair has set aside. */
+export const damagedDirectoryOf = (directory: string): string => `${directory}/damaged`;

@@ -15,7 +15,7 @@ import {
   type RpcRequestHeader,
 } from "../wire/index.ts";
 import { YamuxSession } from "../yamux/yamux-session.ts";
-import type { ByteStream, StreamEvents } from "./byte-stream.ts";
+import type { ByteStream, StreamEvents } from "../byte-stream.ts";
 import { ClientConnection, type CallOptions } from "./client-connection.ts";
 import { IncompleteReplies } from "./incomplete-replies.ts";
 

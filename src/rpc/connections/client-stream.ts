@@ -3,7 +3,7 @@ import { runPortion, STEPS_PER_PORTION, type Steps } from "../../collections/ind
 import { RollcallError } from "../../errors/index.ts";
 import { LimitError } from "../../limits/index.ts";
 import { decodeLargeMessage, type MsgpackReader } from "../../encoding/msgpack/index.ts";
-import type { ByteStream, StreamEvents } from "./byte-stream.ts";
+import type { ByteStream, StreamEvents } from "../byte-stream.ts";
 import { CallFailure, errorOfText, unknownOutcome } from "../call-failure.ts";
 import type { IncompleteReplies, IncompleteReply } from "./incomplete-replies.ts";
 import { SMALL_REPLY_BYTES } from "./reply-queue.ts";

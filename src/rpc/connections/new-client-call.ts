@@ -8,7 +8,7 @@ import { messageOf, RollcallError } from "../../errors/index.ts";
 import type { MemoryBudget } from "../../limits/index.ts";
 import { MsgpackWriter } from "../../encoding/msgpack/index.ts";
 import { deadlineSignal, ioTimeout, type Clock, type Scheduler } from "../../platform/index.ts";
-import { ConnectionStream, type StreamEvents } from "./byte-stream.ts";
+import { ConnectionStream, type StreamEvents } from "../byte-stream.ts";
 import { ClientStream } from "./client-stream.ts";
 import { IncompleteReplies } from "./incomplete-replies.ts";
 import { decodeReply, type Encoding } from "../methods/method.ts";

@@ -3,7 +3,7 @@ import { testMemory, testMemoryWith } from "../../limits/testkit.ts";
 import { MsgpackWriter } from "../../encoding/msgpack/index.ts";
 import { noLogger } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
-import type { ByteStream, StreamEvents } from "./byte-stream.ts";
+import type { ByteStream, StreamEvents } from "../byte-stream.ts";
 import { ReplyQueue, SMALL_REPLY_BYTES } from "./reply-queue.ts";
 import { DEFAULT_QUERY } from "../methods/query.ts";
 import { METHODS, type RpcHandlers } from "../methods/table.ts";

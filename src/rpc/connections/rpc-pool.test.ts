@@ -7,7 +7,7 @@ import { ZERO_KV_ENTRY, type DirEntry, type KvsRequest } from "../../model/index
 import { MsgpackWriter } from "../../encoding/msgpack/index.ts";
 import { DisposableScope, noLogger, type Clock } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
-import type { ByteStream, StreamEvents } from "./byte-stream.ts";
+import type { ByteStream, StreamEvents } from "../byte-stream.ts";
 import { outcomeOf } from "../call-failure.ts";
 import {
   ConnectionDispatcher,

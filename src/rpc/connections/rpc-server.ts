@@ -11,7 +11,7 @@ import {
   type Meter,
   type Scheduler,
 } from "../../platform/index.ts";
-import { ConnectionStream, type ByteStream } from "./byte-stream.ts";
+import { ConnectionStream, type ByteStream } from "../byte-stream.ts";
 import type { RpcHandlers } from "../methods/table.ts";
 import { ReplyQueue } from "./reply-queue.ts";
 import { ServerStream, STREAM_BYTES, type ServerStreamOptions } from "./server-stream.ts";

@@ -13,7 +13,7 @@ import { yieldToEventLoop } from "../../platform/node/event-loop.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import type { UsageSink } from "../top/index.ts";
 import { errorOfText } from "../call-failure.ts";
-import type { ByteStream } from "./byte-stream.ts";
+import type { ByteStream } from "../byte-stream.ts";
 import type { KeyQuery } from "../methods/kv.ts";
 import { DEFAULT_QUERY } from "../methods/query.ts";
 import type { MethodScope } from "../methods/server-codecs.ts";

@@ -22,7 +22,7 @@ import {
 import type { Job, Logger, Scheduler } from "../../platform/index.ts";
 import { replyTextOf } from "../call-failure.ts";
 import { subjectOfArgs, useOfRpc, type CallRecorder } from "../top/index.ts";
-import type { ByteStream, StreamEvents } from "./byte-stream.ts";
+import type { ByteStream, StreamEvents } from "../byte-stream.ts";
 import type { DeltaEncoder } from "../deltas/reply-deltas.ts";
 import { NO_REPLY } from "../methods/method.ts";
 import { isWatch } from "../methods/query.ts";

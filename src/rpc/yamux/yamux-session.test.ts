@@ -2,7 +2,7 @@
 import { Duplex } from "node:stream";
 import { expect, test, vi } from "vitest";
 import { simPlatform, SimRandom, type SimClock } from "../../platform/sim/index.ts";
-import type { ByteStream, StreamEvents } from "../connections/byte-stream.ts";
+import type { ByteStream, StreamEvents } from "../byte-stream.ts";
 import { connectionPair, type ConnectionEnd } from "../testkit.ts";
 import {
   encodeYamuxHeader,

@@ -17,7 +17,7 @@
 import type { Duplex } from "node:stream";
 import { RollcallError } from "../../errors/index.ts";
 import { afterRunningFor, pauseReading, resumeReading, type Clock } from "../../platform/index.ts";
-import type { ByteStream, StreamEvents } from "../connections/byte-stream.ts";
+import type { ByteStream, StreamEvents } from "../byte-stream.ts";
 import { KEEPALIVE_TIMEOUT } from "../call-failure.ts";
 import {
   YAMUX_FLAG,

@@ -3,7 +3,7 @@
  * received data on at once. The receive window grows again when the consumer has processed the data
  * and calls `release`.
  */
-import type { ByteStream, StreamEvents } from "../connections/byte-stream.ts";
+import type { ByteStream, StreamEvents } from "../byte-stream.ts";
 import { YAMUX_FLAG, YAMUX_TYPE, YAMUX_WINDOW_BYTES } from "../wire/index.ts";
 
 /** The maximum length of a data frame, so that the frames of other streams are sent in between. */

@@ -4,7 +4,7 @@
  * and `ConnectionStream` adapts a whole connection.
  */
 import type { Duplex } from "node:stream";
-import { pauseReading, resumeReading } from "../../platform/index.ts";
+import { pauseReading, resumeReading } from "../platform/index.ts";
 
 export interface StreamEvents {
   /** Whether the peer sends data on this stream without further requests. */

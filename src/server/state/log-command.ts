@@ -57,12 +57,12 @@ import { applyKvs, expireKeys, reapTombstones } from "./kv/kv-write.ts";
 import { OPAQUE_RECORD } from "./opaque-record.ts";
 import * as peering from "./mesh/peering-write.ts";
 import { applyPreparedQuery } from "./catalog/prepared-query-write.ts";
-import { applySession } from "./kv/session-write.ts";
+import { applySession } from "./catalog/session-write.ts";
 import * as demand from "./storage-demand.ts";
 import { applySystemMetadata } from "./system-metadata-write.ts";
 import type { Tables } from "./tables.ts";
 import { applyTxn } from "./txn-write.ts";
-import { setManualVirtualIps } from "./mesh/virtual-ip-write.ts";
+import { setManualVirtualIps } from "./catalog/virtual-ip-write.ts";
 import type { WriteTx } from "./write-tx.ts";
 
 type BodyCodec<T> = Pick<Codec<T>, "read" | "write"> & {

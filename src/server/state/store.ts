@@ -22,7 +22,7 @@ import { IndexView } from "./index-view.ts";
 import { ReadView } from "./read-view.ts";
 import { CachedResult, ResultCache, estimateResultBytes } from "./result-cache.ts";
 import { earlyReapedIndexOf, recordEarlyReaping } from "./kv/early-reaping.ts";
-import { updateSessionChecks } from "./kv/session-checks.ts";
+import { updateSessionChecks } from "./catalog/session-checks.ts";
 import { cloneTables, emptyTables, listTables, sizeOfTables, type Tables } from "./tables.ts";
 import { applyTxn } from "./txn-write.ts";
 import { ValueArena } from "./kv/value-arena.ts";

@@ -34,7 +34,7 @@ import { deletesMisspelledInstance, MISSING_SERVICE } from "./catalog/check-spel
 import { applyIntentionOfTxn } from "./mesh/legacy-intention-write.ts";
 import { foldCase, joinKey } from "./keys.ts";
 import { applyKvs } from "./kv/kv-write.ts";
-import { deleteSession } from "./kv/session-write.ts";
+import { deleteSession } from "./catalog/session-write.ts";
 import type { WriteTx } from "./write-tx.ts";
 
 export function* applyTxn(tx: WriteTx, ops: readonly TxnOp[]): Steps<TxnResponse> {

@@ -26,9 +26,9 @@ import {
 import { keptFieldsOf } from "../../../encoding/msgpack/index.ts";
 import { deletesMisspelledInstance, MISSING_SERVICE } from "./check-spelling.ts";
 import { foldCase, joinKey } from "../keys.ts";
-import { destroySessionsOfCheck, destroySessionsOfNode } from "../kv/session-write.ts";
+import { destroySessionsOfCheck, destroySessionsOfNode } from "./session-write.ts";
 import { indexRow, type ServiceRecord, type Tables } from "../tables.ts";
-import { releaseVirtualIp, withVirtualIps } from "../mesh/virtual-ip-write.ts";
+import { releaseVirtualIp, withVirtualIps } from "./virtual-ip-write.ts";
 import { dependency } from "../watch-registry.ts";
 import type { WriteTx } from "../write-tx.ts";
 

@@ -19,7 +19,11 @@ import { getIndex, getRecord, getText } from "../opaque-record.ts";
 import { ReadView } from "../read-view.ts";
 import { decodeStoredEntry } from "../record-decoder.ts";
 import { indexRow } from "../tables.ts";
-import { assignVirtualIpsOfEntry, releaseVirtualIp, serviceOfEntry } from "./virtual-ip-write.ts";
+import {
+  assignVirtualIpsOfEntry,
+  releaseVirtualIp,
+  serviceOfEntry,
+} from "../catalog/virtual-ip-write.ts";
 import type { WriteTx } from "../write-tx.ts";
 
 /** Kinds that configure which services a gateway exposes. */

@@ -5,7 +5,7 @@
  */
 import type { Steps } from "../../../collections/index.ts";
 import type { HealthCheck, Session } from "../../../model/index.ts";
-import { putCheck } from "../catalog/catalog-write.ts";
+import { putCheck } from "./catalog-write.ts";
 import { foldCase, joinKey } from "../keys.ts";
 import { OrderedMap } from "../ordered-map.ts";
 import type { WriteTx } from "../write-tx.ts";

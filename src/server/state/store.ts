@@ -25,7 +25,7 @@ import { earlyReapedIndexOf, recordEarlyReaping } from "./kv/early-reaping.ts";
 import { updateSessionChecks } from "./catalog/session-checks.ts";
 import { cloneTables, emptyTables, listTables, sizeOfTables, type Tables } from "./tables.ts";
 import { applyTxn } from "./txn-write.ts";
-import { ValueArena } from "./kv/value-arena.ts";
+import { ValueArena } from "./value-arena.ts";
 import { dependency, WatchRegistry, type ChangedDependencies } from "./watch-registry.ts";
 import { WriteTx, type ApplyEffects, type RecordChange } from "./write-tx.ts";
 

@@ -28,7 +28,7 @@ import { getIndex, getRecords, getText, OPAQUE_RECORD } from "./opaque-record.ts
 import { compareTexts, OrderedMap } from "./ordered-map.ts";
 import { decodeInAdvance, decodeIntention, decodeStoredEntry } from "./record-decoder.ts";
 import { sizeOfEntry, sizeOfOpaqueRecord, sizeOfRecord } from "./record-size.ts";
-import * as codecs from "./snapshot/snapshot-codecs.ts";
+import * as codecs from "./snapshot-codecs.ts";
 import { Table, type Property, type TableSchema } from "./table.ts";
 
 /** A service instance. `Node` has the same spelling as in the node's record. */

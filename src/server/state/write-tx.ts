@@ -20,7 +20,7 @@ import {
   type OpaqueTableName,
   type Tables,
 } from "./tables.ts";
-import type { ValueArena } from "./kv/value-arena.ts";
+import type { ValueArena } from "./value-arena.ts";
 import { dependency, type WatchRegistry } from "./watch-registry.ts";
 
 /** Effects of a command besides its result. Every server acts on them locally. */

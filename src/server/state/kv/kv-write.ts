@@ -11,9 +11,9 @@ import {
 } from "../../../model/index.ts";
 import { recordEarlyReaping } from "./early-reaping.ts";
 import { commonLengthOf, foldCase } from "../keys.ts";
-import type { TombstoneRecord } from "../snapshot/snapshot-codecs.ts";
+import type { TombstoneRecord } from "../snapshot-codecs.ts";
 import { indexRow } from "../tables.ts";
-import { compactEntry } from "./value-arena.ts";
+import { compactEntry } from "../value-arena.ts";
 import type { WriteTx } from "../write-tx.ts";
 
 const EMPTY = new Uint8Array();

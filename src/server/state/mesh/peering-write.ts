@@ -21,7 +21,7 @@ import {
   type TrustBundleWriteRequest,
 } from "../../../model/index.ts";
 import { foldCase } from "../keys.ts";
-import { withSortedMeta } from "../snapshot/snapshot-codecs.ts";
+import { withSortedMeta } from "../snapshot-codecs.ts";
 import { indexRow } from "../tables.ts";
 import type { WriteTx } from "../write-tx.ts";
 

@@ -31,7 +31,7 @@ import {
   type TableName,
   type Tables,
 } from "../tables.ts";
-import { VALUE_CHUNK_BYTES } from "../kv/value-arena.ts";
+import { VALUE_CHUNK_BYTES } from "../value-arena.ts";
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 

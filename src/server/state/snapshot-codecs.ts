@@ -13,11 +13,11 @@ import {
   type MessageType,
   type NodeCoordinate,
   type OpaqueRecord,
-} from "../../../model/index.ts";
-import type { MsgpackReader, MsgpackWriter } from "../../../encoding/msgpack/index.ts";
-import { getRecord, getText, OPAQUE_RECORD } from "../opaque-record.ts";
-import { compareTexts } from "../ordered-map.ts";
-import { compactEntry } from "../kv/value-arena.ts";
+} from "../../model/index.ts";
+import type { MsgpackReader, MsgpackWriter } from "../../encoding/msgpack/index.ts";
+import { getRecord, getText, OPAQUE_RECORD } from "./opaque-record.ts";
+import { compareTexts } from "./ordered-map.ts";
+import { compactEntry } from "./value-arena.ts";
 
 export interface RecordCodec<R> {
   /** Returns a list if the record of the snapshot is a batch. */

@@ -7,8 +7,8 @@
  * and those of keys that raise the highest number of keys. Writing or creating the same keys again
  * uses no further chunks.
  */
-import type { DirEntry } from "../../../model/index.ts";
-import { ByteArena, KEPT_FIELDS } from "../../../encoding/msgpack/index.ts";
+import type { DirEntry } from "../../model/index.ts";
+import { ByteArena, KEPT_FIELDS } from "../../encoding/msgpack/index.ts";
 
 export const VALUE_CHUNK_BYTES = 65_536;
 /**

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import type { Command } from "../../../model/index.ts";
-import { kvs } from "../../endpoints/testkit.ts";
-import { decodeCommand, encodeCommand } from "../log-command.ts";
-import { decodeSnapshot } from "../snapshot/snapshot-decode.ts";
-import { encodeSnapshot } from "../snapshot/snapshot-encode.ts";
-import { Store } from "../store.ts";
+import type { Command } from "../../model/index.ts";
+import { kvs } from "../endpoints/testkit.ts";
+import { decodeCommand, encodeCommand } from "./log-command.ts";
+import { decodeSnapshot } from "./snapshot/snapshot-decode.ts";
+import { encodeSnapshot } from "./snapshot/snapshot-encode.ts";
+import { Store } from "./store.ts";
 import { VALUE_CHUNK_BYTES, ValueArena } from "./value-arena.ts";
 
 const KEYS = Array.from({ length: 256 }, (_, i) => `key-${i}`);

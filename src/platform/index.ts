@@ -7,6 +7,8 @@ export {
   standardDeviation,
   noMeter,
   timeCall,
+  timed,
+  type Timing,
 } from "./metrics/metrics.ts";
 export type {
   Aggregate,

@@ -459,3 +459,19 @@ class Aggregates {
     return sets.insert(emptyAggregate(name, labels));
   }
 }
+
+export interface Timing {
+  readonly clock: Clock;
+  readonly meter: Meter;
+}
+
+export async function timed<T>(
+  { clock, meter }: Timing,
+  name: string,
+  work: () => Promise<T>,
+): Promise<T> {
+  const startedAt = clock.now();
+  const result = await work();
+  meter.sample(name, clock.now() - startedAt);
+  return result;
+}

@@ -15,13 +15,13 @@ import {
 } from "../../model/index.ts";
 import {
   DisposableScope,
+  timed,
   type Clock,
   type Logger,
   type Meter,
   type Scheduler,
 } from "../../platform/index.ts";
 import type { Consensus } from "../consensus/consensus.ts";
-import { timed } from "../monitoring/server-metrics.ts";
 import { indexRow, type ApplyEffects, type Store } from "../state/index.ts";
 import { SessionTimers } from "./session-timers.ts";
 import { TombstoneGc } from "./tombstone-gc.ts";

@@ -20,6 +20,7 @@ import {
 } from "../../model/index.ts";
 import {
   SerialQueue,
+  timed,
   type Clock,
   type Logger,
   type Meter,
@@ -28,7 +29,6 @@ import {
 import { type PoolMember, knownServer, type KnownServer } from "../../rpc/index.ts";
 import { foldCase, type Store } from "../state/index.ts";
 import { serverOf, versionOf } from "../../rpc/wire/index.ts";
-import { timed } from "../monitoring/server-metrics.ts";
 
 export interface MemberReconcilerOptions {
   readonly clock: Clock;

@@ -3,9 +3,8 @@
  * "Server workload").
  */
 import type { RuntimeConfig } from "../../config/index.ts";
-import type { Labels } from "../../platform/index.ts";
+import type { Labels, Timing } from "../../platform/index.ts";
 import { consulNameOf, METHODS, type Delegate, type QueryOptions } from "../../rpc/index.ts";
-import type { Timing } from "./server-metrics.ts";
 
 const METRIC = "rpc.server.call";
 

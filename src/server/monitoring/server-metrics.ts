@@ -3,7 +3,7 @@
  * `raft.commitTime` includes the time until the command is applied to this server's store.
  */
 import type { Steps } from "../../collections/index.ts";
-import { timeCall, type Clock, type Labels, type Meter } from "../../platform/index.ts";
+import { timeCall, timed, type Labels, type Timing } from "../../platform/index.ts";
 import { METHODS, type Delegate } from "../../rpc/index.ts";
 import { COMMANDS, type ApplyResult, type Store } from "../state/index.ts";
 import type { Consensus } from "../consensus/consensus.ts";
@@ -330,20 +330,4 @@ function sentRpcMetrics(id: string) {
     logs: metric("raft.replication.appendEntries.logs"),
     snapshot: metric("raft.replication.installSnapshot"),
   };
-}
-
-export interface Timing {
-  readonly clock: Clock;
-  readonly meter: Meter;
-}
-
-export async function timed<T>(
-  { clock, meter }: Timing,
-  name: string,
-  work: () => Promise<T>,
-): Promise<T> {
-  const startedAt = clock.now();
-  const result = await work();
-  meter.sample(name, clock.now() - startedAt);
-  return result;
 }

@@ -21,7 +21,7 @@ import { catalogInstances, type CatalogInstances } from "./catalog-instances.ts"
 import { ClockComparison } from "./monitoring/clock-comparison.ts";
 import type { Bootstrapper } from "./consensus/bootstrapper.ts";
 import type { Consensus } from "./consensus/consensus.ts";
-import { ServerNotifications } from "./monitoring/notifications.ts";
+import { ServerNotifications } from "./reports/notifications.ts";
 import type { AnswerDns } from "./dataplane/index.ts";
 import { serverGauges, stateGauges } from "./monitoring/gauges.ts";
 import { ServiceHealthGauges } from "./monitoring/service-health-gauges.ts";
@@ -60,12 +60,7 @@ import { createEndpointContext } from "./start/endpoint-context.ts";
 import { loadGrpcServices } from "./start/grpc-services.ts";
 import { createPeeringContext, type PeerListener } from "./start/peering-context.ts";
 import { recordUsage } from "./start/record-usage.ts";
-import {
-  createSetup,
-  createState,
-  type ServerOptions,
-  type ServerSetup,
-} from "./start/server-setup.ts";
+import { createSetup, createState, type ServerOptions, type ServerSetup } from "./server-setup.ts";
 
 export interface Server extends AsyncDisposable {
   readonly kind: "server";

@@ -1,6 +1,6 @@
 /**
  * Runs the notifications of a server. Each server with a receiver announces that it is ready, and
- * server/monitoring/notifications.ts chooses one of them as the sender. Every five seconds, the
+ * server/reports/notifications.ts chooses one of them as the sender. Every five seconds, the
  * sender judges the cluster with the rules of `rollcall status`, and passes the verdict to each
  * receiver. All state is in memory, so a new sender begins with a summary of the open problems.
  *

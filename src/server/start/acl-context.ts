@@ -11,7 +11,7 @@ import { TokenCatchUp } from "../token-catch-up.ts";
 import { recordToken } from "../monitoring/token-recording.ts";
 import type { Leader } from "./create-leader.ts";
 import type { RaftParts } from "./create-raft.ts";
-import type { LocalState, ServerSetup } from "./server-setup.ts";
+import type { LocalState, ServerSetup } from "../server-setup.ts";
 
 interface AclOptions {
   readonly state: LocalState;

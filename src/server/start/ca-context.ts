@@ -7,7 +7,7 @@ import { valueOf } from "../endpoints/index.ts";
 import type { MaintainedCa } from "../leader/leader-routines.ts";
 import type { Store } from "../state/index.ts";
 import type { RaftParts, Writes } from "./create-raft.ts";
-import type { ServerSetup } from "./server-setup.ts";
+import type { ServerSetup } from "../server-setup.ts";
 
 interface CaOptions {
   readonly store: Store;

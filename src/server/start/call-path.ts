@@ -32,7 +32,7 @@ import { noLeaderText } from "../routing/server-lookup.ts";
 import { withAppliedPermissions, type TokenCatchUp } from "../token-catch-up.ts";
 import type { Wan } from "./connect-servers.ts";
 import type { RaftParts } from "./create-raft.ts";
-import type { ServerSetup } from "./server-setup.ts";
+import type { ServerSetup } from "../server-setup.ts";
 
 /**
  * The wrappers in the order in which a call passes them, grouped by the calls that they apply to.

@@ -18,7 +18,7 @@ import {
 } from "../routing/datacenter-router.ts";
 import type { ServerPermissions } from "../server-permissions.ts";
 import type { Store } from "../state/index.ts";
-import type { ServerSetup } from "./server-setup.ts";
+import type { ServerSetup } from "../server-setup.ts";
 
 const NO_BYTES = new Uint8Array(0);
 

@@ -11,7 +11,7 @@ import type { Verifier } from "../verify/index.ts";
 import type { Wan } from "./connect-servers.ts";
 import type { RaftParts, Writes } from "./create-raft.ts";
 import type { PeeringParts } from "./peering-context.ts";
-import type { ServerSetup } from "./server-setup.ts";
+import type { ServerSetup } from "../server-setup.ts";
 
 interface LeaderOptions {
   readonly store: Store;

@@ -19,7 +19,7 @@ import { openRecoveredRaftStorage } from "../consensus/raft-storage.ts";
 import { timeCommands, timeTransport } from "../monitoring/server-metrics.ts";
 import type { ApplyEffects } from "../state/index.ts";
 import { recordHistory } from "./record-history.ts";
-import type { LocalState, ServerSetup } from "./server-setup.ts";
+import type { LocalState, ServerSetup } from "../server-setup.ts";
 
 /** The time that another server has to name its Raft peers before a bootstrap. */
 const PEERS_TIMEOUT_MS = 5000;

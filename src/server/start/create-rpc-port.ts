@@ -13,7 +13,7 @@ import type { Store } from "../state/index.ts";
 import type { Verifier } from "../verify/index.ts";
 import type { Wan } from "./connect-servers.ts";
 import type { RaftParts } from "./create-raft.ts";
-import type { ServerSetup } from "./server-setup.ts";
+import type { ServerSetup } from "../server-setup.ts";
 
 interface PortOptions {
   readonly store: Store;

@@ -18,7 +18,7 @@ import type { StorageQuota } from "../quota/storage-quota.ts";
 import { Verifier } from "../verify/index.ts";
 import { serverDial, type Wan } from "./connect-servers.ts";
 import type { RaftParts } from "./create-raft.ts";
-import type { ServerSetup } from "./server-setup.ts";
+import type { ServerSetup } from "../server-setup.ts";
 
 interface SnapshotsOptions {
   readonly raft: RaftParts;

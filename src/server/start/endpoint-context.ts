@@ -17,9 +17,9 @@ import {
 } from "../endpoints/index.ts";
 import { runsConsul } from "../feature-gates.ts";
 import { CoordinateBatches } from "../leader/coordinate-batches.ts";
-import type { ServerNotifications } from "../monitoring/notifications.ts";
-import { LeftoverKeys } from "../monitoring/leftover-keys.ts";
-import { reportServers } from "../monitoring/report-servers.ts";
+import type { ServerNotifications } from "../reports/notifications.ts";
+import { LeftoverKeys } from "../reports/leftover-keys.ts";
+import { reportServers } from "../reports/report-servers.ts";
 import type { ServerUsage } from "../usage/index.ts";
 import type { Verifier } from "../verify/index.ts";
 import { loadLogins } from "./acl-context.ts";
@@ -28,7 +28,7 @@ import type { Wan } from "./connect-servers.ts";
 import type { Leader } from "./create-leader.ts";
 import type { RaftParts, Writes } from "./create-raft.ts";
 import { purgeServers } from "./record-history.ts";
-import type { LocalState, ServerSetup } from "./server-setup.ts";
+import type { LocalState, ServerSetup } from "../server-setup.ts";
 
 interface EndpointOptions {
   readonly state: LocalState;
@@ -175,7 +175,7 @@ function createReports(setup: ServerSetup, options: EndpointOptions): Reports {
       reportServers({ ...setup, store, consensus, rpc, usage, notifications, leftoverKeys }, args),
     testReceivers: (args) => notifications.test(args),
     top: async (query, signal, caller) => {
-      const { recordServers } = await onThreads(clock, import("../monitoring/record-servers.ts"));
+      const { recordServers } = await onThreads(clock, import("../reports/record-servers.ts"));
       const parts = { store, authorizer: caller?.authorizer, permissions: acl?.tokens };
       return recordServers({ ...setup, ...parts, rpc }, query, signal);
     },

@@ -12,7 +12,7 @@ import type { RequestLimits } from "../routing/request-limits.ts";
 import type { ServerPermissions } from "../server-permissions.ts";
 import type { Store } from "../state/index.ts";
 import type { RaftParts } from "./create-raft.ts";
-import type { ServerSetup } from "./server-setup.ts";
+import type { ServerSetup } from "../server-setup.ts";
 
 interface GrpcServicesOptions {
   readonly store: Store;

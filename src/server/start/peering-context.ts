@@ -11,7 +11,7 @@ import type { PeeringDuty, PeeringPort, PeeringServer } from "../peering/index.t
 import type { CounterpartOptions } from "../grpc/index.ts";
 import type { Store } from "../state/index.ts";
 import type { Writes } from "./create-raft.ts";
-import type { ServerSetup } from "./server-setup.ts";
+import type { ServerSetup } from "../server-setup.ts";
 
 /** The part of `ports.grpc_tls` that peers use. */
 export interface PeerListener {

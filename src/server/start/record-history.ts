@@ -6,7 +6,7 @@ import type { Consensus } from "../consensus/consensus.ts";
 import { runsConsul } from "../feature-gates.ts";
 import { History } from "../history/index.ts";
 import type { Store } from "../state/index.ts";
-import type { ServerSetup } from "./server-setup.ts";
+import type { ServerSetup } from "../server-setup.ts";
 
 /**
  * The greatest age of this server's state at which a command without a stamp gets the server's own

@@ -6,7 +6,7 @@ import type { Store } from "../state/index.ts";
 import { ServerUsage } from "../usage/index.ts";
 import type { Wan } from "./connect-servers.ts";
 import type { RaftParts } from "./create-raft.ts";
-import type { ServerSetup } from "./server-setup.ts";
+import type { ServerSetup } from "../server-setup.ts";
 
 interface UsageOptions {
   readonly store: Store;

@@ -3,7 +3,7 @@ import { expect, test, vi } from "vitest";
 import type { Observation } from "../../../src/agent/notify/open-problems.ts";
 import { Receiver } from "../../../src/agent/notify/receiver.ts";
 import type { ClusterVerdict } from "../../../src/status/index.ts";
-import { ServerNotifications } from "../../../src/server/monitoring/notifications.ts";
+import { ServerNotifications } from "../../../src/server/reports/notifications.ts";
 import { testSeeds } from "../harness/seed-tests.ts";
 import { runNotifications, type NotifyCounts } from "./notifications-run.ts";
 import { startNotifiedCluster, type NotifiedCluster } from "./notified-cluster.ts";

@@ -7,7 +7,7 @@ import { leadingRows, sumCounts, type Top, type TopRequest } from "../../model/i
 import type { RpcPool } from "../../rpc/index.ts";
 import type { Viewer } from "../../rpc/top/index.ts";
 import { runsConsul } from "../feature-gates.ts";
-import type { ServerSetup } from "../start/server-setup.ts";
+import type { ServerSetup } from "../server-setup.ts";
 import type { Store } from "../state/index.ts";
 
 /**

@@ -7,10 +7,10 @@ import { waitAtMost } from "../../platform/index.ts";
 import { knownServer, type KnownServer, type RpcPool } from "../../rpc/index.ts";
 import type { Consensus } from "../consensus/consensus.ts";
 import { runsConsul } from "../feature-gates.ts";
-import { meshExpiries } from "./gauges.ts";
+import { meshExpiries } from "../monitoring/gauges.ts";
 import type { LeftoverKeys } from "./leftover-keys.ts";
 import type { ServerNotifications } from "./notifications.ts";
-import type { ServerSetup } from "../start/server-setup.ts";
+import type { ServerSetup } from "../server-setup.ts";
 import type { Store } from "../state/index.ts";
 import type { ServerUsage } from "../usage/index.ts";
 

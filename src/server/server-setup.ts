@@ -2,31 +2,31 @@
  * The options of a server, and the parts that depend on nothing else: its identity, its peers in
  * the LAN pool, and its state.
  */
-import type { RuntimeConfig } from "../../config/index.ts";
-import type { SkipsType } from "../../model/index.ts";
-import type { MemoryBudget } from "../../limits/index.ts";
+import type { RuntimeConfig } from "../config/index.ts";
+import type { SkipsType } from "../model/index.ts";
+import type { MemoryBudget } from "../limits/index.ts";
 import {
   hostPort,
   type DisposableScope,
   type Logger,
   type Meter,
   type Platform,
-} from "../../platform/index.ts";
-import type { Peer } from "../../raft/index.ts";
-import { plaintextRpc, type RpcTls } from "../../rpc/index.ts";
-import type { TlsFiles } from "../../tls/index.ts";
-import { CallRecorder } from "../../rpc/top/index.ts";
-import { PendingOwners } from "../access/index.ts";
-import { LockFences } from "../endpoints/index.ts";
-import { skipTypes } from "../consensus/fsm.ts";
-import { LockDelays } from "../leader/session-timers.ts";
-import { PendingInvalidations } from "../consensus/pending-invalidations.ts";
-import { ServerLookup } from "../routing/server-lookup.ts";
-import { ServerMetrics } from "../monitoring/server-metrics.ts";
-import type { GatewayRoutes, ServerPool } from "../server-pool.ts";
-import { SERVER_RULES, type ServerRules } from "../server-rules.ts";
-import type { Store } from "../state/index.ts";
-import { StorageQuota } from "../quota/storage-quota.ts";
+} from "../platform/index.ts";
+import type { Peer } from "../raft/index.ts";
+import { plaintextRpc, type RpcTls } from "../rpc/index.ts";
+import type { TlsFiles } from "../tls/index.ts";
+import { CallRecorder } from "../rpc/top/index.ts";
+import { PendingOwners } from "./access/index.ts";
+import { LockFences } from "./endpoints/index.ts";
+import { skipTypes } from "./consensus/fsm.ts";
+import { LockDelays } from "./leader/session-timers.ts";
+import { PendingInvalidations } from "./consensus/pending-invalidations.ts";
+import { ServerLookup } from "./routing/server-lookup.ts";
+import { ServerMetrics } from "./monitoring/server-metrics.ts";
+import type { GatewayRoutes, ServerPool } from "./server-pool.ts";
+import { SERVER_RULES, type ServerRules } from "./server-rules.ts";
+import type { Store } from "./state/index.ts";
+import { StorageQuota } from "./quota/storage-quota.ts";
 
 export interface ServerOptions {
   readonly platform: Platform;

@@ -14,7 +14,7 @@ import {
 import type { Gauge } from "../../platform/index.ts";
 import type { KnownServer, RpcPool } from "../../rpc/index.ts";
 import type { Consensus, RaftMember } from "../consensus/consensus.ts";
-import type { ServerSetup } from "../start/server-setup.ts";
+import type { ServerSetup } from "../server-setup.ts";
 import { indexRow, type Store } from "../state/index.ts";
 
 /** The receivers that this server has in its configuration. */

@@ -21,7 +21,7 @@ import {
   type StoredSnapshot,
 } from "../raft/index.ts";
 import { Store, decodeCommand, isChunk } from "./state/index.ts";
-import { findConsulData } from "./consul-data-dir.ts";
+import { findConsulData } from "./import/consul-data-dir.ts";
 import { createFsm } from "./consensus/fsm.ts";
 import { openRaftStorage } from "./consensus/raft-storage.ts";
 import { isLaterRecordType, type Command } from "../model/index.ts";

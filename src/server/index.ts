@@ -14,5 +14,5 @@ export {
   type DivergentEntries,
 } from "./disaster-recovery.ts";
 export { startServer, type Server } from "./server.ts";
-export { prepareImport } from "./prepare-import.ts";
+export { prepareImport } from "./import/prepare-import.ts";
 export type { GatewayRoutes, KnownGateways } from "./server-pool.ts";

@@ -5,7 +5,7 @@ import type { Disk, DiskFile } from "../../platform/index.ts";
 import type { Entry, Index } from "../../raft/index.ts";
 import type { HardState } from "../../raft/wal/index.ts";
 import { LOG_TYPES, type LogEntry } from "../../raft/wire/index.ts";
-import { listNames } from "../consul-data-dir.ts";
+import { listNames } from "./consul-data-dir.ts";
 
 /**
  * A log store of Consul. All reads throw `wire/malformed` for damaged files, and change nothing.

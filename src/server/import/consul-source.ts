@@ -7,7 +7,7 @@ import { invalidConfig } from "../../errors/index.ts";
 import { noLogger, overlayDisk, type Logger, type Platform } from "../../platform/index.ts";
 import { openSnapshotStore, type Entry, type Position } from "../../raft/index.ts";
 import type { HardState } from "../../raft/wal/index.ts";
-import { BOLT_NAME, isConsulWalFile, listNames } from "../consul-data-dir.ts";
+import { BOLT_NAME, isConsulWalFile, listNames } from "./consul-data-dir.ts";
 import { openBoltLog } from "./bolt-log.ts";
 import { damaged, type ConsulLog } from "./consul-log.ts";
 import { openWalLog } from "./wal-log.ts";

@@ -6,7 +6,7 @@
 import { describe, expect, test } from "vitest";
 import { noLogger } from "../../platform/index.ts";
 import { processPlatform, ProcessLifetime, type SimPlatform } from "../../platform/sim/index.ts";
-import { findConsulData } from "../consul-data-dir.ts";
+import { findConsulData } from "./consul-data-dir.ts";
 import {
   boltFiles,
   CANDIDATE,

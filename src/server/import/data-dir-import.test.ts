@@ -3,7 +3,7 @@ import { noLogger, type Logger } from "../../platform/index.ts";
 import type { SimPlatform } from "../../platform/sim/index.ts";
 import type { Entry } from "../../raft/index.ts";
 import { encodePeers, type LogType } from "../../raft/wire/index.ts";
-import { writeImportRecord } from "../consul-data-dir.ts";
+import { writeImportRecord } from "./consul-data-dir.ts";
 import { splitCommand } from "../state/index.ts";
 import {
   boltFiles,

@@ -8,7 +8,7 @@
  *    step 1.
  * 3. Link Consul's files into `consul-backup.tmp/`. The snapshots also stay in place: both programs
  *    have one format.
- * 4. Replace `raft.db` by the import record (../consul-data-dir.ts). This commits the import.
+ * 4. Replace `raft.db` by the import record (./consul-data-dir.ts). This commits the import.
  * 5. Rename the backup, replace Consul's files in `wal/` by the files of `wal.tmp/`, and mark the
  *    record as complete.
  *
@@ -38,7 +38,7 @@ import {
   WAL_META_NAME,
   writeImportRecord,
   type ImportOptions,
-} from "../consul-data-dir.ts";
+} from "./consul-data-dir.ts";
 import { checkSource, EntryDigest, type CheckedSource } from "./check-source.ts";
 import { isSnapshotName, openConsulSource } from "./consul-source.ts";
 import { ImportProgress, sizeOfEntry } from "./import-progress.ts";

@@ -14,7 +14,7 @@ import { openSnapshotStore, type Entry } from "../../raft/index.ts";
 import { readEntries } from "../../raft/repair/stored-log.ts";
 import { crc32c } from "../../raft/wal/index.ts";
 import { encodeLogEntry, LOG_TYPES } from "../../raft/wire/index.ts";
-import { prepareImport } from "../prepare-import.ts";
+import { prepareImport } from "./prepare-import.ts";
 import { kvs } from "../endpoints/testkit.ts";
 import { openRaftStorage } from "../consensus/raft-storage.ts";
 import { ChunkCollector, encodeCommand, encodeSnapshot, Store } from "../state/index.ts";

@@ -16,7 +16,7 @@ import type { Disk, DiskFile, Logger } from "../../platform/index.ts";
 import type { Entry, Index } from "../../raft/index.ts";
 import { crc32c } from "../../raft/wal/index.ts";
 import type { LogEntry } from "../../raft/wire/index.ts";
-import { WAL_META_NAME } from "../consul-data-dir.ts";
+import { WAL_META_NAME } from "./consul-data-dir.ts";
 import { BoltFile } from "./bolt-file.ts";
 import {
   damaged,

@@ -6,11 +6,11 @@
  */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { startTestAgent } from "../agent/testkit.ts";
-import type { SimPlatform } from "../platform/sim/index.ts";
-import type { Entry } from "../raft/index.ts";
-import { inspectDataDir } from "./disaster-recovery.ts";
-import { kvs } from "./endpoints/testkit.ts";
+import { startTestAgent } from "../../agent/testkit.ts";
+import type { SimPlatform } from "../../platform/sim/index.ts";
+import type { Entry } from "../../raft/index.ts";
+import { inspectDataDir } from "../disaster-recovery.ts";
+import { kvs } from "../endpoints/testkit.ts";
 import {
   boltFiles,
   checksumsOf,
@@ -20,8 +20,8 @@ import {
   readRecording,
   SERVER_ID,
   snapshotFiles,
-} from "./import/testkit.ts";
-import { encodeCommand, splitCommand } from "./state/index.ts";
+} from "./testkit.ts";
+import { encodeCommand, splitCommand } from "../state/index.ts";
 
 const NODE_ID = { "node-id": Buffer.from(SERVER_ID) };
 
@@ -49,7 +49,7 @@ const commandAt = (index: number, data: Uint8Array, extensions?: Uint8Array): En
 });
 
 test("answers like Consul after a start on its BoltDB, and after a restart", async () => {
-  const path = new URL("import/testdata/server-data-boltdb.json", import.meta.url);
+  const path = new URL("testdata/server-data-boltdb.json", import.meta.url);
   const recorded = JSON.parse(readFileSync(path, "utf8")) as Record<string, unknown>;
   const platform = await machineWith(readRecording("boltdb"));
   const hcl = `acl { enabled = true default_policy = "deny" tokens { default = "11111111-2222-3333-4444-555555555555" } }`;

@@ -3,7 +3,7 @@
  * its code.
  */
 import { join } from "node:path";
-import { onThreads } from "../platform/index.ts";
+import { onThreads } from "../../platform/index.ts";
 import { findConsulData, type ImportOptions } from "./consul-data-dir.ts";
 
 /**
@@ -20,7 +20,7 @@ export async function prepareImport(options: ImportOptions): Promise<() => Promi
   const found = await findConsulData(platform.disk, join(config.dataDir, "raft"));
   if (found !== "consul" && found?.isComplete !== false) return async () => found?.lastIndex ?? 0;
   options.onWaiting?.();
-  const { DataDirImport } = await onThreads(platform.clock, import("./import/data-dir-import.ts"));
+  const { DataDirImport } = await onThreads(platform.clock, import("./data-dir-import.ts"));
   const dataDirImport = new DataDirImport(options);
   const checked = found === "consul" ? await dataDirImport.check() : undefined;
   return () => dataDirImport.run(checked);

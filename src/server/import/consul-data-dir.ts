@@ -7,9 +7,9 @@
  * would start with an empty log, and could vote twice in a term.
  */
 import { join } from "node:path";
-import type { RuntimeConfig } from "../config/index.ts";
-import type { Disk, Logger, Platform } from "../platform/index.ts";
-import { decodeCheckedJson, encodeCheckedJson } from "../raft/wal/index.ts";
+import type { RuntimeConfig } from "../../config/index.ts";
+import type { Disk, Logger, Platform } from "../../platform/index.ts";
+import { decodeCheckedJson, encodeCheckedJson } from "../../raft/wal/index.ts";
 
 export const BOLT_NAME = "raft.db";
 export const WAL_META_NAME = "wal-meta.db";

@@ -12,7 +12,7 @@ import type { Consensus } from "../consensus/consensus.ts";
 import { omitsAuthMethods, runsConsul } from "../feature-gates.ts";
 import type { LeaderLoop } from "../leader/leader-loop.ts";
 import type { ServerPermissions } from "../server-permissions.ts";
-import { diskSpool, memorySpool, ServerSnapshots } from "../snapshots.ts";
+import { diskSpool, memorySpool, ServerSnapshots } from "../rpc-port/snapshot-endpoint.ts";
 import { ReadView, type Store } from "../state/index.ts";
 import type { StorageQuota } from "../quota/storage-quota.ts";
 import { Verifier } from "../verify/index.ts";

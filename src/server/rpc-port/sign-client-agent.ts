@@ -2,10 +2,10 @@
  * Issues the certificate of a client agent that has none yet (`auto_encrypt`; Consul:
  * agent/consul/auto_encrypt_endpoint.go).
  */
-import type { RuntimeConfig } from "../config/index.ts";
-import { refused } from "../errors/index.ts";
-import type { SignedResponse } from "../model/index.ts";
-import { DEFAULT_QUERY, type Delegate, type RpcTls, type SignArgs } from "../rpc/index.ts";
+import type { RuntimeConfig } from "../../config/index.ts";
+import { refused } from "../../errors/index.ts";
+import type { SignedResponse } from "../../model/index.ts";
+import { DEFAULT_QUERY, type Delegate, type RpcTls, type SignArgs } from "../../rpc/index.ts";
 
 export interface SignClientAgentOptions {
   readonly config: Pick<RuntimeConfig, "connect" | "datacenter" | "tls">;

@@ -3,12 +3,12 @@
  * snapshots.
  */
 import type { Duplex } from "node:stream";
-import type { RuntimeConfig } from "../config/index.ts";
-import { messageOf } from "../errors/index.ts";
-import type { GrpcServer } from "../grpc/index.ts";
-import { CONNECTION_BYTES, StreamMemory, type MemoryBudget } from "../limits/index.ts";
-import { writeInPieces, type Logger, type Meter, type Platform } from "../platform/index.ts";
-import type { IncomingConnection } from "../raft/index.ts";
+import type { RuntimeConfig } from "../../config/index.ts";
+import { messageOf } from "../../errors/index.ts";
+import type { GrpcServer } from "../../grpc/index.ts";
+import { CONNECTION_BYTES, StreamMemory, type MemoryBudget } from "../../limits/index.ts";
+import { writeInPieces, type Logger, type Meter, type Platform } from "../../platform/index.ts";
+import type { IncomingConnection } from "../../raft/index.ts";
 import {
   ConnectionDispatcher,
   DeltaEncoder,
@@ -17,8 +17,8 @@ import {
   type RpcHandlers,
   type RpcTls,
   type Snapshots,
-} from "../rpc/index.ts";
-import type { GatewayRoutes } from "./server-pool.ts";
+} from "../../rpc/index.ts";
+import type { GatewayRoutes } from "../server-pool.ts";
 
 /**
  * The memory that is reserved for a snapshot connection: for the request, its token and the

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { testConfig } from "../config/testkit.ts";
-import { aclUnderTest } from "./access/testkit.ts";
-import { caContextOf, requestFor, TRUST_DOMAIN } from "./ca/testkit.ts";
-import { endpointsUnderTest } from "./endpoints/testkit.ts";
+import { testConfig } from "../../config/testkit.ts";
+import { aclUnderTest } from "../access/testkit.ts";
+import { caContextOf, requestFor, TRUST_DOMAIN } from "../ca/testkit.ts";
+import { endpointsUnderTest } from "../endpoints/testkit.ts";
 import { signClientAgent } from "./sign-client-agent.ts";
 
 const { signal } = new AbortController();

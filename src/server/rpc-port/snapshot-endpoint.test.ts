@@ -5,20 +5,20 @@
  */
 import { readFileSync } from "node:fs";
 import { beforeEach, describe, expect, test } from "vitest";
-import { testConfig } from "../config/testkit.ts";
-import { messageOf } from "../errors/index.ts";
-import { testMemory } from "../limits/testkit.ts";
-import { kvs, query } from "./endpoints/testkit.ts";
-import { ZERO_SESSION, type Session } from "../model/index.ts";
-import { noLogger, noMeter } from "../platform/index.ts";
-import { yieldToEventLoop } from "../platform/node/event-loop.ts";
-import { simPlatform, type SimPlatform } from "../platform/sim/index.ts";
-import { readArchive, writeArchive } from "./snapshot/index.ts";
-import { startServer, type Server } from "./server.ts";
-import { ServerSnapshots, type ServerSnapshotsOptions } from "./snapshots.ts";
-import { NODE_ID, singleServerPool } from "./testkit.ts";
+import { testConfig } from "../../config/testkit.ts";
+import { messageOf } from "../../errors/index.ts";
+import { testMemory } from "../../limits/testkit.ts";
+import { kvs, query } from "../endpoints/testkit.ts";
+import { ZERO_SESSION, type Session } from "../../model/index.ts";
+import { noLogger, noMeter } from "../../platform/index.ts";
+import { yieldToEventLoop } from "../../platform/node/event-loop.ts";
+import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
+import { readArchive, writeArchive } from "../snapshot/index.ts";
+import { startServer, type Server } from "../server.ts";
+import { ServerSnapshots, type ServerSnapshotsOptions } from "./snapshot-endpoint.ts";
+import { NODE_ID, singleServerPool } from "../testkit.ts";
 
-const BACKUP = readFileSync(new URL("./snapshot/testdata/backup.snap", import.meta.url));
+const BACKUP = readFileSync(new URL("../snapshot/testdata/backup.snap", import.meta.url));
 const HERE = { datacenter: "", consistency: "default", token: "" } as const;
 /** Index of the snapshot in `backup.snap`. */
 const BACKUP_INDEX = 51;

@@ -4,8 +4,8 @@
  * read and decoded completely before any state changes. Nothing is written to disk after the first
  * invalid byte of its state.
  */
-import { messageOf, refused, RollcallError } from "../errors/index.ts";
-import type { SkipsType } from "../model/index.ts";
+import { messageOf, refused, RollcallError } from "../../errors/index.ts";
+import type { SkipsType } from "../../model/index.ts";
 import {
   paced,
   pause,
@@ -15,7 +15,7 @@ import {
   type Logger,
   type Scheduler,
   convertOnThreads,
-} from "../platform/index.ts";
+} from "../../platform/index.ts";
 import {
   notSent,
   requestRestore,
@@ -24,12 +24,12 @@ import {
   type SavedSnapshot,
   type SnapshotOptions,
   type Snapshots,
-} from "../rpc/index.ts";
-import { decodeArchive, writeArchive } from "./snapshot/index.ts";
-import { decodeSnapshot, encodeSnapshot, type SnapshotContent } from "./state/index.ts";
-import { encodePeers, type SnapshotMetaJson } from "../raft/wire/index.ts";
-import type { Consensus } from "./consensus/consensus.ts";
-import { usesOwnState } from "./routing/condition-guard.ts";
+} from "../../rpc/index.ts";
+import { decodeArchive, writeArchive } from "../snapshot/index.ts";
+import { decodeSnapshot, encodeSnapshot, type SnapshotContent } from "../state/index.ts";
+import { encodePeers, type SnapshotMetaJson } from "../../raft/wire/index.ts";
+import type { Consensus } from "../consensus/consensus.ts";
+import { usesOwnState } from "../routing/condition-guard.ts";
 import { dirname } from "node:path";
 import type { Duplex } from "node:stream";
 

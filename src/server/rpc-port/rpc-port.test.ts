@@ -1,13 +1,13 @@
 /** Requests to port 8300 from a host that has no credentials. */
 import { expect, test } from "vitest";
-import { testConfig } from "../config/testkit.ts";
-import { testMemory } from "../limits/testkit.ts";
-import { noLogger, noMeter } from "../platform/index.ts";
-import { simPlatform } from "../platform/sim/index.ts";
-import { DEFAULT_QUERY, ipAddress, requestSnapshot, RpcPool } from "../rpc/index.ts";
-import { kvs } from "./endpoints/testkit.ts";
-import { startServer } from "./server.ts";
-import { NODE_ID, singleServerPool } from "./testkit.ts";
+import { testConfig } from "../../config/testkit.ts";
+import { testMemory } from "../../limits/testkit.ts";
+import { noLogger, noMeter } from "../../platform/index.ts";
+import { simPlatform } from "../../platform/sim/index.ts";
+import { DEFAULT_QUERY, ipAddress, requestSnapshot, RpcPool } from "../../rpc/index.ts";
+import { kvs } from "../endpoints/testkit.ts";
+import { startServer } from "../server.ts";
+import { NODE_ID, singleServerPool } from "../testkit.ts";
 
 const SERVER = { name: "n1", address: "10.0.0.1:8300" };
 const HERE = { datacenter: "", consistency: "default", token: "" } as const;

@@ -2,7 +2,7 @@ export { requireValidAutoConfig } from "./start/auto-config-context.ts";
 export { requireValidCaConfig } from "./start/ca-context.ts";
 export type { Consensus } from "./consensus/consensus.ts";
 export type { AnswerDns } from "./dataplane/index.ts";
-export type { ServerPool } from "./server-pool.ts";
+export type { ServerPool } from "./routing/server-pool.ts";
 export type { ServerRules } from "./server-rules.ts";
 export {
   compareDataDirs,
@@ -15,4 +15,4 @@ export {
 } from "./disaster-recovery.ts";
 export { startServer, type Server } from "./server.ts";
 export { prepareImport } from "./import/prepare-import.ts";
-export type { GatewayRoutes, KnownGateways } from "./server-pool.ts";
+export type { GatewayRoutes, KnownGateways } from "./routing/server-pool.ts";

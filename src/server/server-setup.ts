@@ -23,7 +23,7 @@ import { LockDelays } from "./leader/session-timers.ts";
 import { PendingInvalidations } from "./consensus/pending-invalidations.ts";
 import { ServerLookup } from "./routing/server-lookup.ts";
 import { ServerMetrics } from "./monitoring/server-metrics.ts";
-import type { GatewayRoutes, ServerPool } from "./server-pool.ts";
+import type { GatewayRoutes, ServerPool } from "./routing/server-pool.ts";
 import { SERVER_RULES, type ServerRules } from "./server-rules.ts";
 import type { Store } from "./state/index.ts";
 import { StorageQuota } from "./quota/storage-quota.ts";

@@ -17,7 +17,7 @@ import type {
   PoolMember,
   Snapshots,
 } from "../rpc/index.ts";
-import { catalogInstances, type CatalogInstances } from "./catalog-instances.ts";
+import { catalogInstances, type CatalogInstances } from "./start/catalog-instances.ts";
 import { ClockComparison } from "./monitoring/clock-comparison.ts";
 import type { Bootstrapper } from "./consensus/bootstrapper.ts";
 import type { Consensus } from "./consensus/consensus.ts";

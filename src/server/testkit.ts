@@ -4,7 +4,7 @@
  */
 import { testConfig } from "../config/testkit.ts";
 import type { PoolMember } from "../rpc/index.ts";
-import type { ServerPool } from "./server-pool.ts";
+import type { ServerPool } from "./routing/server-pool.ts";
 
 export const NODE_ID = "11111111-1111-4111-8111-111111111111";
 

@@ -45,7 +45,7 @@ import { MemberReconciler } from "./member-reconciler.ts";
 import { RaftPeerReconciler } from "./raft-peer-reconciler.ts";
 import type { SourceWatch } from "./replication-rounds.ts";
 import type { ServerLookup } from "../routing/server-lookup.ts";
-import type { ServerPool } from "../server-pool.ts";
+import type { ServerPool } from "../routing/server-pool.ts";
 import { TokenMaintenance } from "./token-maintenance.ts";
 import type { Verifier } from "../verify/index.ts";
 

@@ -18,7 +18,7 @@ import {
   type RpcTls,
   type Snapshots,
 } from "../../rpc/index.ts";
-import type { GatewayRoutes } from "../server-pool.ts";
+import type { GatewayRoutes } from "../routing/server-pool.ts";
 
 /**
  * The memory that is reserved for a snapshot connection: for the request, its token and the

@@ -7,7 +7,7 @@ import { invalidConfig } from "../../errors/index.ts";
 import { formatDuration, MILLISECOND } from "../../encoding/go/index.ts";
 import type { RpcTls } from "../../rpc/index.ts";
 import type { AclContext, AutoConfigContext } from "../endpoints/index.ts";
-import type { ServerPool } from "../server-pool.ts";
+import type { ServerPool } from "../routing/server-pool.ts";
 
 export interface AutoConfigContextOptions {
   readonly config: RuntimeConfig;

@@ -29,7 +29,7 @@ import { secondaryDelegate } from "../routing/primary-datacenter.ts";
 import { remoteWatchDelegate } from "../routing/remote-watches.ts";
 import type { RequestLimits } from "../routing/request-limits.ts";
 import { noLeaderText } from "../routing/server-lookup.ts";
-import { withAppliedPermissions, type TokenCatchUp } from "../token-catch-up.ts";
+import { withAppliedPermissions, type TokenCatchUp } from "../routing/token-catch-up.ts";
 import type { Wan } from "./connect-servers.ts";
 import type { RaftParts } from "./create-raft.ts";
 import type { ServerSetup } from "../server-setup.ts";

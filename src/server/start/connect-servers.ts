@@ -16,7 +16,7 @@ import {
   forwardKeyringRequest,
   forwardToDatacenter,
 } from "../routing/datacenter-router.ts";
-import type { ServerPermissions } from "../server-permissions.ts";
+import type { ServerPermissions } from "../routing/server-permissions.ts";
 import type { Store } from "../state/index.ts";
 import type { ServerSetup } from "../server-setup.ts";
 

@@ -11,7 +11,7 @@ import { BackupSchedule } from "../backup/index.ts";
 import type { Consensus } from "../consensus/consensus.ts";
 import { omitsAuthMethods, runsConsul } from "../feature-gates.ts";
 import type { LeaderLoop } from "../leader/leader-loop.ts";
-import type { ServerPermissions } from "../server-permissions.ts";
+import type { ServerPermissions } from "../routing/server-permissions.ts";
 import { diskSpool, memorySpool, ServerSnapshots } from "../rpc-port/snapshot-endpoint.ts";
 import { ReadView, type Store } from "../state/index.ts";
 import type { StorageQuota } from "../quota/storage-quota.ts";

@@ -5,11 +5,11 @@
 import type { GrpcService } from "../../grpc/index.ts";
 import type { Delegate } from "../../rpc/index.ts";
 import { useOfToken } from "../../rpc/top/index.ts";
-import type { CatalogInstances } from "../catalog-instances.ts";
+import type { CatalogInstances } from "./catalog-instances.ts";
 import type { AnswerDns } from "../dataplane/index.ts";
 import { usesOwnState } from "../routing/condition-guard.ts";
 import type { RequestLimits } from "../routing/request-limits.ts";
-import type { ServerPermissions } from "../server-permissions.ts";
+import type { ServerPermissions } from "../routing/server-permissions.ts";
 import type { Store } from "../state/index.ts";
 import type { RaftParts } from "./create-raft.ts";
 import type { ServerSetup } from "../server-setup.ts";

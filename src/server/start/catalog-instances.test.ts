@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { simPlatform } from "../platform/sim/index.ts";
-import { CURRENT } from "../raft/index.ts";
+import { simPlatform } from "../../platform/sim/index.ts";
+import { CURRENT } from "../../raft/index.ts";
 import { catalogInstances } from "./catalog-instances.ts";
-import { Store } from "./state/index.ts";
+import { Store } from "../state/index.ts";
 
 test("reports no instance from a store without the state, and the current one after the repair", async () => {
   const { clock, scheduler } = simPlatform({ seed: 1 });

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { testConfig } from "../config/testkit.ts";
-import { testMemory } from "../limits/testkit.ts";
-import { noLogger } from "../platform/index.ts";
-import { simPlatform } from "../platform/sim/index.ts";
-import type { Condition } from "../raft/index.ts";
+import { testConfig } from "../../config/testkit.ts";
+import { testMemory } from "../../limits/testkit.ts";
+import { noLogger } from "../../platform/index.ts";
+import { simPlatform } from "../../platform/sim/index.ts";
+import type { Condition } from "../../raft/index.ts";
 import { ServerPermissions } from "./server-permissions.ts";
 
 function resolveAnonymous(kind: Condition["kind"]): unknown {

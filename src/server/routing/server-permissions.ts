@@ -2,13 +2,13 @@
  * Resolves the tokens of requests that no routing precedes: those of the agent's own endpoints, of
  * proxies, snapshots and events. The leader does it while this server's store must not be used.
  */
-import { createAuthorizer, type PermissionSource, type ResolvedToken } from "../acl/index.ts";
-import { RollcallError } from "../errors/index.ts";
-import { ANONYMOUS_ACCESSOR_ID, ANONYMOUS_SECRET } from "../model/index.ts";
-import { AclClient, DEFAULT_QUERY, type AclClientOptions } from "../rpc/index.ts";
-import type { TokenResolver } from "./access/index.ts";
-import type { Consensus } from "./consensus/consensus.ts";
-import { usesOwnState } from "./routing/condition-guard.ts";
+import { createAuthorizer, type PermissionSource, type ResolvedToken } from "../../acl/index.ts";
+import { RollcallError } from "../../errors/index.ts";
+import { ANONYMOUS_ACCESSOR_ID, ANONYMOUS_SECRET } from "../../model/index.ts";
+import { AclClient, DEFAULT_QUERY, type AclClientOptions } from "../../rpc/index.ts";
+import type { TokenResolver } from "../access/index.ts";
+import type { Consensus } from "../consensus/consensus.ts";
+import { usesOwnState } from "./condition-guard.ts";
 
 /** The longest time for which a server still accepts a token after it was revoked. */
 const TOKEN_TTL_MS = 1000;

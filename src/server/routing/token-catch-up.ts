@@ -3,16 +3,16 @@
  * has acknowledged it, and a secondary datacenter later still. Until then, they cannot tell a new
  * token from an unknown one.
  */
-import { getOrCreate } from "../collections/index.ts";
-import { deadlineSignal, SerialQueue, type Clock } from "../platform/index.ts";
+import { getOrCreate } from "../../collections/index.ts";
+import { deadlineSignal, SerialQueue, type Clock } from "../../platform/index.ts";
 import {
   changesPermissions,
   DEFAULT_QUERY,
   tokensNotReplicated,
   type Delegate,
-} from "../rpc/index.ts";
-import type { Consensus } from "./consensus/consensus.ts";
-import type { Store } from "./state/index.ts";
+} from "../../rpc/index.ts";
+import type { Consensus } from "../consensus/consensus.ts";
+import type { Store } from "../state/index.ts";
 
 /**
  * The longest wait for a new token. Followers need up to 50 ms to get it, secondary datacenters

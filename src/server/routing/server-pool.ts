@@ -1,8 +1,8 @@
 /** The gossip pools, as a server uses them. */
 import type { Duplex } from "node:stream";
-import type { CheckServiceNode, NetworkCoordinate } from "../model/index.ts";
-import type { IpAddress } from "../platform/index.ts";
-import type { KeyringRequest, KeyringResponse, KnownServer, PoolMember } from "../rpc/index.ts";
+import type { CheckServiceNode, NetworkCoordinate } from "../../model/index.ts";
+import type { IpAddress } from "../../platform/index.ts";
+import type { KeyringRequest, KeyringResponse, KnownServer, PoolMember } from "../../rpc/index.ts";
 
 /** The operations on the LAN pool that a server needs. */
 export interface ServerPool {

@@ -6,11 +6,11 @@ import {
   mergeServiceConfig,
   resolveServiceConfig,
   serviceConfigRequest,
-} from "../mesh/proxy-config/index.ts";
-import { isProxyKind, type NodeService } from "../model/index.ts";
-import type { Job, Scheduler } from "../platform/index.ts";
-import type { Consensus } from "./consensus/consensus.ts";
-import type { CachedResult, Store } from "./state/index.ts";
+} from "../../mesh/proxy-config/index.ts";
+import { isProxyKind, type NodeService } from "../../model/index.ts";
+import type { Job, Scheduler } from "../../platform/index.ts";
+import type { Consensus } from "../consensus/consensus.ts";
+import type { CachedResult, Store } from "../state/index.ts";
 
 /**
  * An instance in two forms: as it was `registered`, and as the `service` that also has the settings

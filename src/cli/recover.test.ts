@@ -1,6 +1,6 @@
 /**
  * `rollcall recover`: output and confirmation. The inspection is tested in
- * src/server/disaster-recovery.test.ts.
+ * src/server/voters/disaster-recovery.test.ts.
  */
 import { expect, test } from "vitest";
 import { kvs } from "../server/endpoints/testkit.ts";

@@ -12,7 +12,7 @@ export {
   type DataDirComparison,
   type DataDirInspection,
   type DivergentEntries,
-} from "./disaster-recovery.ts";
+} from "./voters/disaster-recovery.ts";
 export { startServer, type Server } from "./server.ts";
 export { prepareImport } from "./import/prepare-import.ts";
 export type { GatewayRoutes, KnownGateways } from "./routing/server-pool.ts";

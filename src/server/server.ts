@@ -30,8 +30,8 @@ import {
   transferLeadershipAway,
   waitForRemoval,
   type LeaveOptions,
-} from "./leave.ts";
-import { findReplacedVoter } from "./replaced-voter.ts";
+} from "./voters/leave.ts";
+import { findReplacedVoter } from "./voters/replaced-voter.ts";
 import { RaftConsensus } from "./consensus/raft-consensus.ts";
 import { datacenterMaps } from "./routing/datacenter-router.ts";
 import { RequestLimits } from "./routing/request-limits.ts";

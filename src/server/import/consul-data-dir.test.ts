@@ -9,7 +9,7 @@ import { expect, test } from "vitest";
 import { startTestAgent } from "../../agent/testkit.ts";
 import type { SimPlatform } from "../../platform/sim/index.ts";
 import type { Entry } from "../../raft/index.ts";
-import { inspectDataDir } from "../disaster-recovery.ts";
+import { inspectDataDir } from "../voters/disaster-recovery.ts";
 import { kvs } from "../endpoints/testkit.ts";
 import {
   boltFiles,

@@ -7,9 +7,9 @@
  * beyond it were never acknowledged. Entries that only the lost servers had may have been.
  */
 import { join } from "node:path";
-import { readRaftNodeId, requireSupportedDataFormat } from "../config/index.ts";
-import { RollcallError, messageOf } from "../errors/index.ts";
-import { noLogger, overlayDisk, type Logger, type Platform } from "../platform/index.ts";
+import { readRaftNodeId, requireSupportedDataFormat } from "../../config/index.ts";
+import { RollcallError, messageOf } from "../../errors/index.ts";
+import { noLogger, overlayDisk, type Logger, type Platform } from "../../platform/index.ts";
 import {
   inspectStoredLog,
   isMoreUpToDate,
@@ -19,12 +19,12 @@ import {
   type Server as RaftServer,
   type StoredLogInspection,
   type StoredSnapshot,
-} from "../raft/index.ts";
-import { Store, decodeCommand, isChunk } from "./state/index.ts";
-import { findConsulData } from "./import/consul-data-dir.ts";
-import { createFsm } from "./consensus/fsm.ts";
-import { openRaftStorage } from "./consensus/raft-storage.ts";
-import { isLaterRecordType, type Command } from "../model/index.ts";
+} from "../../raft/index.ts";
+import { Store, decodeCommand, isChunk } from "../state/index.ts";
+import { findConsulData } from "../import/consul-data-dir.ts";
+import { createFsm } from "../consensus/fsm.ts";
+import { openRaftStorage } from "../consensus/raft-storage.ts";
+import { isLaterRecordType, type Command } from "../../model/index.ts";
 
 /** The state of a server's data directory. Keeps files open until disposal. */
 export interface DataDirInspection extends AsyncDisposable {

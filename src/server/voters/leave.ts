@@ -2,19 +2,19 @@
  * The leave of a server, as that server performs it: it checks that the cluster can spare its vote,
  * transfers leadership, and keeps voting until the leader has removed it.
  */
-import { messageOf, refused } from "../errors/index.ts";
-import { pause, type Clock, type Logger } from "../platform/index.ts";
-import type { RpcPool } from "../rpc/index.ts";
-import type { Consensus, RaftMember } from "./consensus/consensus.ts";
-import { removesVotersUnchecked } from "./feature-gates.ts";
+import { messageOf, refused } from "../../errors/index.ts";
+import { pause, type Clock, type Logger } from "../../platform/index.ts";
+import type { RpcPool } from "../../rpc/index.ts";
+import type { Consensus, RaftMember } from "../consensus/consensus.ts";
+import { removesVotersUnchecked } from "../feature-gates.ts";
 import {
   hasMajority,
   isImpairedCondition,
   planVoterChange,
   type ObservedPeer,
   type VoterPolicy,
-} from "./leader/plan-voter-change.ts";
-import type { ServerLookup } from "./routing/server-lookup.ts";
+} from "../leader/plan-voter-change.ts";
+import type { ServerLookup } from "../routing/server-lookup.ts";
 
 /** The time for which a server waits for its removal, as in Consul. */
 const REMOVAL_WAIT_MS = 5000;

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { VERSION } from "../model/index.ts";
+import { VERSION } from "../../model/index.ts";
 import { findReplacedVoter } from "./replaced-voter.ts";
-import type { ServerLookup } from "./routing/server-lookup.ts";
+import type { ServerLookup } from "../routing/server-lookup.ts";
 
 // Each letter is a voter: `a` leads, `n` is this server, `f` has failed, and `u` is not in the
 // pool.

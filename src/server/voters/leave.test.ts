@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
-import { DEFAULT_AUTOPILOT, VERSION } from "../model/index.ts";
-import { simPlatform } from "../platform/sim/index.ts";
-import type { PoolMember, RemoteServer } from "../rpc/index.ts";
+import { DEFAULT_AUTOPILOT, VERSION } from "../../model/index.ts";
+import { simPlatform } from "../../platform/sim/index.ts";
+import type { PoolMember, RemoteServer } from "../../rpc/index.ts";
 import { requireSafeLeave, type LeaveOptions } from "./leave.ts";
-import { ServerLookup } from "./routing/server-lookup.ts";
+import { ServerLookup } from "../routing/server-lookup.ts";
 
 type Tags = PoolMember["tags"];
 

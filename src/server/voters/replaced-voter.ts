@@ -3,9 +3,9 @@
  * the new server seconds before it removes the dead one. Three live voters of four tolerate no
  * failure, so the new server must not report that it is ready in that time.
  */
-import type { Consensus, RaftMember } from "./consensus/consensus.ts";
-import { removesVotersUnchecked } from "./feature-gates.ts";
-import type { ServerLookup } from "./routing/server-lookup.ts";
+import type { Consensus, RaftMember } from "../consensus/consensus.ts";
+import { removesVotersUnchecked } from "../feature-gates.ts";
+import type { ServerLookup } from "../routing/server-lookup.ts";
 
 /**
  * Returns a dead voter whose removal would lower the quorum. Only the newest voter finds one, so

@@ -4,15 +4,15 @@
  * @module-tag ci
  */
 import { beforeEach, describe, expect, test } from "vitest";
-import { testConfig } from "../config/testkit.ts";
-import { testMemory } from "../limits/testkit.ts";
-import { kvs, query } from "./endpoints/testkit.ts";
-import { noLogger, noMeter } from "../platform/index.ts";
-import { simPlatform, type SimPlatform } from "../platform/sim/index.ts";
-import { bootstrap, type Entry } from "../raft/index.ts";
-import { toWalEntry } from "../raft/core/entry.ts";
-import { FILL } from "../raft/wal/segment-format.ts";
-import { encodeCommand } from "./state/index.ts";
+import { testConfig } from "../../config/testkit.ts";
+import { testMemory } from "../../limits/testkit.ts";
+import { kvs, query } from "../endpoints/testkit.ts";
+import { noLogger, noMeter } from "../../platform/index.ts";
+import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
+import { bootstrap, type Entry } from "../../raft/index.ts";
+import { toWalEntry } from "../../raft/core/entry.ts";
+import { FILL } from "../../raft/wal/segment-format.ts";
+import { encodeCommand } from "../state/index.ts";
 import {
   compareDataDirs,
   describeEntry,
@@ -20,9 +20,9 @@ import {
   recoverAsSingleServer,
   type DataDirInspection,
 } from "./disaster-recovery.ts";
-import { openRaftStorage } from "./consensus/raft-storage.ts";
-import { startServer } from "./server.ts";
-import { singleServerPool } from "./testkit.ts";
+import { openRaftStorage } from "../consensus/raft-storage.ts";
+import { startServer } from "../server.ts";
+import { singleServerPool } from "../testkit.ts";
 
 const IDS = ["a", "b", "c"].map((name) => `${name.repeat(8)}-1111-4111-8111-111111111111`);
 const [A = "", B = "", C = ""] = IDS;

@@ -344,7 +344,7 @@ for (const [name, imports] of Object.entries(MODULES)) {
 
 const TESTS = "\\.(test|sim)\\.ts$|testkit\\.ts$|/testdata/";
 /** The endpoints ask the gates, which depend only on the state. */
-const GATES = "^src/server/(feature|entry)-gates\\.ts$";
+const GATES = "^src/server/gates/";
 /** `migrate compare` isolates an agent on the simulated platform. */
 const PRIVATE_COPY = "^src/cli/migrate/compare/private-copy\\.ts$";
 const names = Object.keys(MODULES);

@@ -7,7 +7,6 @@ import { messageOf, RollcallError } from "../../errors/index.ts";
 import type { Command, SkipsType } from "../../model/index.ts";
 import { noLogger, type Logger, type Random, type Scheduler } from "../../platform/index.ts";
 import type { Entry, StateMachine } from "../../raft/index.ts";
-import { SERVER_RULES, type ServerRules } from "../server-rules.ts";
 import {
   ChunkCollector,
   decodeSnapshot,
@@ -27,7 +26,7 @@ import {
 } from "../state/index.ts";
 
 interface FsmOptions {
-  readonly rules?: Pick<ServerRules, "faultOfCommand">;
+  readonly rules?: Readonly<{ faultOfCommand: typeof faultOfCommand }>;
   readonly store: Store;
   readonly random: Random;
   /**
@@ -88,7 +87,7 @@ export function createFsm({
   scheduler,
   logger = noLogger,
   skipsType,
-  rules = SERVER_RULES,
+  rules = { faultOfCommand },
   apply = (index, command, stamp) => store.applyInSteps(index, command, stamp),
 }: FsmOptions): Fsm {
   const chunks = new ChunkCollector();

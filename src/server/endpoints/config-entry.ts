@@ -27,7 +27,7 @@ import {
 import type { Logger } from "../../platform/index.ts";
 import type { Methods } from "../../rpc/index.ts";
 import { canReadEntry } from "../access/index.ts";
-import { faultBesideConsul } from "../entry-gates.ts";
+import { faultBesideConsul } from "../gates/entry-gates.ts";
 import { configEntryCommand, indexRow, type IndexView } from "../state/index.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
 import { afterOtherWrites } from "./after-other-writes.ts";

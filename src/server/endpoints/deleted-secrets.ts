@@ -13,7 +13,7 @@
  */
 import { createHash } from "node:crypto";
 import { GLOBAL_MANAGEMENT_ID, type AclToken, type Command } from "../../model/index.ts";
-import type { Gates } from "../feature-gates.ts";
+import type { Gates } from "../gates/feature-gates.ts";
 import {
   deleteSystemMetadataCommand,
   systemMetadataCommand,

@@ -40,7 +40,7 @@ import type { FilteredValues, PendingOwners, TokenResolver } from "../access/ind
 import type { CertificateAuthority } from "../ca/index.ts";
 import type { History } from "../history/index.ts";
 import type { Logins } from "../login/index.ts";
-import type { Gates } from "../feature-gates.ts";
+import type { Gates } from "../gates/feature-gates.ts";
 import type { ApplyResult, CommandStamp, Store } from "../state/index.ts";
 import type { AgentTasks } from "./agent-tasks.ts";
 import type { LockFences } from "./lock-fences.ts";

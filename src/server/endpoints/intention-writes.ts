@@ -31,7 +31,7 @@ import {
   type SourceIntention,
 } from "../../model/index.ts";
 import type { Methods } from "../../rpc/index.ts";
-import { faultBesideConsul } from "../entry-gates.ts";
+import { faultBesideConsul } from "../gates/entry-gates.ts";
 import { configEntryCommand, encodeCommand, intentionCommand } from "../state/index.ts";
 import { newId } from "./acl-id.ts";
 import { valueOf, type EndpointContext } from "./handler.ts";

@@ -28,7 +28,7 @@ import {
 import { pause, type Gauge, type Logger, type Platform } from "../../platform/index.ts";
 import type { Delegate, MethodName, Methods, QueryOptions } from "../../rpc/index.ts";
 import { markSecrets } from "../endpoints/index.ts";
-import type { Gates } from "../feature-gates.ts";
+import type { Gates } from "../gates/feature-gates.ts";
 import { aclCommand, type AclView, type Store } from "../state/index.ts";
 import {
   batchesOf,

@@ -9,8 +9,8 @@ import {
   type ServiceIntentions,
 } from "../../model/index.ts";
 import { paced, type Scheduler } from "../../platform/index.ts";
-import { faultBesideConsul } from "../entry-gates.ts";
-import type { Gates } from "../feature-gates.ts";
+import { faultBesideConsul } from "../gates/entry-gates.ts";
+import type { Gates } from "../gates/feature-gates.ts";
 import { configEntryCommand, type Store } from "../state/index.ts";
 
 export interface CopyContext {

@@ -30,7 +30,7 @@ import {
   managementToken,
   markSecretPermanently,
 } from "../endpoints/index.ts";
-import type { Gates } from "../feature-gates.ts";
+import type { Gates } from "../gates/feature-gates.ts";
 import { aclCommand, indexRow, systemMetadataCommand, type Store } from "../state/index.ts";
 
 export interface InitialAclsOptions {

@@ -34,7 +34,7 @@ import type { CaContext } from "../endpoints/index.ts";
 import { Autopilot, statesOf } from "./autopilot.ts";
 import { raftStatsOf, type Consensus } from "../consensus/consensus.ts";
 import type { StorageQuota } from "../quota/storage-quota.ts";
-import type { FeatureGates } from "../feature-gates.ts";
+import type { FeatureGates } from "../gates/feature-gates.ts";
 import { maintainFederationStates, type FederationStateRoutines } from "./federation-states.ts";
 import { createInitialAcls } from "./initial-acls.ts";
 import { KeyExpiry } from "./key-expiry.ts";

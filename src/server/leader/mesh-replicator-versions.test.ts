@@ -17,7 +17,7 @@ import { DEFAULT_QUERY, type Delegate } from "../../rpc/index.ts";
 import { decodeReply } from "../../rpc/methods/method.ts";
 import { METHODS } from "../../rpc/methods/table.ts";
 import { endpointsUnderTest } from "../endpoints/testkit.ts";
-import type { GateName } from "../feature-gates.ts";
+import type { GateName } from "../gates/feature-gates.ts";
 import { decodeCommand, encodeCommand, finishMigrationCommand, Store } from "../state/index.ts";
 import { MeshReplicator } from "./mesh-replicator.ts";
 

@@ -14,7 +14,7 @@ import {
 } from "../../model/index.ts";
 import { type Gauge, paced, type Logger, type Platform } from "../../platform/index.ts";
 import type { Answer, Delegate, QueryOptions } from "../../rpc/index.ts";
-import type { Gates } from "../feature-gates.ts";
+import type { Gates } from "../gates/feature-gates.ts";
 import { finishMigrationCommand, type Store } from "../state/index.ts";
 import { copyEntries, type CopyContext } from "./copy-entries.ts";
 import { copyIntentionTable } from "./legacy-intention-replication.ts";

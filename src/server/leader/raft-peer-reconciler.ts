@@ -8,7 +8,7 @@ import { messageOf, refused } from "../../errors/index.ts";
 import { RepeatLimit, SerialQueue, type Clock, type Logger } from "../../platform/index.ts";
 import type { KnownServer } from "../../rpc/index.ts";
 import type { Consensus } from "../consensus/consensus.ts";
-import type { MissingFeature } from "../feature-gates.ts";
+import type { MissingFeature } from "../gates/feature-gates.ts";
 
 /**
  * Time between the leave of a server and its removal, in which the server can refute a forged

@@ -20,7 +20,7 @@ import {
 } from "../../model/index.ts";
 import type { Logger, Platform } from "../../platform/index.ts";
 import { markSecrets, pruneMarks } from "../endpoints/index.ts";
-import type { Gates } from "../feature-gates.ts";
+import type { Gates } from "../gates/feature-gates.ts";
 import { aclCommand, type Store } from "../state/index.ts";
 
 const PERIOD_MS = 1000;

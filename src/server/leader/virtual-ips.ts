@@ -11,7 +11,7 @@ import {
   type NodeService,
 } from "../../model/index.ts";
 import { every, type Logger, type Platform } from "../../platform/index.ts";
-import type { Gates } from "../feature-gates.ts";
+import type { Gates } from "../gates/feature-gates.ts";
 import { systemMetadataCommand, type ReadView, type Store } from "../state/index.ts";
 
 const INTERVAL_MS = 5000;

@@ -6,7 +6,7 @@ import { messageOf } from "../../errors/index.ts";
 import { leadingRows, sumCounts, type Top, type TopRequest } from "../../model/index.ts";
 import type { RpcPool } from "../../rpc/index.ts";
 import type { Viewer } from "../../rpc/top/index.ts";
-import { runsConsul } from "../feature-gates.ts";
+import { runsConsul } from "../gates/feature-gates.ts";
 import type { ServerSetup } from "../server-setup.ts";
 import type { Store } from "../state/index.ts";
 

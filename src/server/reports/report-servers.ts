@@ -6,7 +6,7 @@ import { ServerReport, zeroValue, type ReportsRequest } from "../../model/index.
 import { waitAtMost } from "../../platform/index.ts";
 import { knownServer, type KnownServer, type RpcPool } from "../../rpc/index.ts";
 import type { Consensus } from "../consensus/consensus.ts";
-import { runsConsul } from "../feature-gates.ts";
+import { runsConsul } from "../gates/feature-gates.ts";
 import { meshExpiries } from "../monitoring/gauges.ts";
 import type { LeftoverKeys } from "./leftover-keys.ts";
 import type { ServerNotifications } from "./notifications.ts";

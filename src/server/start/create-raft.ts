@@ -11,7 +11,7 @@ import { Bootstrapper } from "../consensus/bootstrapper.ts";
 import { inMemoryConsensus, type Consensus } from "../consensus/consensus.ts";
 import { monitorCpuStarvation } from "../monitoring/cpu-starvation.ts";
 import { valueOf, type EndpointContext } from "../endpoints/index.ts";
-import { FeatureGates, trackUnprovenServers, runsRollcall } from "../feature-gates.ts";
+import { FeatureGates, trackUnprovenServers, runsRollcall } from "../gates/feature-gates.ts";
 import { createFsm, type Fsm } from "../consensus/fsm.ts";
 import type { History } from "../history/index.ts";
 import { RaftConsensus, type RaftConsensusOptions } from "../consensus/raft-consensus.ts";

@@ -9,7 +9,7 @@ import { CONNECTION_TYPE, dialServer, requestSnapshot, type RpcPool } from "../.
 import { useOfToken } from "../../rpc/top/index.ts";
 import { BackupSchedule } from "../backup/index.ts";
 import type { Consensus } from "../consensus/consensus.ts";
-import { omitsAuthMethods, runsConsul } from "../feature-gates.ts";
+import { omitsAuthMethods, runsConsul } from "../gates/feature-gates.ts";
 import type { LeaderLoop } from "../leader/leader-loop.ts";
 import type { ServerPermissions } from "../routing/server-permissions.ts";
 import { diskSpool, memorySpool, ServerSnapshots } from "../rpc-port/snapshot-endpoint.ts";

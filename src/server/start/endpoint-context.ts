@@ -15,7 +15,7 @@ import {
   type Locks,
   type Reports,
 } from "../endpoints/index.ts";
-import { runsConsul } from "../feature-gates.ts";
+import { runsConsul } from "../gates/feature-gates.ts";
 import { CoordinateBatches } from "../leader/coordinate-batches.ts";
 import type { ServerNotifications } from "../reports/notifications.ts";
 import { LeftoverKeys } from "../reports/leftover-keys.ts";

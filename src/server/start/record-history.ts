@@ -3,7 +3,7 @@ import { messageOf } from "../../errors/index.ts";
 import type { HistoryPurge } from "../../model/index.ts";
 import type { RpcPool } from "../../rpc/index.ts";
 import type { Consensus } from "../consensus/consensus.ts";
-import { runsConsul } from "../feature-gates.ts";
+import { runsConsul } from "../gates/feature-gates.ts";
 import { History } from "../history/index.ts";
 import type { Store } from "../state/index.ts";
 import type { ServerSetup } from "../server-setup.ts";

@@ -6,7 +6,7 @@ import { messageOf, refused } from "../../errors/index.ts";
 import { pause, type Clock, type Logger } from "../../platform/index.ts";
 import type { RpcPool } from "../../rpc/index.ts";
 import type { Consensus, RaftMember } from "../consensus/consensus.ts";
-import { removesVotersUnchecked } from "../feature-gates.ts";
+import { removesVotersUnchecked } from "../gates/feature-gates.ts";
 import {
   hasMajority,
   isImpairedCondition,

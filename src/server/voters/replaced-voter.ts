@@ -4,7 +4,7 @@
  * failure, so the new server must not report that it is ready in that time.
  */
 import type { Consensus, RaftMember } from "../consensus/consensus.ts";
-import { removesVotersUnchecked } from "../feature-gates.ts";
+import { removesVotersUnchecked } from "../gates/feature-gates.ts";
 import type { ServerLookup } from "../routing/server-lookup.ts";
 
 /**

@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import { FeatureGates } from "../../../src/server/feature-gates.ts";
+import { FeatureGates } from "../../../src/server/gates/feature-gates.ts";
 import { runMixedVersions } from "./mixed-versions.ts";
 import { testSeeds } from "../harness/seed-tests.ts";
 

@@ -5,19 +5,19 @@ import {
   ZERO_INTENTION,
   type Command,
   type OpaqueRecord,
-} from "../model/index.ts";
-import { MsgpackReader } from "../encoding/msgpack/index.ts";
-import { DisposableScope } from "../platform/index.ts";
-import type { KnownServer } from "../rpc/index.ts";
-import { kvs } from "./endpoints/testkit.ts";
+} from "../../model/index.ts";
+import { MsgpackReader } from "../../encoding/msgpack/index.ts";
+import { DisposableScope } from "../../platform/index.ts";
+import type { KnownServer } from "../../rpc/index.ts";
+import { kvs } from "../endpoints/testkit.ts";
 import { FeatureGates, runsRollcall, trackUnprovenServers } from "./feature-gates.ts";
 import {
   finishMigrationCommand,
   legacyIntentionCommand,
   Store,
   systemMetadataCommand,
-} from "./state/index.ts";
-import { storedTable, TABLE_NAMES } from "./state/tables.ts";
+} from "../state/index.ts";
+import { storedTable, TABLE_NAMES } from "../state/tables.ts";
 
 const server = (id: string, Version: string, Features = {}, RollcallVersion?: string) =>
   ({ id, name: `${id}-name`, tags: { Version, Features, RollcallVersion } }) as KnownServer;

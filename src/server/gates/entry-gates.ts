@@ -1,6 +1,6 @@
 /** Which config entries the servers of a cluster can store. */
-import { laterFieldOf, newestFieldOf } from "../mesh/config-entries/index.ts";
-import type { ConfigEntry } from "../model/index.ts";
+import { laterFieldOf, newestFieldOf } from "../../mesh/config-entries/index.ts";
+import type { ConfigEntry } from "../../model/index.ts";
 import type { Gates } from "./feature-gates.ts";
 
 /**

@@ -4,11 +4,11 @@
  *
  * To add a gate, add a row. It guards writes, and with `usedBy` also joins and restores.
  */
-import { refused } from "../errors/index.ts";
-import { isAtLeast, SYSTEM_METADATA } from "../model/index.ts";
-import type { DisposableScope } from "../platform/index.ts";
-import type { KnownServer } from "../rpc/index.ts";
-import type { Consensus } from "./consensus/consensus.ts";
+import { refused } from "../../errors/index.ts";
+import { isAtLeast, SYSTEM_METADATA } from "../../model/index.ts";
+import type { DisposableScope } from "../../platform/index.ts";
+import type { KnownServer } from "../../rpc/index.ts";
+import type { Consensus } from "../consensus/consensus.ts";
 import {
   entriesAfterConsul116,
   entriesAfterConsul18,
@@ -18,7 +18,7 @@ import {
   type ReadView,
   type RecordFinder,
   type Store,
-} from "./state/index.ts";
+} from "../state/index.ts";
 
 type ServerTags = KnownServer["tags"];
 

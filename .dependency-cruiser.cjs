@@ -181,7 +181,7 @@ const MODULES = {
     "encoding/go",
     ...BASE,
   ],
-  "server/external": ["checks", "rpc", "model", "encoding/go", ...BASE],
+  "agent/external": ["checks", "rpc", "model", "encoding/go", ...BASE],
   "server/grpc": [
     "rpc/top",
     "grpc",
@@ -277,7 +277,7 @@ const MODULES = {
     "dns",
     "agent/auto-join",
     "server",
-    "server/external",
+    "agent/external",
     "checks",
     "tls",
     "acl",
@@ -394,8 +394,8 @@ module.exports = {
       severity: "error",
       comment:
         "A client agent does not load the code of a server: import() it where a server starts",
-      from: { path: "^src/(agent/|cli/agent/)", pathNot: TESTS },
-      to: { path: "^src/server/", dynamic: false, dependencyTypesNot: ["type-only"] },
+      from: { path: "^src/(agent/(?!external/)|cli/agent/)", pathNot: TESTS },
+      to: { path: "^src/(server|agent/external)/", dynamic: false, dependencyTypesNot: ["type-only"] },
     },
     {
       name: "only-migrate-check-loads-the-differences",

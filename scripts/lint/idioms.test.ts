@@ -61,7 +61,7 @@ const OTHER_ERRORS: Readonly<Record<string, string>> = {
   "src/encoding/syntax/find-syntax-fault.ts": "the YAML parser",
   "src/mesh/intentions/validate-permissions.ts": "its own checks",
   "src/server/consensus/fsm.ts": "the template compiler",
-  "src/server/external/external-node.ts": "sockets",
+  "src/agent/external/external-node.ts": "sockets",
   "src/server/snapshot/archive.ts": "zlib",
   "src/tls/handshake-log.ts": "TLS handshakes",
   "src/tls/refusal-cause.ts": "TLS handshakes",

@@ -6,7 +6,7 @@ import { AGENT_TASK_QUERY } from "../model/index.ts";
 import type { Logger, Meter, Platform } from "../platform/index.ts";
 import type { RpcTls } from "../rpc/index.ts";
 import { NEW_LEADER_EVENT, serfNameOfEvent } from "../rpc/wire/index.ts";
-import type * as external from "../server/external/index.ts";
+import type * as external from "./external/index.ts";
 import type * as server from "../server/index.ts";
 import type { Server, ServerRules, ServerPool } from "../server/index.ts";
 import type { TlsFiles } from "../tls/index.ts";
@@ -95,7 +95,7 @@ export async function loadServer(): Promise<ServerModule> {
   if (serverModule !== undefined) return serverModule;
   const [{ startServer, prepareImport, inspectDataDir }, { ExternalNodes }] = await Promise.all([
     import("../server/index.ts"),
-    import("../server/external/index.ts"),
+    import("./external/index.ts"),
   ]);
   serverModule = { startServer, prepareImport, inspectDataDir, ExternalNodes };
   return serverModule;

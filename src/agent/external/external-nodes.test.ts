@@ -2,7 +2,7 @@
 import { expect, test, vi } from "vitest";
 import { testConfig } from "../../config/testkit.ts";
 import { RollcallError } from "../../errors/index.ts";
-import { endpointsUnderTest, kvs, registration } from "../endpoints/testkit.ts";
+import { endpointsUnderTest, kvs, registration } from "../../server/endpoints/testkit.ts";
 import { SECOND } from "../../encoding/go/index.ts";
 import { ZERO_CHECK_DEFINITION, type HealthCheckDefinition } from "../../model/index.ts";
 import { noLogger } from "../../platform/index.ts";

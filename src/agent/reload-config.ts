@@ -10,7 +10,7 @@ import type { Notifications } from "./notifications.ts";
 import { quotaTag } from "./pools/gossip-pool.ts";
 import { loadTls, logCertificateFaults, tryCertificates, type LoadedTls } from "../tls/index.ts";
 import { metricsNaming } from "./telemetry/index.ts";
-import { withPersistedTokens } from "./tokens.ts";
+import { withPersistedTokens } from "./identity/tokens.ts";
 import { requireReloadable } from "./start/validate-start.ts";
 import type { Watches } from "./watches/index.ts";
 import type { Base } from "./start/base.ts";

@@ -7,7 +7,7 @@ import type { Consensus } from "../server/index.ts";
 import type { CertificateInfo } from "../tls/index.ts";
 import { effectiveConfig, sortedByKey } from "./debug-config.ts";
 import { toApiMember } from "./pools/members.ts";
-import { toNodeInfo } from "./node-info.ts";
+import { toNodeInfo } from "./identity/node-info.ts";
 import type { Pools } from "./pools/pools.ts";
 import type { Role } from "./role.ts";
 

@@ -7,7 +7,7 @@ import type { RuntimeConfig } from "../config/index.ts";
 import { messageOf, RollcallError } from "../errors/index.ts";
 import type { Logger, Platform } from "../platform/index.ts";
 import type { Delegate } from "../rpc/index.ts";
-import type { DescribeToken } from "./describe-token.ts";
+import type { DescribeToken } from "./identity/describe-token.ts";
 import { SEGMENT } from "./pools/gossip-pool.ts";
 import type { Pools } from "./pools/pools.ts";
 

@@ -39,7 +39,7 @@ import { restoreRegistrations, type ConfiguredRegistrations } from "./local/load
 import { LocalState } from "./local/local-state.ts";
 import { EMPTY_STORE, type RegistrationStore } from "./local/registration-store.ts";
 import { createRegistrations } from "./local/registrations.ts";
-import type { NodeInfo } from "./node-info.ts";
+import type { NodeInfo } from "./identity/node-info.ts";
 import { NameConflict } from "./pools/name-conflict.ts";
 import { loadServer } from "./role.ts";
 

@@ -12,7 +12,7 @@ import { noLogger, type Platform } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import type { Delegate } from "../../rpc/index.ts";
 import { unknownOutcome } from "../../rpc/call-failure.ts";
-import type { NodeInfo } from "../node-info.ts";
+import type { NodeInfo } from "../identity/node-info.ts";
 import { NameConflict } from "../pools/name-conflict.ts";
 import { AntiEntropy } from "./anti-entropy.ts";
 import { markChecks, markServices } from "./catalog-differences.ts";

@@ -17,8 +17,8 @@ import { messageOf, reasonOf, refused } from "../../errors/index.ts";
 import { sameRecord, type HealthCheck, type NodeService } from "../../model/index.ts";
 import { runInBatches, SerialQueue } from "../../platform/index.ts";
 import { DEFAULT_QUERY, isOutage, type Delegate } from "../../rpc/index.ts";
-import type { DescribeToken } from "../describe-token.ts";
-import type { NodeInfo } from "../node-info.ts";
+import type { DescribeToken } from "../identity/describe-token.ts";
+import type { NodeInfo } from "../identity/node-info.ts";
 import type { NameConflict } from "../pools/name-conflict.ts";
 import {
   markChecks,

@@ -20,7 +20,7 @@ import {
   ZERO_CHECK,
 } from "../../model/index.ts";
 import type { Scheduler } from "../../platform/index.ts";
-import type { NodeInfo } from "../node-info.ts";
+import type { NodeInfo } from "../identity/node-info.ts";
 import type { CheckEntry, LocalState, Removal, ServiceEntry } from "./local-state.ts";
 
 /** The services or checks that must be removed from the catalog, by ID. */

@@ -18,7 +18,7 @@ import {
   type Logger,
   type Platform,
 } from "../../platform/index.ts";
-import { EXPECTED_DIRECTORY } from "../start/expected-file.ts";
+import { EXPECTED_DIRECTORY } from "../identity/expected-file.ts";
 import type { LocalState } from "./local-state.ts";
 import {
   decodeCheck,

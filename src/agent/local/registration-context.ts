@@ -1,7 +1,7 @@
 /** Options that all components of the agent's registrations share. */
 import type { RuntimeConfig } from "../../config/index.ts";
 import type { Logger, Platform } from "../../platform/index.ts";
-import type { NodeInfo } from "../node-info.ts";
+import type { NodeInfo } from "../identity/node-info.ts";
 import type { LocalState, ServiceEntry } from "./local-state.ts";
 
 export interface RegistrationContext {

@@ -4,7 +4,7 @@
  */
 import type { RuntimeConfig } from "../../config/index.ts";
 import { noLogger, type Platform } from "../../platform/index.ts";
-import { toNodeInfo } from "../node-info.ts";
+import { toNodeInfo } from "../identity/node-info.ts";
 import { registerConfiguredChecks, registerConfiguredServices } from "./load-registrations.ts";
 import { LocalServices } from "./local-services.ts";
 import { LocalState } from "./local-state.ts";

@@ -23,7 +23,7 @@ import { isNoLeader, isOutage, isTlsFailure, outcomeOf, serverFaultOf } from "..
 import { serverOf } from "../../rpc/wire/index.ts";
 import type { Base } from "../start/base.ts";
 import type { Cluster } from "../start/cluster.ts";
-import type { DnsAccess } from "../dns-access.ts";
+import type { DnsAccess } from "../identity/dns-access.ts";
 import type { AntiEntropy } from "../local/anti-entropy.ts";
 
 const POLL_MS = 5000;

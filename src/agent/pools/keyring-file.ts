@@ -9,7 +9,7 @@ import { Keyring } from "../../gossip/index.ts";
 import { decodeBase64 } from "../../encoding/go/index.ts";
 import { sameBytes } from "../../model/index.ts";
 import { parseSecretFile, withChecksum, type Disk, type Logger } from "../../platform/index.ts";
-import { ExpectedFile } from "../start/expected-file.ts";
+import { ExpectedFile } from "../identity/expected-file.ts";
 
 const KEYRING_FILES = { lan: "local.keyring", wan: "remote.keyring" } as const;
 /**

@@ -17,7 +17,7 @@ import {
   type Node,
 } from "../../model/index.ts";
 import { firstSuccess, hostPort, pause, type Clock, type Logger } from "../../platform/index.ts";
-import type { NodeInfo } from "../node-info.ts";
+import type { NodeInfo } from "../identity/node-info.ts";
 import { serverGossipAddresses } from "./members.ts";
 
 type Claimant = Omit<Candidate, "state">;

@@ -24,9 +24,9 @@ import {
   tryCertificates,
 } from "../../tls/index.ts";
 import { CollectorMetrics } from "../gauges.ts";
-import { loadNodeId } from "../node-info.ts";
+import { loadNodeId } from "../identity/node-info.ts";
 import { keyMetrics, metricsNaming, sendMetrics } from "../telemetry/index.ts";
-import { withPersistedTokens } from "../tokens.ts";
+import { withPersistedTokens } from "../identity/tokens.ts";
 import type { StartAgentOptions } from "./agent-options.ts";
 import { AutoTls } from "./auto-tls.ts";
 

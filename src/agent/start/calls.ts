@@ -10,9 +10,9 @@ import {
 } from "../../rpc/index.ts";
 import { AGENT_CALL_PATH } from "../call-path.ts";
 import { LookupCounter } from "../delegate-decorators.ts";
-import { describeToken, type DescribeToken } from "../describe-token.ts";
+import { describeToken, type DescribeToken } from "../identity/describe-token.ts";
 import type { Role } from "../role.ts";
-import { withRecoveryToken } from "../tokens.ts";
+import { withRecoveryToken } from "../identity/tokens.ts";
 import type { Base } from "./base.ts";
 import type { Cluster } from "./cluster.ts";
 

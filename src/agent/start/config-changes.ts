@@ -4,7 +4,7 @@ import { KeyedQueue, SerialQueue } from "../../platform/index.ts";
 import { watchConfig } from "../config-watcher.ts";
 import type { Registrations } from "../local/registrations.ts";
 import { reloadConfig, type ApiClients } from "../reload-config.ts";
-import { withNewToken } from "../tokens.ts";
+import { withNewToken } from "../identity/tokens.ts";
 import type { Base } from "./base.ts";
 import type { Cluster } from "./cluster.ts";
 

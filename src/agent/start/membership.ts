@@ -1,5 +1,5 @@
 /** Starts the tasks that an agent has as a member of its gossip pools. */
-import type { DnsAccess } from "../dns-access.ts";
+import type { DnsAccess } from "../identity/dns-access.ts";
 import type { Registrations } from "../local/registrations.ts";
 import { DrainNotices } from "../pools/drain-notices.ts";
 import { announceFaults } from "../pools/fault-tags.ts";

@@ -6,7 +6,7 @@ import { dnsSelection, startDnsServer } from "../../dns/index.ts";
 import { startHttpServer, type HttpContext, type HttpServer } from "../../http/index.ts";
 import type { Delegate } from "../../rpc/index.ts";
 import type { AnswerDns } from "../../server/index.ts";
-import { checkDnsAccess, type DnsAccess } from "../dns-access.ts";
+import { checkDnsAccess, type DnsAccess } from "../identity/dns-access.ts";
 import type { Registrations } from "../local/registrations.ts";
 import { startGrpcListeners } from "../mesh/grpc-listeners.ts";
 import type { Base } from "./base.ts";

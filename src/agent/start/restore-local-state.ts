@@ -7,7 +7,7 @@ import { restoreRegistrations } from "../local/load-registrations.ts";
 import { LocalState } from "../local/local-state.ts";
 import type { RegistrationStore } from "../local/registration-store.ts";
 import { createRegistrations, type Registrations } from "../local/registrations.ts";
-import { toNodeInfo } from "../node-info.ts";
+import { toNodeInfo } from "../identity/node-info.ts";
 import type { Base } from "./base.ts";
 import type { Calls } from "./calls.ts";
 import type { Cluster } from "./cluster.ts";

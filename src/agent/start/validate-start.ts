@@ -20,7 +20,7 @@ import { readKeyring } from "../pools/keyring-file.ts";
 import type { PersistedService } from "../local/registration-codec.ts";
 import { readStoredServices } from "../local/disk-registration-store.ts";
 import { requireValidRegistrations } from "../local/validate-registrations.ts";
-import { readNodeId } from "../node-info.ts";
+import { readNodeId } from "../identity/node-info.ts";
 import { telemetryWarnings } from "../telemetry/index.ts";
 import { loadTls, tryCertificates, type CertificateFault } from "../../tls/index.ts";
 import { parseWatches } from "../watches/index.ts";

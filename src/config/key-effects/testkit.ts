@@ -151,7 +151,7 @@ export const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
   "src/agent/local/proxy-settings.test.ts": ["enable_central_service_config"],
   "src/agent/mesh/default-intention-policy.test.ts": ["default_intention_policy"],
   "src/agent/remote-exec.test.ts": ["disable_remote_exec"],
-  "src/agent/tokens.test.ts": [
+  "src/agent/identity/tokens.test.ts": [
     ...below(
       "acl.tokens",
       `default agent agent_master agent_recovery master initial_management replication

@@ -9,12 +9,12 @@ import {
   parsePolicy,
   type PermissionSource,
   type ResolvedToken,
-} from "../acl/index.ts";
-import { withTokens, type RuntimeConfig, type TokenSlots } from "../config/index.ts";
-import { invalidConfig, messageOf, RollcallError } from "../errors/index.ts";
-import { goQuote } from "../encoding/go/index.ts";
-import { parseSecretFile, withChecksum, type Disk, type Logger } from "../platform/index.ts";
-import { ExpectedFile } from "./start/expected-file.ts";
+} from "../../acl/index.ts";
+import { withTokens, type RuntimeConfig, type TokenSlots } from "../../config/index.ts";
+import { invalidConfig, messageOf, RollcallError } from "../../errors/index.ts";
+import { goQuote } from "../../encoding/go/index.ts";
+import { parseSecretFile, withChecksum, type Disk, type Logger } from "../../platform/index.ts";
+import { ExpectedFile } from "./expected-file.ts";
 
 type Slot = keyof TokenSlots;
 

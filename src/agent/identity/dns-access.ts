@@ -3,11 +3,11 @@
  * policy was deleted. Nothing else would show it: DNS answers as for a service that does not
  * exist.
  */
-import type { PermissionSource, ResolvedToken } from "../acl/index.ts";
-import type { RuntimeConfig } from "../config/index.ts";
-import { messageOf, RollcallError } from "../errors/index.ts";
-import { pause, type Clock, type LogFields, type Logger } from "../platform/index.ts";
-import type { Delegate } from "../rpc/index.ts";
+import type { PermissionSource, ResolvedToken } from "../../acl/index.ts";
+import type { RuntimeConfig } from "../../config/index.ts";
+import { messageOf, RollcallError } from "../../errors/index.ts";
+import { pause, type Clock, type LogFields, type Logger } from "../../platform/index.ts";
+import type { Delegate } from "../../rpc/index.ts";
 import { describeToken } from "./describe-token.ts";
 
 /**

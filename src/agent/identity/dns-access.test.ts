@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { startTestAgent } from "./testkit.ts";
+import { startTestAgent } from "../testkit.ts";
 
 const ROOT = "11111111-2222-4333-8444-555555555555";
 const WARNING = "DNS responses will contain no services";

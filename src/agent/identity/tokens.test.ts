@@ -1,13 +1,13 @@
 /** The tokens that an agent sends to servers with ACLs enabled. */
 import * as dnsPacket from "dns-packet";
 import { expect, test } from "vitest";
-import { loadConfig, type TokenSlots } from "../config/index.ts";
-import { testConfig } from "../config/testkit.ts";
-import { RollcallError } from "../errors/index.ts";
-import { simPlatform, type SimPlatform } from "../platform/sim/index.ts";
-import { DEFAULT_QUERY } from "../rpc/index.ts";
-import { withToken } from "./delegate-decorators.ts";
-import { localAgentUnderTest, readText, service, startTestAgent, writeFile } from "./testkit.ts";
+import { loadConfig, type TokenSlots } from "../../config/index.ts";
+import { testConfig } from "../../config/testkit.ts";
+import { RollcallError } from "../../errors/index.ts";
+import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
+import { DEFAULT_QUERY } from "../../rpc/index.ts";
+import { withToken } from "../delegate-decorators.ts";
+import { localAgentUnderTest, readText, service, startTestAgent, writeFile } from "../testkit.ts";
 
 const API = { origin: "api", replaceExistingChecks: false } as const;
 

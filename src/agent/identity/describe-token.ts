@@ -1,8 +1,8 @@
 /** Identifies a token in the log, without its secret. */
-import type { PermissionSource } from "../acl/index.ts";
-import type { TokenSlots } from "../config/index.ts";
-import { RollcallError } from "../errors/index.ts";
-import type { LogFields } from "../platform/index.ts";
+import type { PermissionSource } from "../../acl/index.ts";
+import type { TokenSlots } from "../../config/index.ts";
+import { RollcallError } from "../../errors/index.ts";
+import type { LogFields } from "../../platform/index.ts";
 
 const KEYS = [
   ["agent", "acl.tokens.agent"],

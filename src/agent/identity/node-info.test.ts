@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { simPlatform } from "../platform/sim/index.ts";
+import { simPlatform } from "../../platform/sim/index.ts";
 import { readNodeId } from "./node-info.ts";
 
 const SERVER = {

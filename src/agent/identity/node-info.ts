@@ -1,11 +1,11 @@
 /** This agent's node: its ID and its record in the catalog. */
 import { createHash } from "node:crypto";
 import { join } from "node:path";
-import { readRaftNodeId, writeRaftNodeId, type RuntimeConfig } from "../config/index.ts";
-import { invalidConfig, messageOf } from "../errors/index.ts";
-import { CONSUL_VERSION, createUuid, validateUuid, type Node } from "../model/index.ts";
-import type { Disk, Logger, Platform } from "../platform/index.ts";
-import { ExpectedFile } from "./start/expected-file.ts";
+import { readRaftNodeId, writeRaftNodeId, type RuntimeConfig } from "../../config/index.ts";
+import { invalidConfig, messageOf } from "../../errors/index.ts";
+import { CONSUL_VERSION, createUuid, validateUuid, type Node } from "../../model/index.ts";
+import type { Disk, Logger, Platform } from "../../platform/index.ts";
+import { ExpectedFile } from "./expected-file.ts";
 
 const FILE_MODE = 0o600;
 /**

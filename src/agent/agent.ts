@@ -15,8 +15,8 @@
 import type { RuntimeConfig } from "../config/index.ts";
 import { DisposableScope, withDiskDeadlines } from "../platform/index.ts";
 import { openAuditLog } from "./audit-log.ts";
-import { createDeparture } from "./departure.ts";
-import { Notifications } from "./notifications.ts";
+import { createDeparture } from "./start/departure.ts";
+import { Notifications } from "./start/notifications.ts";
 import type { PoolName } from "./pools/gossip-pool.ts";
 import type { StartAgentOptions } from "./start/agent-options.ts";
 import { startBase } from "./start/base.ts";

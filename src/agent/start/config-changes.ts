@@ -1,9 +1,9 @@
 /** Applies changes to a running agent: reloads, new tokens, and changes of files and containers. */
 import type { LocalAgent } from "../../http/index.ts";
 import { KeyedQueue, SerialQueue } from "../../platform/index.ts";
-import { watchConfig } from "../config-watcher.ts";
+import { watchConfig } from "./config-watcher.ts";
 import type { Registrations } from "../local/registrations.ts";
-import { reloadConfig, type ApiClients } from "../reload-config.ts";
+import { reloadConfig, type ApiClients } from "./reload-config.ts";
 import { withNewToken } from "../identity/tokens.ts";
 import type { Base } from "./base.ts";
 import type { Cluster } from "./cluster.ts";

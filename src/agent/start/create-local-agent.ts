@@ -4,7 +4,7 @@ import type { LocalAgent } from "../../http/index.ts";
 import type { Platform } from "../../platform/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
 import { certificatesOf } from "../../tls/index.ts";
-import type { Departure } from "../departure.ts";
+import type { Departure } from "./departure.ts";
 import { waitForServiceChange } from "../local/local-state.ts";
 import type { Registrations } from "../local/registrations.ts";
 import { describeSelf } from "../self.ts";

@@ -2,10 +2,10 @@
 import type { DnsAccess } from "../identity/dns-access.ts";
 import type { Registrations } from "../local/registrations.ts";
 import { DrainNotices } from "../pools/drain-notices.ts";
-import { announceFaults } from "../pools/fault-tags.ts";
-import { createUserEvents, handlePoolEvents } from "../pools/pool-events.ts";
+import { announceFaults } from "./fault-tags.ts";
+import { createUserEvents, handlePoolEvents } from "./pool-events.ts";
 import { PoolJoiner } from "../pools/pool-joiner.ts";
-import { sendCoordinates } from "../send-coordinates.ts";
+import { sendCoordinates } from "../pools/send-coordinates.ts";
 import type { UserEvents } from "../user-events.ts";
 import type { Base } from "./base.ts";
 import type { Calls } from "./calls.ts";

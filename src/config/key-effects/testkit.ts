@@ -129,7 +129,7 @@ export const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
     ...words("defaults internal_rpc https grpc").map((block) => `tls.${block}.tls_ecdh_curves`),
   ],
   "test/sim/agent/later-consul.test.ts": ["skip_record_types"],
-  "src/agent/reload-config.test.ts": ["enable_debug"],
+  "src/agent/start/reload-config.test.ts": ["enable_debug"],
   "test/sim/agent/outage.test.ts": below("dns_config", "use_cache cache_max_age"),
   "src/agent/cache-file.test.ts": below("cache", "persist"),
   "src/rpc/cache/agent-cache.test.ts": below("cache", "entry_fetch_rate entry_fetch_max_burst"),

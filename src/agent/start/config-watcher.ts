@@ -1,8 +1,8 @@
 /** Reloads the configuration after one of its files has changed (`auto_reload_config`). */
-import type { LoadedConfig } from "../config/index.ts";
-import { messageOf } from "../errors/index.ts";
-import { sameRecord } from "../model/index.ts";
-import { pause, type Clock, type Logger } from "../platform/index.ts";
+import type { LoadedConfig } from "../../config/index.ts";
+import { messageOf } from "../../errors/index.ts";
+import { sameRecord } from "../../model/index.ts";
+import { pause, type Clock, type Logger } from "../../platform/index.ts";
 
 const INTERVAL_MS = 10_000;
 

@@ -1,7 +1,7 @@
 /** The keys that a reload changes, and its warning about the others. */
 import { expect, test } from "vitest";
-import { simPlatform } from "../platform/sim/index.ts";
-import { startTestAgent, writeFile } from "./testkit.ts";
+import { simPlatform } from "../../platform/sim/index.ts";
+import { startTestAgent, writeFile } from "../testkit.ts";
 
 async function startWithFile(hcl: string) {
   const platform = simPlatform({ seed: "reload", hostname: "n1" });

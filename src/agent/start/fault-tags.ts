@@ -21,8 +21,8 @@ import {
 import { everyAligned } from "../../platform/index.ts";
 import { isNoLeader, isOutage, isTlsFailure, outcomeOf, serverFaultOf } from "../../rpc/index.ts";
 import { serverOf } from "../../rpc/wire/index.ts";
-import type { Base } from "../start/base.ts";
-import type { Cluster } from "../start/cluster.ts";
+import type { Base } from "./base.ts";
+import type { Cluster } from "./cluster.ts";
 import type { DnsAccess } from "../identity/dns-access.ts";
 import type { AntiEntropy } from "../local/anti-entropy.ts";
 

@@ -1,8 +1,8 @@
 /** The ways in which an agent prepares its stop: with a leave of its cluster, or without one. */
-import { messageOf } from "../errors/index.ts";
-import type { Registrations } from "./local/registrations.ts";
-import type { Base } from "./start/base.ts";
-import type { Cluster } from "./start/cluster.ts";
+import { messageOf } from "../../errors/index.ts";
+import type { Registrations } from "../local/registrations.ts";
+import type { Base } from "./base.ts";
+import type { Cluster } from "./cluster.ts";
 
 export interface Departure {
   /**

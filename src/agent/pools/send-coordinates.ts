@@ -3,13 +3,13 @@
  * `sendCoordinate`). The interval grows with the pool: all agents together send at most 64 updates
  * per second.
  */
-import type { RuntimeConfig } from "../config/index.ts";
-import { messageOf, RollcallError } from "../errors/index.ts";
-import type { Logger, Platform } from "../platform/index.ts";
-import type { Delegate } from "../rpc/index.ts";
-import type { DescribeToken } from "./identity/describe-token.ts";
-import { SEGMENT } from "./pools/gossip-pool.ts";
-import type { Pools } from "./pools/pools.ts";
+import type { RuntimeConfig } from "../../config/index.ts";
+import { messageOf, RollcallError } from "../../errors/index.ts";
+import type { Logger, Platform } from "../../platform/index.ts";
+import type { Delegate } from "../../rpc/index.ts";
+import type { DescribeToken } from "../identity/describe-token.ts";
+import { SEGMENT } from "./gossip-pool.ts";
+import type { Pools } from "./pools.ts";
 
 const INTERVAL_MIN_MS = 15_000;
 const UPDATES_PER_SECOND_MAX = 64;

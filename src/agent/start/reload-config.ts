@@ -1,20 +1,20 @@
 /** Reloads the configuration of a running agent. */
-import type { RuntimeConfig } from "../config/index.ts";
-import { keysNeedingRestart, withReloadableKeys } from "../config/index.ts";
-import { invalidConfig, messageOf, RollcallError } from "../errors/index.ts";
-import { QUOTA_TAG } from "../model/index.ts";
-import { parseLogLevel, type Platform } from "../platform/index.ts";
-import { registerConfigured } from "./local/load-registrations.ts";
-import type { Registrations } from "./local/registrations.ts";
+import type { RuntimeConfig } from "../../config/index.ts";
+import { keysNeedingRestart, withReloadableKeys } from "../../config/index.ts";
+import { invalidConfig, messageOf, RollcallError } from "../../errors/index.ts";
+import { QUOTA_TAG } from "../../model/index.ts";
+import { parseLogLevel, type Platform } from "../../platform/index.ts";
+import { registerConfigured } from "../local/load-registrations.ts";
+import type { Registrations } from "../local/registrations.ts";
 import type { Notifications } from "./notifications.ts";
-import { quotaTag } from "./pools/gossip-pool.ts";
-import { loadTls, logCertificateFaults, tryCertificates, type LoadedTls } from "../tls/index.ts";
-import { metricsNaming } from "./telemetry/index.ts";
-import { withPersistedTokens } from "./identity/tokens.ts";
-import { requireReloadable } from "./start/validate-start.ts";
-import type { Watches } from "./watches/index.ts";
-import type { Base } from "./start/base.ts";
-import type { Cluster } from "./start/cluster.ts";
+import { quotaTag } from "../pools/gossip-pool.ts";
+import { loadTls, logCertificateFaults, tryCertificates, type LoadedTls } from "../../tls/index.ts";
+import { metricsNaming } from "../telemetry/index.ts";
+import { withPersistedTokens } from "../identity/tokens.ts";
+import { requireReloadable } from "./validate-start.ts";
+import type { Watches } from "../watches/index.ts";
+import type { Base } from "./base.ts";
+import type { Cluster } from "./cluster.ts";
 
 /** The configured components that are clients of the agent's own HTTP API. */
 export interface ApiClients {

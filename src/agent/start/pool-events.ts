@@ -8,14 +8,14 @@ import {
 } from "../../rpc/index.ts";
 import { NEW_LEADER_EVENT, serfNameOfEvent, serverOf } from "../../rpc/wire/index.ts";
 import { AgentTasks } from "../agent-tasks.ts";
-import { FloodJoin } from "./flood-join.ts";
+import { FloodJoin } from "../pools/flood-join.ts";
 import type { LocalState } from "../local/local-state.ts";
 import type { Registrations } from "../local/registrations.ts";
-import { externalNodeServers } from "./members.ts";
+import { externalNodeServers } from "../pools/members.ts";
 import { RemoteExec } from "../remote-exec.ts";
 import { UserEvents } from "../user-events.ts";
-import type { Base } from "../start/base.ts";
-import type { Cluster } from "../start/cluster.ts";
+import type { Base } from "./base.ts";
+import type { Cluster } from "./cluster.ts";
 
 /**
  * Creates the component that fires and receives user events (`consul event`).

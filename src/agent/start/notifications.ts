@@ -1,11 +1,11 @@
 /** Loads and starts the code of notifications, once a server has a receiver. */
 import type { Duplex } from "node:stream";
-import { messageOf } from "../errors/index.ts";
-import { NOTIFY_FEATURE, READINESS, type Readiness } from "../model/index.ts";
-import { onThreads } from "../platform/index.ts";
-import type { Notifier } from "./notify/index.ts";
-import type { Base } from "./start/base.ts";
-import type { Cluster } from "./start/cluster.ts";
+import { messageOf } from "../../errors/index.ts";
+import { NOTIFY_FEATURE, READINESS, type Readiness } from "../../model/index.ts";
+import { onThreads } from "../../platform/index.ts";
+import type { Notifier } from "../notify/index.ts";
+import type { Base } from "./base.ts";
+import type { Cluster } from "./cluster.ts";
 
 const TAG = `ft_${NOTIFY_FEATURE}`;
 
@@ -36,7 +36,7 @@ export class Notifications implements Disposable {
     if (role.kind !== "server") return;
     if (this.#notifier === undefined && config().notify.receivers.length === 0) return;
 
-    const { Notifier } = await onThreads(platform.clock, import("./notify/index.ts"));
+    const { Notifier } = await onThreads(platform.clock, import("../notify/index.ts"));
     // A reload can still be running when the agent stops.
     if (this.#isClosed) return;
     this.#notifier ??= new Notifier({

@@ -80,7 +80,7 @@ const KINDS = [
   {
     kind: "cache",
     inputs: "saved agent caches",
-    file: "src/agent/cache-file.test.ts",
+    file: "src/agent/calls/cache-file.test.ts",
     tests: "mutated",
   },
   { kind: "hpack", inputs: "HTTP/2 headers", file: "src/grpc/hpack.test.ts", tests: "any bytes" },

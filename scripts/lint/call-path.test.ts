@@ -1,7 +1,7 @@
 /** Keeps "The path of a call" in ARCHITECTURE.md equal to the lists that build that path. */
 import { existsSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { AGENT_CALL_PATH } from "../../src/agent/call-path.ts";
+import { AGENT_CALL_PATH } from "../../src/agent/calls/call-path.ts";
 import { SERVER_CALL_PATH } from "../../src/server/start/call-path.ts";
 
 const root = new URL("../..", import.meta.url);

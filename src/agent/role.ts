@@ -15,7 +15,7 @@ import { startClient, type Client } from "./client.ts";
 import { poolNodeName } from "./pools/gossip-pool.ts";
 import { serverGossipAddresses, toPoolMember } from "./pools/members.ts";
 import type { Pools } from "./pools/pools.ts";
-import type { RpcRate } from "./rpc-rate.ts";
+import type { RpcRate } from "./calls/rpc-rate.ts";
 
 export type Role = Server | Client;
 

@@ -6,7 +6,7 @@ import { testConfig } from "../../config/testkit.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
-import { withToken } from "../delegate-decorators.ts";
+import { withToken } from "../calls/delegate-decorators.ts";
 import { localAgentUnderTest, readText, service, startTestAgent, writeFile } from "../testkit.ts";
 
 const API = { origin: "api", replaceExistingChecks: false } as const;

@@ -17,7 +17,7 @@ import { readQuery, type SourceOptions } from "./proxy-sources.ts";
 import { readTrustBundle } from "./read-trust-bundles.ts";
 import { ONLY_TARGET, singleTargetChain } from "./single-target-chain.ts";
 import type { Dependencies } from "./shared-sources.ts";
-import { isForeignTarget } from "./unsupported-restrictions.ts";
+import { isForeignTarget } from "../calls/unsupported-restrictions.ts";
 
 export interface SnapshotContext extends SourceOptions {
   /**

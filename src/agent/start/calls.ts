@@ -8,8 +8,8 @@ import {
   type Delegate,
   type ReportFailOpen,
 } from "../../rpc/index.ts";
-import { AGENT_CALL_PATH } from "../call-path.ts";
-import { LookupCounter } from "../delegate-decorators.ts";
+import { AGENT_CALL_PATH } from "../calls/call-path.ts";
+import { LookupCounter } from "../calls/delegate-decorators.ts";
 import { describeToken, type DescribeToken } from "../identity/describe-token.ts";
 import type { Role } from "../role.ts";
 import { withRecoveryToken } from "../identity/tokens.ts";
@@ -89,7 +89,7 @@ export async function restoreCache(
   const savesCache = config().cache.persistMs > 0 && acl.downPolicy !== "deny";
   if (!savesCache || server || dataDir === "") return;
 
-  const { CacheFile } = await import("../cache-file.ts");
+  const { CacheFile } = await import("../calls/cache-file.ts");
   scope.use(await CacheFile.open({ platform, logger, config, cache }));
 }
 

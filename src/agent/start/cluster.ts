@@ -5,7 +5,7 @@ import type { GatewayTunnel } from "../pools/gateway-tunnel.ts";
 import { serverAddresses } from "../pools/members.ts";
 import { Pools } from "../pools/pools.ts";
 import { startRole, type Role, type ServerModule } from "../role.ts";
-import { RpcRate } from "../rpc-rate.ts";
+import { RpcRate } from "../calls/rpc-rate.ts";
 import type { Base } from "./base.ts";
 import type { DataDir } from "./data-dir.ts";
 import { recordLastSeen } from "./last-seen.ts";

@@ -131,7 +131,7 @@ export const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
   "test/sim/agent/later-consul.test.ts": ["skip_record_types"],
   "src/agent/start/reload-config.test.ts": ["enable_debug"],
   "test/sim/agent/outage.test.ts": below("dns_config", "use_cache cache_max_age"),
-  "src/agent/cache-file.test.ts": below("cache", "persist"),
+  "src/agent/calls/cache-file.test.ts": below("cache", "persist"),
   "src/rpc/cache/agent-cache.test.ts": below("cache", "entry_fetch_rate entry_fetch_max_burst"),
   "src/http/web-ui.test.ts": [
     ...words("ui ui_dir ui_content_path"),

@@ -1,6 +1,6 @@
 /**
  * The path of a call through a server: the wrappers that it passes before its handler. Each can
- * answer, forward or refuse it. agent/call-path.ts has the earlier part of the path.
+ * answer, forward or refuse it. agent/calls/call-path.ts has the earlier part of the path.
  */
 import { strict as assert } from "node:assert";
 import { RollcallError } from "../../errors/index.ts";

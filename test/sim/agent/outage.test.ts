@@ -13,7 +13,7 @@ import {
   type ClusterAgent,
 } from "../../../src/agent/testkit.ts";
 // Before the simulated clock starts: loading takes real time.
-import "../../../src/agent/cache-file.ts";
+import "../../../src/agent/calls/cache-file.ts";
 
 const ROOT = "11111111-1111-4111-8111-111111111111";
 const TOKEN = "22222222-2222-4222-8222-222222222222";

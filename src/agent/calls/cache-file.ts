@@ -7,9 +7,9 @@
  */
 import { createHash } from "node:crypto";
 import { join } from "node:path";
-import { messageOf } from "../errors/index.ts";
-import { oncePer } from "../model/index.ts";
-import { MsgpackReader } from "../encoding/msgpack/index.ts";
+import { messageOf } from "../../errors/index.ts";
+import { oncePer } from "../../model/index.ts";
+import { MsgpackReader } from "../../encoding/msgpack/index.ts";
 import {
   every,
   KeyedQueue,
@@ -17,10 +17,12 @@ import {
   parseSecretFile,
   waitAtMost,
   withChecksum,
-} from "../platform/index.ts";
-import { type AgentCache, decodeReply, METHODS } from "../rpc/index.ts";
-import type { CachedQuery, CachedResult, Encoding, SavedResults } from "../rpc/index.ts";
-import type { Base } from "./start/base.ts";
+  type Logger,
+  type Platform,
+} from "../../platform/index.ts";
+import { type AgentCache, decodeReply, METHODS } from "../../rpc/index.ts";
+import type { CachedQuery, CachedResult, Encoding, SavedResults } from "../../rpc/index.ts";
+import type { RuntimeConfig } from "../../config/index.ts";
 
 const FILE_MAX_BYTES = 16 * 1024 * 1024;
 /** The estimated size of a record without its reply. */
@@ -52,7 +54,10 @@ const EMPTY_RECORD = {
 };
 type SavedRecord = Readonly<typeof EMPTY_RECORD>;
 
-interface CacheFileOptions extends Pick<Base, "platform" | "logger" | "config"> {
+interface CacheFileOptions {
+  readonly platform: Platform;
+  readonly logger: Logger;
+  readonly config: () => RuntimeConfig;
   readonly cache: AgentCache;
 }
 

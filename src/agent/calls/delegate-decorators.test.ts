@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { fakeDelegate, META } from "../http/testkit.ts";
-import { ServiceNode } from "../model/index.ts";
-import { zeroValue } from "../model/schema/zero-value.ts";
-import { Metrics } from "../platform/index.ts";
-import { simPlatform } from "../platform/sim/index.ts";
-import { DEFAULT_QUERY, type Delegate } from "../rpc/index.ts";
+import { fakeDelegate, META } from "../../http/testkit.ts";
+import { ServiceNode } from "../../model/index.ts";
+import { zeroValue } from "../../model/schema/zero-value.ts";
+import { Metrics } from "../../platform/index.ts";
+import { simPlatform } from "../../platform/sim/index.ts";
+import { DEFAULT_QUERY, type Delegate } from "../../rpc/index.ts";
 import { withMetrics } from "./delegate-decorators.ts";
 
 function underTest(delegate: Delegate) {

@@ -2,14 +2,14 @@
 // test/sim/agent/outage.test.ts restarts complete agents.
 import process from "node:process";
 import { describe, expect, test } from "vitest";
-import { AccessRecorder, DENY_ALL, tokenNotFound, type ResolvedToken } from "../acl/index.ts";
-import { loadConfig } from "../config/index.ts";
-import { testConfig } from "../config/testkit.ts";
-import { RollcallError } from "../errors/index.ts";
-import { testMemory } from "../limits/testkit.ts";
-import { RandomBytes } from "../encoding/msgpack/testkit.ts";
-import { noLogger, pause, withChecksum, withDiskDeadlines } from "../platform/index.ts";
-import { simPlatform } from "../platform/sim/index.ts";
+import { AccessRecorder, DENY_ALL, tokenNotFound, type ResolvedToken } from "../../acl/index.ts";
+import { loadConfig } from "../../config/index.ts";
+import { testConfig } from "../../config/testkit.ts";
+import { RollcallError } from "../../errors/index.ts";
+import { testMemory } from "../../limits/testkit.ts";
+import { RandomBytes } from "../../encoding/msgpack/testkit.ts";
+import { noLogger, pause, withChecksum, withDiskDeadlines } from "../../platform/index.ts";
+import { simPlatform } from "../../platform/sim/index.ts";
 import {
   AgentCache,
   ANY_AGE,
@@ -18,7 +18,7 @@ import {
   type CacheControl,
   type Delegate,
   type QueryOptions,
-} from "../rpc/index.ts";
+} from "../../rpc/index.ts";
 import { CacheFile } from "./cache-file.ts";
 
 const PATH = "/data/agent-cache.json";

@@ -1,5 +1,5 @@
 /** Delegates that add metrics, a token or a limit of staleness to another delegate's calls. */
-import type { Labels, Meter } from "../platform/index.ts";
+import type { Labels, Meter } from "../../platform/index.ts";
 import {
   failedServerOf,
   type Answer,
@@ -8,8 +8,8 @@ import {
   type Methods,
   type QueryOptions,
   type ServiceQuery,
-} from "../rpc/index.ts";
-import { useOfRpc, type UsageSink } from "../rpc/top/index.ts";
+} from "../../rpc/index.ts";
+import { useOfRpc, type UsageSink } from "../../rpc/top/index.ts";
 
 /**
  * Returns the names of the metrics of a lookup. They are joined only once, because V8 would

@@ -2,10 +2,10 @@
  * Limits how many calls an agent makes to the servers in a second (`limits.rpc_rate`). On a server,
  * its calls to itself count too.
  */
-import type { RuntimeConfig } from "../config/index.ts";
-import { TokenBucket } from "../limits/index.ts";
-import type { Clock, Meter } from "../platform/index.ts";
-import { agentRateLimited, METHODS, type Delegate, type Snapshots } from "../rpc/index.ts";
+import type { RuntimeConfig } from "../../config/index.ts";
+import { TokenBucket } from "../../limits/index.ts";
+import type { Clock, Meter } from "../../platform/index.ts";
+import { agentRateLimited, METHODS, type Delegate, type Snapshots } from "../../rpc/index.ts";
 
 /** The burst that applies if `limits.rpc_max_burst` is not positive, as in Consul. */
 const DEFAULT_BURST = 1000;

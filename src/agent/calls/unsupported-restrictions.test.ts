@@ -21,7 +21,7 @@ import { pause, type Clock } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { type Delegate, type MethodName, type Methods } from "../../rpc/index.ts";
 import { METHODS } from "../../rpc/methods/table.ts";
-import { agentWith, SETTLE_MS } from "./testkit.ts";
+import { agentWith, SETTLE_MS } from "../mesh/testkit.ts";
 import { withRestrictionLog } from "./unsupported-restrictions.ts";
 
 /** Bodies of replies in base64, by method and name. */

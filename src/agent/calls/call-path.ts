@@ -2,10 +2,10 @@
  * The path of a call through an agent: the wrappers that it passes before it reaches a server.
  * server/start/call-path.ts continues the path.
  */
-import type { RuntimeConfig, TokenSlots } from "../config/index.ts";
-import { cachingDelegate } from "../dns/index.ts";
-import type { MemoryBudget } from "../limits/index.ts";
-import type { DisposableScope, Logger, Meter, Platform } from "../platform/index.ts";
+import type { RuntimeConfig, TokenSlots } from "../../config/index.ts";
+import { cachingDelegate } from "../../dns/index.ts";
+import type { MemoryBudget } from "../../limits/index.ts";
+import type { DisposableScope, Logger, Meter, Platform } from "../../platform/index.ts";
 import {
   FeedDelegate,
   localFeedServers,
@@ -17,8 +17,8 @@ import {
   type ReportFailOpen,
   type RpcPool,
   type ServerList,
-} from "../rpc/index.ts";
-import type { UsageSink } from "../rpc/top/index.ts";
+} from "../../rpc/index.ts";
+import type { UsageSink } from "../../rpc/top/index.ts";
 import {
   withMaxStale,
   withMetrics,
@@ -26,7 +26,7 @@ import {
   withUsage,
   type LookupCounter,
 } from "./delegate-decorators.ts";
-import { withRestrictionLog } from "./mesh/unsupported-restrictions.ts";
+import { withRestrictionLog } from "./unsupported-restrictions.ts";
 import type { RpcRate } from "./rpc-rate.ts";
 
 /**

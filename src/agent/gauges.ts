@@ -22,7 +22,7 @@ import {
 } from "../platform/index.ts";
 import { poolLabels } from "./pools/gossip-pool.ts";
 import type { Pools } from "./pools/pools.ts";
-import type { Role } from "./role.ts";
+import type { Role } from "./role/role.ts";
 
 /**
  * Returns the current values of the agent's gauges. It is called whenever metrics are reported.

@@ -9,7 +9,7 @@ import { effectiveConfig, sortedByKey } from "./debug-config.ts";
 import { toApiMember } from "./pools/members.ts";
 import { toNodeInfo } from "./identity/node-info.ts";
 import type { Pools } from "./pools/pools.ts";
-import type { Role } from "./role.ts";
+import type { Role } from "./role/role.ts";
 
 export function describeSelf(options: SelfOptions): Record<string, unknown> {
   const { config, debugConfig, nodeId, pools } = options;

@@ -41,7 +41,7 @@ import { EMPTY_STORE, type RegistrationStore } from "./local/registration-store.
 import { createRegistrations } from "./local/registrations.ts";
 import type { NodeInfo } from "./identity/node-info.ts";
 import { NameConflict } from "./pools/name-conflict.ts";
-import { loadServer } from "./role.ts";
+import { loadServer } from "./role/role.ts";
 
 // Before the simulated clock starts: loading takes real time.
 await loadServer();

@@ -8,7 +8,7 @@ import { createPublicServer, type GrpcServer } from "../../grpc/index.ts";
 import { LimitLog } from "../../limits/index.ts";
 import type { DisposableScope, Meter, Platform } from "../../platform/index.ts";
 import type { AnswerDns } from "../../server/index.ts";
-import type { Role } from "../role.ts";
+import type { Role } from "../role/role.ts";
 import { withCatalogProxies } from "./catalog-proxies.ts";
 import { ProxyConfigurations, type ProxyConfigurationsOptions } from "./proxy-configurations.ts";
 

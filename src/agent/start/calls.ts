@@ -11,7 +11,7 @@ import {
 import { AGENT_CALL_PATH } from "../calls/call-path.ts";
 import { LookupCounter } from "../calls/delegate-decorators.ts";
 import { describeToken, type DescribeToken } from "../identity/describe-token.ts";
-import type { Role } from "../role.ts";
+import type { Role } from "../role/role.ts";
 import { withRecoveryToken } from "../identity/tokens.ts";
 import type { Base } from "./base.ts";
 import type { Cluster } from "./cluster.ts";

@@ -4,7 +4,7 @@ import { CallRecorder } from "../../rpc/top/index.ts";
 import type { GatewayTunnel } from "../pools/gateway-tunnel.ts";
 import { serverAddresses } from "../pools/members.ts";
 import { Pools } from "../pools/pools.ts";
-import { startRole, type Role, type ServerModule } from "../role.ts";
+import { startRole, type Role, type ServerModule } from "../role/role.ts";
 import { RpcRate } from "../calls/rpc-rate.ts";
 import type { Base } from "./base.ts";
 import type { DataDir } from "./data-dir.ts";

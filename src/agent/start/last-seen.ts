@@ -18,7 +18,7 @@ import {
   type Logger,
   type Platform,
 } from "../../platform/index.ts";
-import { loadServer } from "../role.ts";
+import { loadServer } from "../role/role.ts";
 
 const INTERVAL_MS = 3_600_000;
 const FILE_MODE = 0o600;

@@ -1,7 +1,7 @@
 /** The first phase of an agent's start: the checks that can refuse it, and the loading of code. */
 import type { RuntimeConfig } from "../../config/index.ts";
 import type { Logger, Platform } from "../../platform/index.ts";
-import { loadServer, type ServerModule } from "../role.ts";
+import { loadServer, type ServerModule } from "../role/role.ts";
 import type { StartAgentOptions } from "./agent-options.ts";
 import { requireRecentlySeen } from "./last-seen.ts";
 import { requireStartable } from "./validate-start.ts";

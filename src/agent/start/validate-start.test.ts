@@ -8,7 +8,7 @@ import type { KeyType } from "../../config/keys/key-row.ts";
 import { KEYS } from "../../config/keys/table.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
-import { loadServer } from "../role.ts";
+import { loadServer } from "../role/role.ts";
 import { startTestAgent, writeFile } from "../testkit.ts";
 
 const CONFIG = "/etc/a.hcl";

@@ -2,10 +2,10 @@
  * A client agent: finds the servers of its datacenter in the LAN pool, and forwards every request
  * to one of them.
  */
-import { AccessRecorder, type PermissionSource } from "../acl/index.ts";
-import type { RuntimeConfig } from "../config/index.ts";
-import type { MemoryBudget } from "../limits/index.ts";
-import { DisposableScope, type Logger, type Platform } from "../platform/index.ts";
+import { AccessRecorder, type PermissionSource } from "../../acl/index.ts";
+import type { RuntimeConfig } from "../../config/index.ts";
+import type { MemoryBudget } from "../../limits/index.ts";
+import { DisposableScope, type Logger, type Platform } from "../../platform/index.ts";
 import {
   AclClient,
   chainWrappers,
@@ -34,9 +34,9 @@ import {
   type RpcTls,
   type SnapshotOptions,
   type Snapshots,
-} from "../rpc/index.ts";
-import { AGENT_CALL_PATH } from "./calls/call-path.ts";
-import type { RpcRate } from "./calls/rpc-rate.ts";
+} from "../../rpc/index.ts";
+import { AGENT_CALL_PATH } from "../calls/call-path.ts";
+import type { RpcRate } from "../calls/rpc-rate.ts";
 
 export interface ClientOptions {
   readonly platform: Platform;

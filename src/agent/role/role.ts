@@ -1,21 +1,21 @@
 /** The role of an agent in its datacenter: server or client. */
-import type { RuntimeConfig } from "../config/index.ts";
-import { encodeBase64 } from "../encoding/go/index.ts";
-import type { MemoryBudget } from "../limits/index.ts";
-import { AGENT_TASK_QUERY } from "../model/index.ts";
-import type { Logger, Meter, Platform } from "../platform/index.ts";
-import type { RpcTls } from "../rpc/index.ts";
-import { NEW_LEADER_EVENT, serfNameOfEvent } from "../rpc/wire/index.ts";
-import type * as external from "./external/index.ts";
-import type * as server from "../server/index.ts";
-import type { Server, ServerRules, ServerPool } from "../server/index.ts";
-import type { TlsFiles } from "../tls/index.ts";
-import type { CallRecorder } from "../rpc/top/index.ts";
+import type { RuntimeConfig } from "../../config/index.ts";
+import { encodeBase64 } from "../../encoding/go/index.ts";
+import type { MemoryBudget } from "../../limits/index.ts";
+import { AGENT_TASK_QUERY } from "../../model/index.ts";
+import type { Logger, Meter, Platform } from "../../platform/index.ts";
+import type { RpcTls } from "../../rpc/index.ts";
+import { NEW_LEADER_EVENT, serfNameOfEvent } from "../../rpc/wire/index.ts";
+import type * as external from "../external/index.ts";
+import type * as server from "../../server/index.ts";
+import type { Server, ServerRules, ServerPool } from "../../server/index.ts";
+import type { TlsFiles } from "../../tls/index.ts";
+import type { CallRecorder } from "../../rpc/top/index.ts";
 import { startClient, type Client } from "./client.ts";
-import { poolNodeName } from "./pools/gossip-pool.ts";
-import { serverGossipAddresses, toPoolMember } from "./pools/members.ts";
-import type { Pools } from "./pools/pools.ts";
-import type { RpcRate } from "./calls/rpc-rate.ts";
+import { poolNodeName } from "../pools/gossip-pool.ts";
+import { serverGossipAddresses, toPoolMember } from "../pools/members.ts";
+import type { Pools } from "../pools/pools.ts";
+import type { RpcRate } from "../calls/rpc-rate.ts";
 
 export type Role = Server | Client;
 
@@ -94,8 +94,8 @@ let serverModule: ServerModule | undefined;
 export async function loadServer(): Promise<ServerModule> {
   if (serverModule !== undefined) return serverModule;
   const [{ startServer, prepareImport, inspectDataDir }, { ExternalNodes }] = await Promise.all([
-    import("../server/index.ts"),
-    import("./external/index.ts"),
+    import("../../server/index.ts"),
+    import("../external/index.ts"),
   ]);
   serverModule = { startServer, prepareImport, inspectDataDir, ExternalNodes };
   return serverModule;

@@ -6,7 +6,7 @@ import { announceFaults } from "./fault-tags.ts";
 import { createUserEvents, handlePoolEvents } from "./pool-events.ts";
 import { PoolJoiner } from "../pools/pool-joiner.ts";
 import { sendCoordinates } from "../pools/send-coordinates.ts";
-import type { UserEvents } from "../user-events.ts";
+import type { UserEvents } from "../events/user-events.ts";
 import type { Base } from "./base.ts";
 import type { Calls } from "./calls.ts";
 import type { Cluster } from "./cluster.ts";

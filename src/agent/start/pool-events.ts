@@ -7,13 +7,13 @@ import {
   type PoolMember,
 } from "../../rpc/index.ts";
 import { NEW_LEADER_EVENT, serfNameOfEvent, serverOf } from "../../rpc/wire/index.ts";
-import { AgentTasks } from "../agent-tasks.ts";
+import { AgentTasks } from "../events/agent-tasks.ts";
 import { FloodJoin } from "../pools/flood-join.ts";
 import type { LocalState } from "../local/local-state.ts";
 import type { Registrations } from "../local/registrations.ts";
 import { externalNodeServers } from "../pools/members.ts";
-import { RemoteExec } from "../remote-exec.ts";
-import { UserEvents } from "../user-events.ts";
+import { RemoteExec } from "../events/remote-exec.ts";
+import { UserEvents } from "../events/user-events.ts";
 import type { Base } from "./base.ts";
 import type { Cluster } from "./cluster.ts";
 

@@ -150,7 +150,7 @@ export const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
   "src/agent/local/exposed-checks.test.ts": below("ports", "expose_min_port expose_max_port"),
   "src/agent/local/proxy-settings.test.ts": ["enable_central_service_config"],
   "src/agent/mesh/default-intention-policy.test.ts": ["default_intention_policy"],
-  "src/agent/remote-exec.test.ts": ["disable_remote_exec"],
+  "src/agent/events/remote-exec.test.ts": ["disable_remote_exec"],
   "src/agent/identity/tokens.test.ts": [
     ...below(
       "acl.tokens",

@@ -4,8 +4,8 @@
  *
  * Anyone who can write keys and fire events can start jobs.
  */
-import { messageOf } from "../errors/index.ts";
-import { MILLISECOND } from "../encoding/go/index.ts";
+import { messageOf } from "../../errors/index.ts";
+import { MILLISECOND } from "../../encoding/go/index.ts";
 import {
   createUuid,
   jsonDecoder,
@@ -14,7 +14,7 @@ import {
   remoteExecKey,
   ZERO_KV_ENTRY,
   type UserEvent,
-} from "../model/index.ts";
+} from "../../model/index.ts";
 import {
   SerialQueue,
   shellCommand,
@@ -24,8 +24,8 @@ import {
   type CommandLine,
   type Logger,
   type Platform,
-} from "../platform/index.ts";
-import { DEFAULT_QUERY, type Delegate } from "../rpc/index.ts";
+} from "../../platform/index.ts";
+import { DEFAULT_QUERY, type Delegate } from "../../rpc/index.ts";
 
 /** Size of the parts in which the output is written, as in Consul. */
 const CHUNK_BYTES = 4096;

@@ -1,11 +1,11 @@
 import { describe, expect, test } from "vitest";
-import { LAN_PROFILE } from "../gossip/index.ts";
-import { startSerf, type Serf } from "../gossip/serf/index.ts";
-import { regexMatcher } from "../model/filter/index.ts";
-import { DEFAULT_SERVICE, type UserEventRequest } from "../model/index.ts";
-import { noLogger } from "../platform/index.ts";
-import { simPlatform } from "../platform/sim/index.ts";
-import { encodeConsulUserEvent, serfNameOfEvent } from "../rpc/wire/index.ts";
+import { LAN_PROFILE } from "../../gossip/index.ts";
+import { startSerf, type Serf } from "../../gossip/serf/index.ts";
+import { regexMatcher } from "../../model/filter/index.ts";
+import { DEFAULT_SERVICE, type UserEventRequest } from "../../model/index.ts";
+import { noLogger } from "../../platform/index.ts";
+import { simPlatform } from "../../platform/sim/index.ts";
+import { encodeConsulUserEvent, serfNameOfEvent } from "../../rpc/wire/index.ts";
 import { UserEvents } from "./user-events.ts";
 
 /** Creates the user events of an agent in a pool without other members. */

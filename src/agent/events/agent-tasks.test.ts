@@ -1,11 +1,11 @@
 /** Changes to an agent through other agents, with simulated clusters and access control. */
 import { expect, test } from "vitest";
-import { testConfig } from "../config/testkit.ts";
-import { AGENT_TASK_QUERY, ZERO_AGENT_TASK } from "../model/index.ts";
-import { noLogger } from "../platform/index.ts";
-import type { Delegate } from "../rpc/index.ts";
+import { testConfig } from "../../config/testkit.ts";
+import { AGENT_TASK_QUERY, ZERO_AGENT_TASK } from "../../model/index.ts";
+import { noLogger } from "../../platform/index.ts";
+import type { Delegate } from "../../rpc/index.ts";
 import { AgentTasks } from "./agent-tasks.ts";
-import { localAgentUnderTest, startAgentCluster, type ClusterAgent } from "./testkit.ts";
+import { localAgentUnderTest, startAgentCluster, type ClusterAgent } from "../testkit.ts";
 
 const ROOT = "11111111-2222-4333-8444-555555555555";
 const OF_WEB = "22222222-2222-4333-8444-555555555555";

@@ -1,20 +1,25 @@
 /** Jobs of `consul exec`, with the state store of a server and simulated programs. */
 import { expect, test } from "vitest";
-import { RollcallError } from "../errors/index.ts";
-import { MILLISECOND } from "../encoding/go/index.ts";
-import { jsonEncoder, REMOTE_EXEC_EVENT, RemoteExecJob, type UserEvent } from "../model/index.ts";
-import { lineLogger } from "../platform/index.ts";
-import { simPlatform, type SimProcess, type SimProgram } from "../platform/sim/index.ts";
-import type { Delegate, MethodName } from "../rpc/index.ts";
+import { RollcallError } from "../../errors/index.ts";
+import { MILLISECOND } from "../../encoding/go/index.ts";
+import {
+  jsonEncoder,
+  REMOTE_EXEC_EVENT,
+  RemoteExecJob,
+  type UserEvent,
+} from "../../model/index.ts";
+import { lineLogger } from "../../platform/index.ts";
+import { simPlatform, type SimProcess, type SimProgram } from "../../platform/sim/index.ts";
+import type { Delegate, MethodName } from "../../rpc/index.ts";
 import {
   endpointsUnderTest,
   kvs,
   query,
   registration,
   session,
-} from "../server/endpoints/testkit.ts";
+} from "../../server/endpoints/testkit.ts";
 import { RemoteExec } from "./remote-exec.ts";
-import { startTestAgent } from "./testkit.ts";
+import { startTestAgent } from "../testkit.ts";
 
 const SESSION = "11111111-1111-4111-8111-111111111111";
 const ROOT = `_rexec/${SESSION}`;

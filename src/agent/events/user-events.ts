@@ -2,24 +2,30 @@
  * User events: fired by one agent, propagated by gossip, and stored by each agent that matches
  * their filters (Consul: agent/user_event.go).
  */
-import { messageOf, refused, RollcallError } from "../errors/index.ts";
-import type { SerfUserEvent } from "../gossip/serf/index.ts";
-import { withPrefix } from "../limits/index.ts";
-import { regexMatcher } from "../model/filter/index.ts";
+import { messageOf, refused, RollcallError } from "../../errors/index.ts";
+import type { SerfUserEvent } from "../../gossip/serf/index.ts";
+import { withPrefix } from "../../limits/index.ts";
+import { regexMatcher } from "../../model/filter/index.ts";
 import {
   createUuid,
   REMOTE_EXEC_EVENT,
   type NodeService,
   type UserEvent,
   type UserEventRequest,
-} from "../model/index.ts";
-import { pause, type Clock, type Logger, type Random, type Scheduler } from "../platform/index.ts";
+} from "../../model/index.ts";
+import {
+  pause,
+  type Clock,
+  type Logger,
+  type Random,
+  type Scheduler,
+} from "../../platform/index.ts";
 import {
   decodeConsulUserEvent,
   encodeConsulUserEvent,
   eventOfSerfName,
   USER_EVENT_VERSION,
-} from "../rpc/wire/index.ts";
+} from "../../rpc/wire/index.ts";
 
 const EVENTS_MAX = 256;
 /**

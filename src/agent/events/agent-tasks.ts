@@ -5,14 +5,14 @@
  * Gossip only starts a request to the leader: the task itself comes from there, after it has
  * checked the client's permissions.
  */
-import type { RuntimeConfig } from "../config/index.ts";
-import { messageOf, refused } from "../errors/index.ts";
-import type { IncomingQuery } from "../gossip/serf/index.ts";
-import { AGENT_TASK_QUERY, isAgentAction, type AgentTask } from "../model/index.ts";
-import type { Logger } from "../platform/index.ts";
-import type { Delegate } from "../rpc/index.ts";
-import type { LocalServices } from "./local/local-services.ts";
-import type { LocalState } from "./local/local-state.ts";
+import type { RuntimeConfig } from "../../config/index.ts";
+import { messageOf, refused } from "../../errors/index.ts";
+import type { IncomingQuery } from "../../gossip/serf/index.ts";
+import { AGENT_TASK_QUERY, isAgentAction, type AgentTask } from "../../model/index.ts";
+import type { Logger } from "../../platform/index.ts";
+import type { Delegate } from "../../rpc/index.ts";
+import type { LocalServices } from "../local/local-services.ts";
+import type { LocalState } from "../local/local-state.ts";
 
 interface AgentTasksOptions {
   readonly logger: Logger;

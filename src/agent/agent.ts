@@ -14,7 +14,7 @@
  */
 import type { RuntimeConfig } from "../config/index.ts";
 import { DisposableScope, withDiskDeadlines } from "../platform/index.ts";
-import { openAuditLog } from "./audit-log.ts";
+import { openAuditLog } from "./monitoring/audit-log.ts";
 import { createDeparture } from "./start/departure.ts";
 import { Notifications } from "./start/notifications.ts";
 import type { PoolName } from "./pools/gossip-pool.ts";

@@ -23,7 +23,7 @@ import {
   tlsWarnings,
   tryCertificates,
 } from "../../tls/index.ts";
-import { CollectorMetrics } from "../gauges.ts";
+import { CollectorMetrics } from "../monitoring/gauges.ts";
 import { loadNodeId } from "../identity/node-info.ts";
 import { keyMetrics, metricsNaming, sendMetrics } from "../telemetry/index.ts";
 import { withPersistedTokens } from "../identity/tokens.ts";

@@ -7,7 +7,7 @@ import { certificatesOf } from "../../tls/index.ts";
 import type { Departure } from "./departure.ts";
 import { waitForServiceChange } from "../local/local-state.ts";
 import type { Registrations } from "../local/registrations.ts";
-import { describeSelf } from "../self.ts";
+import { describeSelf } from "../monitoring/self.ts";
 import type { Base } from "./base.ts";
 import type { Cluster } from "./cluster.ts";
 import type { ConfigChanges } from "./config-changes.ts";

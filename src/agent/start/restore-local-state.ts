@@ -1,7 +1,7 @@
 /** Restores the services and checks of an agent, and starts to write them to the catalog. */
 import type { Gauge, Platform } from "../../platform/index.ts";
 import type { TlsConfigurator } from "../../tls/index.ts";
-import { DiskGauge, readGauges } from "../gauges.ts";
+import { DiskGauge, readGauges } from "../monitoring/gauges.ts";
 import { openRegistrationStore } from "../local/disk-registration-store.ts";
 import { restoreRegistrations } from "../local/load-registrations.ts";
 import { LocalState } from "../local/local-state.ts";

@@ -174,7 +174,7 @@ export const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
     "notify",
     "receiver token expect heartbeat_url ui_url",
   ),
-  "src/agent/audit-log.test.ts": below(
+  "src/agent/monitoring/audit-log.test.ts": below(
     "audit",
     "enabled sink sink.*.path sink.*.rotate_bytes sink.*.rotate_duration sink.*.rotate_max_files",
   ),

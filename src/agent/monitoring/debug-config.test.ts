@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { loadConfig } from "../config/index.ts";
-import { simPlatform } from "../platform/sim/index.ts";
+import { loadConfig } from "../../config/index.ts";
+import { simPlatform } from "../../platform/sim/index.ts";
 import { effectiveConfig } from "./debug-config.ts";
 
 async function debugConfigFor(...argv: string[]): Promise<Record<string, unknown>> {
@@ -21,7 +21,7 @@ const OMITTED_1_16 =
   /^\.(AutoConfig\.Authorizer\.(?!Enabled)|AutoReloadConfigCoalesce|Cache\.Logger|Cloud|ConnectTest|ConsulCoordinateUpdatePeriod|ConsulRaft|ConsulServer|Experiments|GRPCKeepalive|LocalProxy|PeeringTest|RaftLogStore|Reporting|Telemetry\.(EnableHost|Retry|PrometheusOpts\.(\w+Definitions|Registerer))|UIConfig\.(HCP|MetricsProvider(Files|Options)))/;
 
 test("has the names and values of Consul 1.16.4 for the same file", async () => {
-  const file = new URL("testdata/debug-config-1.16.json", import.meta.url);
+  const file = new URL("../testdata/debug-config-1.16.json", import.meta.url);
   const { hcl, DebugConfig } = JSON.parse(readFileSync(file, "utf8")) as {
     hcl: string;
     DebugConfig: { NodeID: string };

@@ -6,13 +6,13 @@
  * the decision.
  */
 import { dirname } from "node:path";
-import type { RuntimeConfig } from "../config/index.ts";
-import type { AuditedObject, AuditedRequest, AuditLog } from "../http/index.ts";
-import { formatTime, timeAt } from "../encoding/go/index.ts";
-import { FairBucket } from "../limits/index.ts";
-import { ANONYMOUS_ACCESSOR_ID, createUuid } from "../model/index.ts";
-import type { DisposableScope } from "../platform/index.ts";
-import { openLogFile, type LogFile, type Logger, type Platform } from "../platform/index.ts";
+import type { RuntimeConfig } from "../../config/index.ts";
+import type { AuditedObject, AuditedRequest, AuditLog } from "../../http/index.ts";
+import { formatTime, timeAt } from "../../encoding/go/index.ts";
+import { FairBucket } from "../../limits/index.ts";
+import { ANONYMOUS_ACCESSOR_ID, createUuid } from "../../model/index.ts";
+import type { DisposableScope } from "../../platform/index.ts";
+import { openLogFile, type LogFile, type Logger, type Platform } from "../../platform/index.ts";
 
 /** The size limit of one record of the audit log, with all its fields. */
 const RECORD_MAX_BYTES = 16 * 1024;

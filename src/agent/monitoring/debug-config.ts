@@ -3,11 +3,11 @@
  * Settings without an effect are included, as in Consul. Nomad places jobs of the service mesh by
  * `ConnectEnabled`, `GRPCPort` and `GRPCTLSPort`.
  */
-import { sortedEntries } from "../collections/index.ts";
-import { KEYS, withoutSecrets, type LoadedConfig, type RuntimeConfig } from "../config/index.ts";
-import { formatDuration, MILLISECOND, SECOND } from "../encoding/go/index.ts";
-import { BUILD_DATE, CONSUL_VERSION } from "../model/index.ts";
-import { hostPort } from "../platform/index.ts";
+import { sortedEntries } from "../../collections/index.ts";
+import { KEYS, withoutSecrets, type LoadedConfig, type RuntimeConfig } from "../../config/index.ts";
+import { formatDuration, MILLISECOND, SECOND } from "../../encoding/go/index.ts";
+import { BUILD_DATE, CONSUL_VERSION } from "../../model/index.ts";
+import { hostPort } from "../../platform/index.ts";
 
 type Values = ReturnType<LoadedConfig["debugConfig"]>;
 

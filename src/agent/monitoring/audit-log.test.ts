@@ -1,8 +1,8 @@
 /** @module-tag ci */
 import { expect, test } from "vitest";
-import { ROUTES } from "../http/routes/routes.ts";
-import { simPlatform } from "../platform/sim/index.ts";
-import { startTestAgent, type TestAgent } from "./testkit.ts";
+import { ROUTES } from "../../http/routes/routes.ts";
+import { simPlatform } from "../../platform/sim/index.ts";
+import { startTestAgent, type TestAgent } from "../testkit.ts";
 
 const ROOT = "11111111-2222-4333-8444-555555555555";
 const SECRET = "5e551011-0000-4000-8000-000000000002";

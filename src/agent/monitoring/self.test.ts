@@ -1,7 +1,7 @@
 /** @module-tag ci */
 import { expect, test } from "vitest";
-import { VERSION } from "../model/index.ts";
-import { startTestAgent } from "./testkit.ts";
+import { VERSION } from "../../model/index.ts";
+import { startTestAgent } from "../testkit.ts";
 
 /**
  * The names in the output of `consul info` 1.16.4, for a development agent, and Rollcall's section.

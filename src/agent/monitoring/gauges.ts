@@ -2,9 +2,9 @@
  * The gauges of an agent: its process, its memberships, and on a server those of
  * server/monitoring/gauges.ts.
  */
-import type { RuntimeConfig } from "../config/index.ts";
-import { MILLISECOND } from "../encoding/go/index.ts";
-import type { SerfMember } from "../gossip/serf/index.ts";
+import type { RuntimeConfig } from "../../config/index.ts";
+import { MILLISECOND } from "../../encoding/go/index.ts";
+import type { SerfMember } from "../../gossip/serf/index.ts";
 import {
   CLOCK_TAG,
   CONSUL_VERSION,
@@ -12,17 +12,17 @@ import {
   parseSyncErrorTag,
   SYNC_ERROR_TAG,
   SYNC_ERRORS,
-} from "../model/index.ts";
+} from "../../model/index.ts";
 import {
   everyAligned,
   PRIORITIES,
   type Gauge,
   type Meter,
   type Platform,
-} from "../platform/index.ts";
-import { poolLabels } from "./pools/gossip-pool.ts";
-import type { Pools } from "./pools/pools.ts";
-import type { Role } from "./role/role.ts";
+} from "../../platform/index.ts";
+import { poolLabels } from "../pools/gossip-pool.ts";
+import type { Pools } from "../pools/pools.ts";
+import type { Role } from "../role/role.ts";
 
 /**
  * Returns the current values of the agent's gauges. It is called whenever metrics are reported.

@@ -1,15 +1,15 @@
 /** The body of `/v1/agent/self`: identity, configuration and statistics of this agent. */
-import type { LoadedConfig, RuntimeConfig } from "../config/index.ts";
-import { formatLastContact } from "../encoding/go/index.ts";
-import { BUILD_DATE, CONSUL_VERSION, ENVOY_VERSIONS, VERSION } from "../model/index.ts";
-import { secondsTimestamp, type Platform } from "../platform/index.ts";
-import type { Consensus } from "../server/index.ts";
-import type { CertificateInfo } from "../tls/index.ts";
+import type { LoadedConfig, RuntimeConfig } from "../../config/index.ts";
+import { formatLastContact } from "../../encoding/go/index.ts";
+import { BUILD_DATE, CONSUL_VERSION, ENVOY_VERSIONS, VERSION } from "../../model/index.ts";
+import { secondsTimestamp, type Platform } from "../../platform/index.ts";
+import type { Consensus } from "../../server/index.ts";
+import type { CertificateInfo } from "../../tls/index.ts";
 import { effectiveConfig, sortedByKey } from "./debug-config.ts";
-import { toApiMember } from "./pools/members.ts";
-import { toNodeInfo } from "./identity/node-info.ts";
-import type { Pools } from "./pools/pools.ts";
-import type { Role } from "./role/role.ts";
+import { toApiMember } from "../pools/members.ts";
+import { toNodeInfo } from "../identity/node-info.ts";
+import type { Pools } from "../pools/pools.ts";
+import type { Role } from "../role/role.ts";
 
 export function describeSelf(options: SelfOptions): Record<string, unknown> {
   const { config, debugConfig, nodeId, pools } = options;

@@ -35,7 +35,7 @@ import {
 import { failWithUsage } from "./help/command-usage.ts";
 import { eventFilterFlags, fireEvent, readEventFilters } from "./event.ts";
 import { flag } from "./flags.ts";
-import { deleteKeys, putKey, readKey, readKeyNames } from "./kv/kv-api.ts";
+import { deleteKeys, putKey, readKey, readKeyNames } from "./api/kv-api.ts";
 import { prefixMessage } from "./lock/distributed-lock.ts";
 import { openSession, type SessionFields } from "./lock/session.ts";
 

@@ -11,7 +11,7 @@ import {
   type Command,
 } from "./command.ts";
 import { flag, type CommandFlag } from "./flags.ts";
-import { printable } from "./history/difference.ts";
+import { printable } from "./output/difference.ts";
 import { formatTable } from "./output/table.ts";
 
 type Time = UsageReport["Now"];

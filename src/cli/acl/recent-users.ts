@@ -5,7 +5,7 @@ import { jsonDecoder, struct, text, UsageReport } from "../../model/index.ts";
 import { deadlineSignal } from "../../platform/index.ts";
 import { unexpectedStatus, type ApiClient } from "../api/api-client.ts";
 import { Failure, type CommandContext } from "../command.ts";
-import { printable } from "../history/difference.ts";
+import { printable } from "../output/difference.ts";
 import { formatUseTable, lastUseOf, tableOf } from "../usage.ts";
 import { tokenKind } from "./token-kind.ts";
 

@@ -11,7 +11,7 @@ import { clientFlags, serverFlags } from "../client-flags.ts";
 import { Failure, prefixErrors, type Command, type CommandContext } from "../command.ts";
 import { confirmTarget, confirmTargetFlag, readTargetDatacenter } from "../confirm-target.ts";
 import { flag } from "../flags.ts";
-import { putKey } from "../kv/kv-api.ts";
+import { putKey } from "../api/kv-api.ts";
 import { Progress } from "../output/progress.ts";
 import { fromFlag, selectBackup, type SelectedBackup } from "./backup-source.ts";
 

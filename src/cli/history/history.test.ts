@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { kvs } from "../../server/endpoints/testkit.ts";
 import { runCli } from "../run-cli.ts";
 import { createTestHost, runScripted, startCommandFixture } from "../testkit.ts";
-import { formatDifference, linesOf } from "./difference.ts";
+import { formatDifference, linesOf } from "../output/difference.ts";
 
 async function start({ hasMesh = false } = {}) {
   const fixture = await startCommandFixture({ hasMesh });

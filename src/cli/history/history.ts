@@ -26,9 +26,9 @@ import {
 } from "../command.ts";
 import { confirmTarget, confirmTargetFlag } from "../confirm-target.ts";
 import { flag } from "../flags.ts";
-import { readKey } from "../kv/kv-api.ts";
+import { readKey } from "../api/kv-api.ts";
 import { formatTable } from "../output/table.ts";
-import { formatDifference, linesOf, printable } from "./difference.ts";
+import { formatDifference, linesOf, printable } from "../output/difference.ts";
 
 const DEFAULT_ROWS = 100;
 const decodePage = jsonDecoder(HistoryPage, { unknown: "ignore" });

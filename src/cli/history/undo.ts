@@ -11,7 +11,7 @@ import {
   type CommandContext,
 } from "../command.ts";
 import { flag } from "../flags.ts";
-import { formatDifference, linesOf, printable } from "./difference.ts";
+import { formatDifference, linesOf, printable } from "../output/difference.ts";
 
 export const undoFlags = [
   flag(

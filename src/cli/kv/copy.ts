@@ -10,9 +10,9 @@ import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { checkArgumentCount, Failure, prefixErrors, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
-import { putKey, readKey, withoutLeadingSlash } from "./kv-api.ts";
+import { putKey, readKey, withoutLeadingSlash } from "../api/kv-api.ts";
 import { readEntries } from "./key-pages.ts";
-import { runKeyOperations } from "./kv-transaction.ts";
+import { runKeyOperations } from "../api/kv-transaction.ts";
 
 const FLAGS = [
   ...clientFlags,

@@ -3,7 +3,7 @@ import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
 import { prefixErrors, Failure, checkArgumentCount, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
-import { deleteKeys, withoutLeadingSlash } from "./kv-api.ts";
+import { deleteKeys, withoutLeadingSlash } from "../api/kv-api.ts";
 
 export const kvDelete: Command = {
   name: "kv delete",

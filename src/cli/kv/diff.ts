@@ -5,7 +5,7 @@ import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { checkArgumentCount, Failure, type Command } from "../command.ts";
 import { readEntries } from "./key-pages.ts";
-import { withoutLeadingSlash } from "./kv-api.ts";
+import { withoutLeadingSlash } from "../api/kv-api.ts";
 
 /** The exit code if there are differences. */
 const DIFFERENT = 2;

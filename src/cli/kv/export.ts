@@ -8,7 +8,7 @@ import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
 import { prefixErrors, checkArgumentCount, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
-import { readPrefix, withoutLeadingSlash } from "./kv-api.ts";
+import { readPrefix, withoutLeadingSlash } from "../api/kv-api.ts";
 
 const quote = jsonEncoder(text());
 

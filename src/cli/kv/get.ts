@@ -5,7 +5,7 @@ import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
 import { prefixErrors, Failure, checkArgumentCount, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
-import { listKeys, readKey, readPrefix, withoutLeadingSlash } from "./kv-api.ts";
+import { listKeys, readKey, readPrefix, withoutLeadingSlash } from "../api/kv-api.ts";
 import { alignTabs } from "../output/table.ts";
 
 export const kvGet: Command = {

@@ -8,7 +8,7 @@ import { Failure, readData, prefixErrors, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
 import { Progress } from "../output/progress.ts";
 import { unmarshalJson } from "../unmarshal-json.ts";
-import { putKey } from "./kv-api.ts";
+import { putKey } from "../api/kv-api.ts";
 
 const Entry = struct("Entry", { key: text(), flags: uint64(), value: text() });
 type Entry = Static<typeof Entry>;

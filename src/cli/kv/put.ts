@@ -5,7 +5,7 @@ import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
 import { Failure, readData, prefixErrors, type Command, type CommandContext } from "../command.ts";
 import { flag } from "../flags.ts";
-import { putKey, type WriteOptions } from "./kv-api.ts";
+import { putKey, type WriteOptions } from "../api/kv-api.ts";
 
 export const kvPut: Command = {
   name: "kv put",

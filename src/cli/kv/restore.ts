@@ -16,7 +16,7 @@ import { flag } from "../flags.ts";
 import { readHistory } from "../history/history.ts";
 import { runUndo, undoFlags } from "../history/undo.ts";
 import { alignTabs } from "../output/table.ts";
-import { putKey, readKey, readVersions, withoutLeadingSlash } from "./kv-api.ts";
+import { putKey, readKey, readVersions, withoutLeadingSlash } from "../api/kv-api.ts";
 
 const NO_BYTES = new Uint8Array();
 

@@ -5,7 +5,7 @@ import { clientFlags, serverFlags } from "../client-flags.ts";
 import { checkArgumentCount, Failure, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
 import { readNames } from "./key-pages.ts";
-import { withoutLeadingSlash } from "./kv-api.ts";
+import { withoutLeadingSlash } from "../api/kv-api.ts";
 
 export const kvTree: Command = {
   name: "kv tree",

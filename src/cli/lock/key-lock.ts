@@ -6,7 +6,7 @@
 import { refused, RollcallError } from "../../errors/index.ts";
 import type { DirEntry } from "../../model/index.ts";
 import { pause } from "../../platform/index.ts";
-import { deleteKeys, putKey, readKey } from "../kv/kv-api.ts";
+import { deleteKeys, putKey, readKey } from "../api/kv-api.ts";
 import { prefixMessage, type DistributedLock, type LockOptions } from "./distributed-lock.ts";
 import { EXCLUSIVE_MS } from "./lease.ts";
 

@@ -17,7 +17,7 @@ import {
   type Interruption,
 } from "../command.ts";
 import { flag, type CommandFlags } from "../flags.ts";
-import { checkCanWaitFor } from "../kv/kv-transaction.ts";
+import { checkCanWaitFor } from "../api/kv-transaction.ts";
 import {
   acquireTimeout,
   monitorLock,

@@ -19,7 +19,7 @@ import {
   struct,
   type DirEntry,
 } from "../../model/index.ts";
-import { deleteKeys, putKey, readKey, readPrefix } from "../kv/kv-api.ts";
+import { deleteKeys, putKey, readKey, readPrefix } from "../api/kv-api.ts";
 import {
   prefixMessage,
   type AcquiredLock,

@@ -9,9 +9,13 @@ import type { DirEntry } from "../../../model/index.ts";
 import { deadlineSignal, type Clock } from "../../../platform/index.ts";
 import { unexpectedStatus, type ApiClient, type ApiRequest } from "../../api/api-client.ts";
 import { Failure } from "../../command.ts";
-import { printable } from "../../history/difference.ts";
+import { printable } from "../../output/difference.ts";
 import { readHistory } from "../../history/history.ts";
-import { decodeKeyResults, encodeKeyOperations, type KeyOperation } from "../kv-transaction.ts";
+import {
+  decodeKeyResults,
+  encodeKeyOperations,
+  type KeyOperation,
+} from "../../api/kv-transaction.ts";
 import { formatCount, hasReplacedBytes } from "./key-folder.ts";
 import { describeChangedKeys } from "./other-writers.ts";
 import type { Change } from "./sync-plan.ts";

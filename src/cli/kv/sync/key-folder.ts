@@ -5,8 +5,8 @@
 import { isRedirectedKey, type DirEntry } from "../../../model/index.ts";
 import type { ApiClient } from "../../api/api-client.ts";
 import { Failure, prefixErrors } from "../../command.ts";
-import { printable } from "../../history/difference.ts";
-import { readPrefix, withoutLeadingSlash } from "../kv-api.ts";
+import { printable } from "../../output/difference.ts";
+import { readPrefix, withoutLeadingSlash } from "../../api/kv-api.ts";
 
 /** The maximum number of problems that an error lists. */
 const PROBLEMS_MAX = 20;

@@ -4,8 +4,8 @@ import { deadlineSignal } from "../../../platform/index.ts";
 import { RETRY_KEY } from "../../../status/index.ts";
 import type { ApiClient } from "../../api/api-client.ts";
 import { Failure, prefixErrors, type CommandContext } from "../../command.ts";
-import { printable } from "../../history/difference.ts";
-import { putKey } from "../kv-api.ts";
+import { printable } from "../../output/difference.ts";
+import { putKey } from "../../api/kv-api.ts";
 import { overlaps, RolloutReader } from "../rollout-reader.ts";
 import { READ_TIMEOUT_MS } from "./wait-for-rollouts.ts";
 

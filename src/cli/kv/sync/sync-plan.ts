@@ -1,7 +1,7 @@
 /** Compares files with keys, and describes the changes that make the keys equal to the files. */
 import { compareKeys } from "../../../encoding/go/index.ts";
 import { sameBytes, type DirEntry } from "../../../model/index.ts";
-import { formatDifference, linesOf, printable } from "../../history/difference.ts";
+import { formatDifference, linesOf, printable } from "../../output/difference.ts";
 import { formatCount, hasReplacedBytes, isSyncedEntry } from "./key-folder.ts";
 import type { Files } from "./read-files.ts";
 

@@ -11,8 +11,8 @@ import {
   type CommandContext,
 } from "../../command.ts";
 import { flag } from "../../flags.ts";
-import { printable } from "../../history/difference.ts";
-import { readKey, readPrefix } from "../kv-api.ts";
+import { printable } from "../../output/difference.ts";
+import { readKey, readPrefix } from "../../api/kv-api.ts";
 import {
   applyBatches,
   findUndoIndex,

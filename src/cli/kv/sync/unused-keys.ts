@@ -1,7 +1,7 @@
 /** Ends `rollcall kv sync -wait`: names the changed keys that don't reach their apps. */
 import type { Rollout } from "../../../status/index.ts";
 import type { CommandContext } from "../../command.ts";
-import { printable } from "../../history/difference.ts";
+import { printable } from "../../output/difference.ts";
 import type { RolloutTarget } from "../rollout-reader.ts";
 
 /** The exit code if a changed key reaches none of the services that read its folder. */

@@ -18,7 +18,7 @@ import {
   type ApiClient,
   type ApiRequest,
   type ApiResponse,
-} from "../api/api-client.ts";
+} from "./api-client.ts";
 import type { runKeyOperation as KeyOperation } from "./kv-transaction.ts";
 
 const decodeEntries = jsonDecoder(list(DirEntry), { unknown: "ignore" });

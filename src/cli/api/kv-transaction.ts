@@ -11,7 +11,7 @@ import {
   TxnResponse,
   type DirEntry,
 } from "../../model/index.ts";
-import { unexpectedStatus, type ApiClient, type ApiResponse } from "../api/api-client.ts";
+import { unexpectedStatus, type ApiClient, type ApiResponse } from "./api-client.ts";
 import { Failure } from "../command.ts";
 
 const encodeOps = jsonEncoder(ApiTxnOps);

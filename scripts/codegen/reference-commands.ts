@@ -1,7 +1,7 @@
 /** Generates the reference of the commands from their help. */
-import { clientFlags, serverFlags } from "../../src/cli/client-flags.ts";
-import type { Command } from "../../src/cli/command.ts";
-import type { CommandFlag } from "../../src/cli/flags.ts";
+import { clientFlags, serverFlags } from "../../src/cli/base/client-flags.ts";
+import type { Command } from "../../src/cli/base/command.ts";
+import type { CommandFlag } from "../../src/cli/base/flags.ts";
 import { COMMANDS } from "../../src/cli/registry.ts";
 import { markdownTable } from "./markdown-table.ts";
 

@@ -7,7 +7,7 @@ import packageJson from "../../package.json" with { type: "json" };
 import { VERSION } from "../model/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { runCli } from "./run-cli.ts";
-import { compileStatusPattern } from "./status-pattern.ts";
+import { compileStatusPattern } from "./base/status-pattern.ts";
 import { AGENT_ADDRESS, createTestHost, runScripted } from "./testkit.ts";
 
 const written = [{ status: 200, body: "true\n" }];

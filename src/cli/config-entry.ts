@@ -17,16 +17,16 @@ import {
   type TSchema,
 } from "../model/index.ts";
 import { createApiClient } from "./api/api-client.ts";
-import { clientFlags, scopeFlags, serverFlags } from "./client-flags.ts";
+import { clientFlags, scopeFlags, serverFlags } from "./base/client-flags.ts";
 import {
   Failure,
   prefixErrors,
   readNamedFile,
   type Command,
   type CommandContext,
-} from "./command.ts";
-import { flag, type CommandFlag, type CommandFlags } from "./flags.ts";
-import { decodeWithLine } from "./unmarshal-json.ts";
+} from "./base/command.ts";
+import { flag, type CommandFlag, type CommandFlags } from "./base/flags.ts";
+import { decodeWithLine } from "./base/unmarshal-json.ts";
 
 const commonFlags: readonly CommandFlag[] = [...clientFlags, ...serverFlags, ...scopeFlags];
 const kindFlag = flag("text", "kind", "Kind of config entry, such as service-defaults.");

@@ -8,15 +8,15 @@ import { jsonDecoder, struct, text } from "../model/index.ts";
 import { listLogFiles, makeParentDirectory, pause, secondsTimestamp } from "../platform/index.ts";
 import { packFiles } from "../server/snapshot/index.ts";
 import { createApiClient, type ApiClient } from "./api/api-client.ts";
-import { clientFlags } from "./client-flags.ts";
+import { clientFlags } from "./base/client-flags.ts";
 import {
   abortOnSignal,
   Failure,
   readNamedFile,
   type Command,
   type CommandContext,
-} from "./command.ts";
-import { flag, type CommandFlags } from "./flags.ts";
+} from "./base/command.ts";
+import { flag, type CommandFlags } from "./base/flags.ts";
 
 const TARGETS = ["metrics", "logs", "pprof", "host", "agent", "members"] as const;
 type Target = (typeof TARGETS)[number];

@@ -2,11 +2,11 @@
 import type { Query } from "../encoding/go/index.ts";
 import { jsonDecoder, struct, text } from "../model/index.ts";
 import { createApiClient, readSelfIfAllowed, type ApiClient } from "./api/api-client.ts";
-import { clientFlags } from "./client-flags.ts";
-import { prefixErrors, Failure, type Command } from "./command.ts";
-import { failWithUsage } from "./help/command-usage.ts";
-import { flag, type CommandFlag, type CommandFlags } from "./flags.ts";
-import { findPatternError } from "./status-pattern.ts";
+import { clientFlags } from "./base/client-flags.ts";
+import { prefixErrors, Failure, type Command } from "./base/command.ts";
+import { failWithUsage } from "./base/command-usage.ts";
+import { flag, type CommandFlag, type CommandFlags } from "./base/flags.ts";
+import { findPatternError } from "./base/status-pattern.ts";
 
 const decodeEvent = jsonDecoder(struct("UserEvent", { ID: text() }), { unknown: "ignore" });
 

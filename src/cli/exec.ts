@@ -23,18 +23,18 @@ import {
   type AgentSelf,
   type ApiClient,
 } from "./api/api-client.ts";
-import { shellFlag } from "./child-program.ts";
-import { clientFlags, serverFlags } from "./client-flags.ts";
+import { shellFlag } from "./base/child-program.ts";
+import { clientFlags, serverFlags } from "./base/client-flags.ts";
 import {
   abortOnSignal,
   Failure,
   prefixErrors,
   type Command,
   type CommandContext,
-} from "./command.ts";
-import { failWithUsage } from "./help/command-usage.ts";
+} from "./base/command.ts";
+import { failWithUsage } from "./base/command-usage.ts";
 import { eventFilterFlags, fireEvent, readEventFilters } from "./event.ts";
-import { flag } from "./flags.ts";
+import { flag } from "./base/flags.ts";
 import { deleteKeys, putKey, readKey, readKeyNames } from "./api/kv-api.ts";
 import { prefixMessage } from "./lock/distributed-lock.ts";
 import { openSession, type SessionFields } from "./lock/session.ts";

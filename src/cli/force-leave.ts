@@ -1,9 +1,9 @@
 /** `rollcall force-leave`: forces a failed member into the `left` state. */
 import { createApiClient } from "./api/api-client.ts";
-import { clientFlags, partitionFlag } from "./client-flags.ts";
-import { prefixErrors, type Command } from "./command.ts";
-import { failWithUsage } from "./help/command-usage.ts";
-import { flag } from "./flags.ts";
+import { clientFlags, partitionFlag } from "./base/client-flags.ts";
+import { prefixErrors, type Command } from "./base/command.ts";
+import { failWithUsage } from "./base/command-usage.ts";
+import { flag } from "./base/flags.ts";
 
 export const forceLeave: Command = {
   name: "force-leave",

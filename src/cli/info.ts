@@ -2,8 +2,8 @@
 import { sortedEntries } from "../collections/index.ts";
 import { jsonDecoder, map, struct, text } from "../model/index.ts";
 import { createApiClient } from "./api/api-client.ts";
-import { clientFlags } from "./client-flags.ts";
-import { prefixErrors, type Command } from "./command.ts";
+import { clientFlags } from "./base/client-flags.ts";
+import { prefixErrors, type Command } from "./base/command.ts";
 
 const decodeStats = jsonDecoder(struct("Self", { Stats: map(map(text())) }), {
   unknown: "ignore",

@@ -26,17 +26,17 @@ import {
   type ApiClient,
   type ApiResponse,
 } from "./api/api-client.ts";
-import { clientFlags, scopeFlags, serverFlags } from "./client-flags.ts";
+import { clientFlags, scopeFlags, serverFlags } from "./base/client-flags.ts";
 import {
   Failure,
   prefixErrors,
   readNamedFile,
   type Command,
   type CommandContext,
-} from "./command.ts";
-import { flag, type CommandFlag } from "./flags.ts";
+} from "./base/command.ts";
+import { flag, type CommandFlag } from "./base/flags.ts";
 import { formatTable } from "./output/table.ts";
-import { decodeWithLine } from "./unmarshal-json.ts";
+import { decodeWithLine } from "./base/unmarshal-json.ts";
 
 const PATH = "/v1/connect/intentions";
 const requestFlags: readonly CommandFlag[] = [...clientFlags, ...serverFlags, ...scopeFlags];

@@ -1,10 +1,10 @@
 /** `rollcall join`: makes a running agent join a cluster. */
 import { messageOf, RollcallError } from "../errors/index.ts";
 import { createApiClient } from "./api/api-client.ts";
-import { clientFlags, partitionFlag } from "./client-flags.ts";
-import { Failure, type Command } from "./command.ts";
-import { failWithUsage } from "./help/command-usage.ts";
-import { flag } from "./flags.ts";
+import { clientFlags, partitionFlag } from "./base/client-flags.ts";
+import { Failure, type Command } from "./base/command.ts";
+import { failWithUsage } from "./base/command-usage.ts";
+import { flag } from "./base/flags.ts";
 
 export const join: Command = {
   name: "join",

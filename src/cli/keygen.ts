@@ -1,6 +1,6 @@
 /** `rollcall keygen`: generates a gossip encryption key. */
 import { encodeBase64 } from "../encoding/go/index.ts";
-import type { Command } from "./command.ts";
+import type { Command } from "./base/command.ts";
 
 const KEY_BYTES = 32;
 

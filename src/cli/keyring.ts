@@ -3,11 +3,11 @@ import { sortedEntries } from "../collections/index.ts";
 import type { Query } from "../encoding/go/index.ts";
 import { bool, int, jsonDecoder, list, map, struct, text, type Static } from "../model/index.ts";
 import { createApiClient, type ApiClient } from "./api/api-client.ts";
-import { clientFlags } from "./client-flags.ts";
-import { Failure, type Command } from "./command.ts";
-import { formatCommandUsage } from "./help/command-usage.ts";
+import { clientFlags } from "./base/client-flags.ts";
+import { Failure, type Command } from "./base/command.ts";
+import { formatCommandUsage } from "./base/command-usage.ts";
 import { messageOf, RollcallError } from "../errors/index.ts";
-import { flag, type CommandFlags } from "./flags.ts";
+import { flag, type CommandFlags } from "./base/flags.ts";
 
 const KeyringResponse = struct("KeyringResponse", {
   WAN: bool(),

@@ -1,8 +1,8 @@
 /** `rollcall leave`: makes the agent leave its cluster gracefully and stop. */
 import { createApiClient } from "./api/api-client.ts";
-import { clientFlags } from "./client-flags.ts";
-import { prefixErrors, type Command } from "./command.ts";
-import { formatCommandUsage } from "./help/command-usage.ts";
+import { clientFlags } from "./base/client-flags.ts";
+import { prefixErrors, type Command } from "./base/command.ts";
+import { formatCommandUsage } from "./base/command-usage.ts";
 
 export const leave: Command = {
   name: "leave",

@@ -1,5 +1,5 @@
 /** `rollcall licenses`: prints the licenses of Rollcall and its dependencies. */
-import type { Command } from "./command.ts";
+import type { Command } from "./base/command.ts";
 
 export const licenses: Command = {
   name: "licenses",

@@ -3,9 +3,9 @@
  */
 import { HealthCheck, jsonDecoder, map } from "../model/index.ts";
 import { createApiClient, readSelfIfAllowed, type ApiClient } from "./api/api-client.ts";
-import { clientFlags } from "./client-flags.ts";
-import { prefixErrors, Failure, type Command, type CommandContext } from "./command.ts";
-import { flag } from "./flags.ts";
+import { clientFlags } from "./base/client-flags.ts";
+import { prefixErrors, Failure, type Command, type CommandContext } from "./base/command.ts";
+import { flag } from "./base/flags.ts";
 
 const decodeChecks = jsonDecoder(map(HealthCheck), { unknown: "ignore" });
 

@@ -16,10 +16,10 @@ import {
   type Static,
 } from "../model/index.ts";
 import { createApiClient } from "./api/api-client.ts";
-import { clientFlags, partitionFlag } from "./client-flags.ts";
-import { prefixErrors, type Command } from "./command.ts";
-import { flag } from "./flags.ts";
-import { compileStatusPattern } from "./status-pattern.ts";
+import { clientFlags, partitionFlag } from "./base/client-flags.ts";
+import { prefixErrors, type Command } from "./base/command.ts";
+import { flag } from "./base/flags.ts";
+import { compileStatusPattern } from "./base/status-pattern.ts";
 import { formatTable } from "./output/table.ts";
 
 const Member = struct("AgentMember", {

@@ -1,8 +1,8 @@
 /** `rollcall monitor`: streams the logs of the agent. */
 import { createApiClient } from "./api/api-client.ts";
-import { clientFlags } from "./client-flags.ts";
-import { abortOnSignal, prefixErrors, type Command } from "./command.ts";
-import { flag } from "./flags.ts";
+import { clientFlags } from "./base/client-flags.ts";
+import { abortOnSignal, prefixErrors, type Command } from "./base/command.ts";
+import { flag } from "./base/flags.ts";
 
 const DISCONNECTED =
   "\nRemote side ended the monitor! This usually means that the\nremote side has exited or crashed.\n";

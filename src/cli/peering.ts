@@ -8,15 +8,15 @@ import {
   PeeringTokenResponse,
 } from "../model/index.ts";
 import { createApiClient, type ApiClient } from "./api/api-client.ts";
-import { clientFlags, partitionFlag } from "./client-flags.ts";
+import { clientFlags, partitionFlag } from "./base/client-flags.ts";
 import {
   checkArgumentCount,
   Failure,
   prefixErrors,
   type Command,
   type CommandContext,
-} from "./command.ts";
-import { flag } from "./flags.ts";
+} from "./base/command.ts";
+import { flag } from "./base/flags.ts";
 import { formatTable } from "./output/table.ts";
 
 const IGNORE = { unknown: "ignore" } as const;

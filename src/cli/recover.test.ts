@@ -10,8 +10,8 @@ import { bootstrap } from "../raft/index.ts";
 import { toWalEntry } from "../raft/core/entry.ts";
 import { openRaftStorage } from "../server/consensus/raft-storage.ts";
 import { encodeCommand } from "../server/state/index.ts";
-import { Failure } from "./command.ts";
-import { parseCommandFlags } from "./flags.ts";
+import { Failure } from "./base/command.ts";
+import { parseCommandFlags } from "./base/flags.ts";
 import { recover as command } from "./recover.ts";
 import { createTestHost } from "./testkit.ts";
 

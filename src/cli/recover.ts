@@ -13,8 +13,8 @@ import {
   Failure,
   type Command,
   type CommandContext,
-} from "./command.ts";
-import { flag } from "./flags.ts";
+} from "./base/command.ts";
+import { flag } from "./base/flags.ts";
 
 export const recover: Command = {
   name: "recover",

@@ -1,6 +1,6 @@
 import { assert, describe, expect, test } from "vitest";
-import { clientFlags, serverFlags } from "./client-flags.ts";
-import { parseCommandFlags } from "./flags.ts";
+import { clientFlags, serverFlags } from "./base/client-flags.ts";
+import { parseCommandFlags } from "./base/flags.ts";
 import { COMMANDS, GROUPS, UNSUPPORTED_COMMANDS } from "./registry.ts";
 import { runScripted } from "./testkit.ts";
 

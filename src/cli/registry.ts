@@ -2,7 +2,7 @@
  * All commands and groups. A command is imported when it runs, so that `rollcall kv get` does not
  * load the agent.
  */
-import type { Command } from "./command.ts";
+import type { Command } from "./base/command.ts";
 
 export interface CommandRow {
   readonly synopsis: string;
@@ -359,7 +359,7 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
   },
   man: {
     synopsis: "Prints the man page",
-    load: async () => (await import("./help/man.ts")).createManCommand(COMMANDS),
+    load: async () => (await import("./man.ts")).createManCommand(COMMANDS),
   },
   members: {
     synopsis: "Lists cluster members",

@@ -1,7 +1,7 @@
 /** `rollcall reload`: makes the agent reload its configuration files. */
 import { createApiClient } from "./api/api-client.ts";
-import { clientFlags } from "./client-flags.ts";
-import { prefixErrors, type Command } from "./command.ts";
+import { clientFlags } from "./base/client-flags.ts";
+import { prefixErrors, type Command } from "./base/command.ts";
 
 export const reload: Command = {
   name: "reload",

@@ -4,10 +4,10 @@
 import { distanceNs, jsonDecoder, list, NodeCoordinate, struct, text } from "../model/index.ts";
 import type { Static } from "../model/index.ts";
 import { createApiClient, readAgentSelf, type ApiClient } from "./api/api-client.ts";
-import { clientFlags } from "./client-flags.ts";
-import { prefixErrors, Failure, type Command } from "./command.ts";
-import { failWithUsage } from "./help/command-usage.ts";
-import { flag } from "./flags.ts";
+import { clientFlags } from "./base/client-flags.ts";
+import { prefixErrors, Failure, type Command } from "./base/command.ts";
+import { failWithUsage } from "./base/command-usage.ts";
+import { flag } from "./base/flags.ts";
 
 const DatacenterCoordinates = struct("CoordinateDatacenterMap", {
   Datacenter: text(),

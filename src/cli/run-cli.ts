@@ -5,9 +5,9 @@
  * an error goes to stderr with code 1, or 127 for an unknown command.
  */
 import { messageOf, RollcallError } from "../errors/index.ts";
-import { Failure, type CliHost, type Command } from "./command.ts";
-import { formatCommandUsage } from "./help/command-usage.ts";
-import { parseCommandFlags, type FlagLine } from "./flags.ts";
+import { Failure, type CliHost, type Command } from "./base/command.ts";
+import { formatCommandUsage } from "./base/command-usage.ts";
+import { parseCommandFlags, type FlagLine } from "./base/flags.ts";
 import { formatGroupHelp, formatMainHelp } from "./help/main-help.ts";
 import { COMMANDS, GROUPS, UNSUPPORTED_COMMANDS } from "./registry.ts";
 import { painterFor } from "./output/terminal.ts";

@@ -13,7 +13,7 @@ import type { Delegate, MethodName } from "../rpc/index.ts";
 import { startServer } from "../server/index.ts";
 import { testConfig } from "../config/testkit.ts";
 import { NODE_ID, singleServerPool } from "../server/testkit.ts";
-import type { Child, ChildEnd, ChildRequest, CliHost, SignalName } from "./command.ts";
+import type { Child, ChildEnd, ChildRequest, CliHost, SignalName } from "./base/command.ts";
 import { runCli } from "./run-cli.ts";
 
 /** Address of the scripted agent, and of the proxy with which the transcripts were recorded. */

@@ -1,9 +1,9 @@
 /** `rollcall top`: prints the callers that cause the most load. */
 import { jsonDecoder, Top, type TopCounts } from "../model/index.ts";
 import { createApiClient } from "./api/api-client.ts";
-import { clientFlags, serverFlags } from "./client-flags.ts";
-import { checkArgumentCount, Failure, prefixErrors, type Command } from "./command.ts";
-import { flag } from "./flags.ts";
+import { clientFlags, serverFlags } from "./base/client-flags.ts";
+import { checkArgumentCount, Failure, prefixErrors, type Command } from "./base/command.ts";
+import { flag } from "./base/flags.ts";
 import { formatTable, printable } from "./output/table.ts";
 
 const decodeTop = jsonDecoder(Top, { unknown: "ignore" });

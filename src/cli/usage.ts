@@ -2,15 +2,15 @@
 import { formatTime, timeAt, wallMsOf } from "../encoding/go/index.ts";
 import { jsonDecoder, UsageReport, type Use, type UsageVerdict } from "../model/index.ts";
 import { createApiClient, type ApiClient } from "./api/api-client.ts";
-import { clientFlags, serverFlags } from "./client-flags.ts";
+import { clientFlags, serverFlags } from "./base/client-flags.ts";
 import {
   checkArgumentCount,
   checkFlagOrder,
   Failure,
   prefixErrors,
   type Command,
-} from "./command.ts";
-import { flag, type CommandFlag } from "./flags.ts";
+} from "./base/command.ts";
+import { flag, type CommandFlag } from "./base/flags.ts";
 import { printable } from "./output/difference.ts";
 import { formatTable } from "./output/table.ts";
 

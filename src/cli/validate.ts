@@ -1,8 +1,8 @@
 /** `rollcall validate`: validates configuration files as an agent does at its start. */
 import { findCertificateFaults, requireStartable } from "../agent/index.ts";
 import { loadConfigFiles } from "../config/index.ts";
-import { prefixErrors, Failure, type Command } from "./command.ts";
-import { flag } from "./flags.ts";
+import { prefixErrors, Failure, type Command } from "./base/command.ts";
+import { flag } from "./base/flags.ts";
 
 export const validate: Command = {
   name: "validate",

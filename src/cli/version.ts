@@ -1,7 +1,7 @@
 /** `rollcall version`. The output has Consul's format, since scripts parse it. */
 import { BUILD_DATE, CONSUL_VERSION, VERSION } from "../model/index.ts";
-import { Failure, type Command } from "./command.ts";
-import { flag } from "./flags.ts";
+import { Failure, type Command } from "./base/command.ts";
+import { flag } from "./base/flags.ts";
 
 /** Versions of Consul's agent protocol. */
 const PROTOCOL = { default: 2, min: 2, max: 3 } as const;

@@ -4,8 +4,13 @@ import { prettyJson } from "../model/index.ts";
 import { lineLogger, type Logger } from "../platform/index.ts";
 import { watchChanges, planWatch, type WatchParameter } from "../agent/watches/index.ts";
 import { createApiClient, readSelfIfAllowed } from "./api/api-client.ts";
-import { toChildCommand, describeExitError, shellFlag, startProgram } from "./child-program.ts";
-import { clientFlags, serverFlags } from "./client-flags.ts";
+import {
+  toChildCommand,
+  describeExitError,
+  shellFlag,
+  startProgram,
+} from "./base/child-program.ts";
+import { clientFlags, serverFlags } from "./base/client-flags.ts";
 import {
   abortOnSignal,
   Failure,
@@ -15,9 +20,9 @@ import {
   type Command,
   type CommandContext,
   type Interruption,
-} from "./command.ts";
-import { failWithUsage } from "./help/command-usage.ts";
-import { flag } from "./flags.ts";
+} from "./base/command.ts";
+import { failWithUsage } from "./base/command-usage.ts";
+import { flag } from "./base/flags.ts";
 
 /** Watch types that Consul supports only in agents and proxies. */
 const AGENT_ONLY = new Set(["connect_roots", "connect_leaf", "agent_service"]);

@@ -11,9 +11,15 @@ import {
   jsonEncoder,
   map,
 } from "../../model/index.ts";
-import { Failure, prefixErrors, readText, type Command, type CommandContext } from "../command.ts";
-import { flag, type CommandFlag } from "../flags.ts";
-import { unmarshalJson } from "../unmarshal-json.ts";
+import {
+  Failure,
+  prefixErrors,
+  readText,
+  type Command,
+  type CommandContext,
+} from "../base/command.ts";
+import { flag, type CommandFlag } from "../base/flags.ts";
+import { unmarshalJson } from "../base/unmarshal-json.ts";
 import {
   createDeleteCommand,
   createListCommand,

@@ -3,8 +3,8 @@
  * permissions to logins.
  */
 import { AclBindingRule } from "../../model/index.ts";
-import type { Command } from "../command.ts";
-import { flag, type CommandFlag, type CommandFlags } from "../flags.ts";
+import type { Command } from "../base/command.ts";
+import { flag, type CommandFlag, type CommandFlags } from "../base/flags.ts";
 import {
   createDeleteCommand,
   createListCommand,

@@ -1,7 +1,7 @@
 /** `rollcall acl bootstrap`: creates the first token. */
 import { messageOf, RollcallError } from "../../errors/index.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
-import { Failure, prefixErrors, readNamedFile, type Command } from "../command.ts";
+import { clientFlags, serverFlags } from "../base/client-flags.ts";
+import { Failure, prefixErrors, readNamedFile, type Command } from "../base/command.ts";
 import { formatFlag, openAclApi, printRecord } from "./record-output.ts";
 import { tokenKind } from "./token-kind.ts";
 

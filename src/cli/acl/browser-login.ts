@@ -13,7 +13,7 @@ import {
   type AclToken,
 } from "../../model/index.ts";
 import type { ApiClient } from "../api/api-client.ts";
-import { abortOnSignal, Failure, prefixErrors, type CommandContext } from "../command.ts";
+import { abortOnSignal, Failure, prefixErrors, type CommandContext } from "../base/command.ts";
 import { tokenKind } from "./token-kind.ts";
 
 const encodeStart = jsonEncoder(AclOidcAuthUrlParams);

@@ -18,7 +18,7 @@ import {
   type Static,
 } from "../../model/index.ts";
 import type { ApiClient } from "../api/api-client.ts";
-import { Failure, prefixErrors } from "../command.ts";
+import { Failure, prefixErrors } from "../base/command.ts";
 import {
   formatNodeIdentity,
   formatServiceIdentity,

@@ -1,10 +1,10 @@
 /** `rollcall acl explain`: tells which rule allows or denies an access. */
 import { AclExplanation, jsonDecoder, list } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
-import { failWithUsage } from "../help/command-usage.ts";
-import { prefixErrors, type Command } from "../command.ts";
-import { flag } from "../flags.ts";
+import { clientFlags, serverFlags } from "../base/client-flags.ts";
+import { failWithUsage } from "../base/command-usage.ts";
+import { prefixErrors, type Command } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 
 const decode = jsonDecoder(AclExplanation, { unknown: "ignore" });
 const decodeList = jsonDecoder(list(AclExplanation), { unknown: "ignore" });

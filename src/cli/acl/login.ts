@@ -4,15 +4,15 @@
 import { jsonEncoder, map, omitEmpty, struct, text, type AclToken } from "../../model/index.ts";
 import { makeParentDirectory, type Disk } from "../../platform/index.ts";
 import { createApiClient, type ApiClient } from "../api/api-client.ts";
-import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
+import { clientFlags, scopeFlags, serverFlags } from "../base/client-flags.ts";
 import {
   Failure,
   prefixErrors,
   readNamedFile,
   type Command,
   type CommandContext,
-} from "../command.ts";
-import { flag } from "../flags.ts";
+} from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { DEFAULT_CALLBACK_ADDRESS, loginWithBrowser } from "./browser-login.ts";
 import { tokenKind } from "./token-kind.ts";
 

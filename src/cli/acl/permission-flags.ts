@@ -4,8 +4,8 @@
  */
 import type { AclLink, AclNodeIdentity, AclServiceIdentity } from "../../model/index.ts";
 import type { ApiClient } from "../api/api-client.ts";
-import { Failure, prefixErrors, type CommandContext } from "../command.ts";
-import { flag, type CommandFlag, type CommandFlags } from "../flags.ts";
+import { Failure, prefixErrors, type CommandContext } from "../base/command.ts";
+import { flag, type CommandFlag, type CommandFlags } from "../base/flags.ts";
 import type { PermissionLinks } from "./permission-links.ts";
 import { policyKind } from "./policy-kind.ts";
 import { completeId, type RecordKind } from "./record-kind.ts";

@@ -1,7 +1,13 @@
 /** `rollcall acl policy`: creates, reads, updates, lists and deletes policies. */
 import { findIneffectiveRules } from "../../status/index.ts";
-import { Failure, prefixErrors, readText, type Command, type CommandContext } from "../command.ts";
-import { flag, type CommandFlag } from "../flags.ts";
+import {
+  Failure,
+  prefixErrors,
+  readText,
+  type Command,
+  type CommandContext,
+} from "../base/command.ts";
+import { flag, type CommandFlag } from "../base/flags.ts";
 import { findPolicy, policyKind } from "./policy-kind.ts";
 import {
   createDeleteCommand,

@@ -4,7 +4,7 @@ import { messageOf, refused } from "../../errors/index.ts";
 import { jsonDecoder, struct, text, UsageReport } from "../../model/index.ts";
 import { deadlineSignal } from "../../platform/index.ts";
 import { unexpectedStatus, type ApiClient } from "../api/api-client.ts";
-import { Failure, type CommandContext } from "../command.ts";
+import { Failure, type CommandContext } from "../base/command.ts";
 import { printable } from "../output/difference.ts";
 import { formatUseTable, lastUseOf, tableOf } from "../usage.ts";
 import { tokenKind } from "./token-kind.ts";

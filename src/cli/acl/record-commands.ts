@@ -2,11 +2,11 @@
 import type { Query } from "../../encoding/go/index.ts";
 import type { TSchema } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
-import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
-import { formatCommandUsage } from "../help/command-usage.ts";
-import { prefixErrors, type Command, type CommandContext } from "../command.ts";
-import { confirmTargetFlag } from "../confirm-target.ts";
-import type { CommandFlag } from "../flags.ts";
+import { clientFlags, scopeFlags, serverFlags } from "../base/client-flags.ts";
+import { formatCommandUsage } from "../base/command-usage.ts";
+import { prefixErrors, type Command, type CommandContext } from "../base/command.ts";
+import { confirmTargetFlag } from "../api/confirm-target.ts";
+import type { CommandFlag } from "../base/flags.ts";
 import { confirmDeletion } from "./recent-users.ts";
 import {
   capitalize,

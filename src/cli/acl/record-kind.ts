@@ -3,8 +3,8 @@ import { refused } from "../../errors/index.ts";
 import type { Query } from "../../encoding/go/index.ts";
 import { jsonDecoder, jsonEncoder, list, type Static, type TSchema } from "../../model/index.ts";
 import type { ApiClient } from "../api/api-client.ts";
-import { Failure, prefixErrors, type CommandContext } from "../command.ts";
-import type { CommandFlags } from "../flags.ts";
+import { Failure, prefixErrors, type CommandContext } from "../base/command.ts";
+import type { CommandFlags } from "../base/flags.ts";
 
 export interface KindDescription<T extends TSchema, S extends TSchema> {
   /** Name of the kind in messages, such as `auth method`. */

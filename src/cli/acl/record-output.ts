@@ -1,8 +1,8 @@
 /** The output of commands for ACL records: text in Consul's layout, or JSON. */
 import type { Static, TSchema } from "../../model/index.ts";
 import { createApiClient, type ApiClient } from "../api/api-client.ts";
-import { Failure, type CommandContext } from "../command.ts";
-import { flag, type CommandFlag, type CommandFlags } from "../flags.ts";
+import { Failure, type CommandContext } from "../base/command.ts";
+import { flag, type CommandFlag, type CommandFlags } from "../base/flags.ts";
 import type { RecordKind } from "./record-kind.ts";
 
 export const formatFlag: CommandFlag = flag(

@@ -5,9 +5,9 @@ import { formatDuration, MILLISECOND } from "../../encoding/go/index.ts";
 import { AclRecording, jsonDecoder } from "../../model/index.ts";
 import { pause } from "../../platform/index.ts";
 import { createApiClient, type ApiClient } from "../api/api-client.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
-import { abortOnSignal, Failure, prefixErrors, type Command } from "../command.ts";
-import { flag } from "../flags.ts";
+import { clientFlags, serverFlags } from "../base/client-flags.ts";
+import { abortOnSignal, Failure, prefixErrors, type Command } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 
 const decode = jsonDecoder(AclRecording, { unknown: "ignore" });
 

@@ -1,6 +1,6 @@
 /** `rollcall acl role`: creates, reads, updates, lists and deletes roles. */
-import { Failure, prefixErrors, type Command } from "../command.ts";
-import { flag } from "../flags.ts";
+import { Failure, prefixErrors, type Command } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import {
   addLinks,
   completeLinks,

@@ -1,7 +1,7 @@
 /** `rollcall acl set-agent-token`: changes the tokens that an agent uses itself. */
 import { createApiClient } from "../api/api-client.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
-import { Failure, prefixErrors, readText, type Command } from "../command.ts";
+import { clientFlags, serverFlags } from "../base/client-flags.ts";
+import { Failure, prefixErrors, readText, type Command } from "../base/command.ts";
 
 /** Types of tokens, with their names in the HTTP API. */
 const TOKEN_TYPES: ReadonlyMap<string, string> = new Map([

@@ -6,8 +6,8 @@ import { refused } from "../../errors/index.ts";
 import { parseHcl, toPlain, type Plain } from "../../encoding/hcl/index.ts";
 import type { AclTemplatedPolicy } from "../../model/index.ts";
 import type { Disk } from "../../platform/index.ts";
-import { Failure, prefixErrors, readNamedFile, type CommandContext } from "../command.ts";
-import { flag, type CommandFlag } from "../flags.ts";
+import { Failure, prefixErrors, readNamedFile, type CommandContext } from "../base/command.ts";
+import { flag, type CommandFlag } from "../base/flags.ts";
 
 export const variableFlag: CommandFlag = flag(
   "list",

@@ -12,8 +12,8 @@ import {
   type AclTemplatedPolicy,
 } from "../../model/index.ts";
 import type { ApiClient } from "../api/api-client.ts";
-import { Failure, prefixErrors, type Command } from "../command.ts";
-import { flag } from "../flags.ts";
+import { Failure, prefixErrors, type Command } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { policyKind } from "./policy-kind.ts";
 import { requestFlags } from "./record-commands.ts";
 import { formatFlag, isJson, openAclApi, printRecord, toText } from "./record-output.ts";

@@ -1,8 +1,8 @@
 /** `rollcall acl token`: creates, reads, updates, clones, lists and deletes tokens. */
 import { MILLISECOND } from "../../encoding/go/index.ts";
 import { jsonEncoder, struct, text, ZERO_TOKEN } from "../../model/index.ts";
-import { Failure, prefixErrors, type Command, type CommandContext } from "../command.ts";
-import { flag, type CommandFlag, type CommandFlags } from "../flags.ts";
+import { Failure, prefixErrors, type Command, type CommandContext } from "../base/command.ts";
+import { flag, type CommandFlag, type CommandFlags } from "../base/flags.ts";
 import { fetchLastUses } from "../usage.ts";
 import { expandedTokenToJson, formatExpandedToken, readExpandedToken } from "./expanded-token.ts";
 import {

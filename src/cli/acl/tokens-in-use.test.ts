@@ -5,7 +5,7 @@
  */
 import { generateKeyPairSync, sign } from "node:crypto";
 import { expect, test } from "vitest";
-import type { ChildEnd, CliHost } from "../command.ts";
+import type { ChildEnd, CliHost } from "../base/command.ts";
 import { ACLS, startSyncLab } from "../kv/sync/testkit.ts";
 import { COMMANDS } from "../registry.ts";
 import { runScripted } from "../testkit.ts";

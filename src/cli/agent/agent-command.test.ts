@@ -7,7 +7,7 @@ import { RollcallError } from "../../errors/index.ts";
 import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
 // Loaded before the simulated clock starts: loading takes real time.
 import "./agent-command.ts";
-import type { SignalName } from "../command.ts";
+import type { SignalName } from "../base/command.ts";
 import { runCli } from "../run-cli.ts";
 import { createTestHost } from "../testkit.ts";
 

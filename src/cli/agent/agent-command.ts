@@ -24,7 +24,7 @@ import {
   type LogFile,
   type Platform,
 } from "../../platform/index.ts";
-import type { CliHost, Command, CommandContext } from "../command.ts";
+import type { CliHost, Command, CommandContext } from "../base/command.ts";
 import { PidFile } from "./pid-file.ts";
 import { openReloadSocket } from "./reload-socket.ts";
 import { openSyslog, type Syslog } from "./syslog.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { simPlatform } from "../../platform/sim/index.ts";
-import type { ChildRequest, CliHost } from "../command.ts";
+import type { ChildRequest, CliHost } from "../base/command.ts";
 import { openSyslog } from "./syslog.ts";
 
 function hostWithLogger() {

@@ -4,8 +4,8 @@
  */
 import { syslogFacility } from "../../config/index.ts";
 import { invalidConfig } from "../../errors/index.ts";
-import type { CliHost } from "../command.ts";
-import { startProgram } from "../child-program.ts";
+import type { CliHost } from "../base/command.ts";
+import { startProgram } from "../base/child-program.ts";
 
 const SEVERITIES: Readonly<Record<string, number>> = {
   TRACE: 7,

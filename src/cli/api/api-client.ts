@@ -17,7 +17,7 @@ import { jsonDecoder, struct, text } from "../../model/index.ts";
 import { deadlineSignal, type Platform } from "../../platform/index.ts";
 import { readApiConfig, type ApiConfig } from "./api-config.ts";
 import { findApiProxy, type ApiProxy } from "./api-proxy.ts";
-import { prefixErrors, type CommandContext } from "../command.ts";
+import { prefixErrors, type CommandContext } from "../base/command.ts";
 import { connectionAdvice } from "./connection-advice.ts";
 import { ConnectionPool, type HttpResponse } from "./connection-pool.ts";
 

@@ -3,8 +3,8 @@ import { describe, expect, test } from "vitest";
 import { RollcallError } from "../../errors/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { parseApiAddress, readApiConfig, type ApiConfig } from "./api-config.ts";
-import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
-import { parseCommandFlags } from "../flags.ts";
+import { clientFlags, scopeFlags, serverFlags } from "../base/client-flags.ts";
+import { parseCommandFlags } from "../base/flags.ts";
 import { createTestHost } from "../testkit.ts";
 
 const pem = (name: string): string => `-----BEGIN TEST-----\n${name}\n-----END TEST-----`;

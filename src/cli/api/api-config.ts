@@ -1,11 +1,11 @@
 /**
- * Reads the address of the agent, TLS settings and headers. Flags (`client-flags.ts`) override the
- * environment, which overrides the defaults.
+ * Reads the address of the agent, TLS settings and headers. Flags (`base/client-flags.ts`) override
+ * the environment, which overrides the defaults.
  */
 import { invalidConfig, RollcallError } from "../../errors/index.ts";
 import { parseBool, type Query } from "../../encoding/go/index.ts";
 import type { Disk, IpAddress, SocketPath, TlsContext, TlsOptions } from "../../platform/index.ts";
-import { readNamedFile, type CommandContext } from "../command.ts";
+import { readNamedFile, type CommandContext } from "../base/command.ts";
 import { isSecret, TokenFile } from "./token-file.ts";
 
 export interface ApiConfig {

@@ -12,7 +12,7 @@ import {
   type DirEntry,
 } from "../../model/index.ts";
 import { unexpectedStatus, type ApiClient, type ApiResponse } from "./api-client.ts";
-import { Failure } from "../command.ts";
+import { Failure } from "../base/command.ts";
 
 const encodeOps = jsonEncoder(ApiTxnOps);
 const decodeResponse = jsonDecoder(TxnResponse, { unknown: "ignore" });

@@ -2,7 +2,7 @@
 import { basename, dirname } from "node:path";
 import { messageOf } from "../../errors/index.ts";
 import { SerialQueue } from "../../platform/index.ts";
-import { readNamedFile, type CliHost } from "../command.ts";
+import { readNamedFile, type CliHost } from "../base/command.ts";
 
 const MAX_AGE_MS = 1000;
 

@@ -15,8 +15,8 @@ import {
   prefixErrors,
   prefixStreamErrors,
   type CommandContext,
-} from "../command.ts";
-import { flag } from "../flags.ts";
+} from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 
 const decodeStatus = jsonDecoder(BackupStatus, { unknown: "ignore" });
 

@@ -1,7 +1,7 @@
 /** `rollcall backup list`: prints the stored backups. */
 import { secondsTimestamp } from "../../platform/index.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
-import { checkArgumentCount, type Command } from "../command.ts";
+import { clientFlags, serverFlags } from "../base/client-flags.ts";
+import { checkArgumentCount, type Command } from "../base/command.ts";
 import { alignTabs } from "../output/table.ts";
 import { findBackups, fromFlag } from "./backup-source.ts";
 

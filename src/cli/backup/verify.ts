@@ -1,7 +1,7 @@
 /** `rollcall backup verify`: tests that a backup can be restored. */
 import { scanBackup } from "../../server/backup/index.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
-import { prefixErrors, type Command } from "../command.ts";
+import { clientFlags, serverFlags } from "../base/client-flags.ts";
+import { prefixErrors, type Command } from "../base/command.ts";
 import { Progress } from "../output/progress.ts";
 import { fromFlag, selectBackup } from "./backup-source.ts";
 

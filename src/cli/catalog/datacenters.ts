@@ -1,8 +1,8 @@
 /** `rollcall catalog datacenters`. */
 import { jsonDecoder, list, text } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
-import { prefixErrors, checkArgumentCount, type Command } from "../command.ts";
+import { clientFlags, serverFlags } from "../base/client-flags.ts";
+import { prefixErrors, checkArgumentCount, type Command } from "../base/command.ts";
 
 const decodeNames = jsonDecoder(list(text()), { unknown: "ignore" });
 

@@ -2,9 +2,9 @@
 import type { Query } from "../../encoding/go/index.ts";
 import { jsonDecoder, list, Node, ServiceNode } from "../../model/index.ts";
 import { createApiClient, type ApiClient } from "../api/api-client.ts";
-import { clientFlags, partitionFlag, serverFlags } from "../client-flags.ts";
-import { prefixErrors, checkArgumentCount, type Command } from "../command.ts";
-import { flag } from "../flags.ts";
+import { clientFlags, partitionFlag, serverFlags } from "../base/client-flags.ts";
+import { prefixErrors, checkArgumentCount, type Command } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { formatTable } from "../output/table.ts";
 
 const decodeNodes = jsonDecoder(list(Node), { unknown: "ignore" });

@@ -3,9 +3,9 @@ import type { Query } from "../../encoding/go/index.ts";
 import { jsonDecoder, list, map, NodeServices, pointer, text } from "../../model/index.ts";
 import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { nodeMetaQuery } from "./nodes.ts";
-import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
-import { prefixErrors, checkArgumentCount, type Command } from "../command.ts";
-import { flag } from "../flags.ts";
+import { clientFlags, scopeFlags, serverFlags } from "../base/client-flags.ts";
+import { prefixErrors, checkArgumentCount, type Command } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { alignTabs } from "../output/table.ts";
 
 const decodeServices = jsonDecoder(map(list(text())), { unknown: "ignore" });

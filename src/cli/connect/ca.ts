@@ -1,10 +1,10 @@
 /** `rollcall connect ca`: the configuration of the certificate authority of the service mesh. */
 import { CaConfiguration, jsonDecoder } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
-import { Failure, prefixErrors, readNamedFile, type Command } from "../command.ts";
-import { unmarshalJson } from "../unmarshal-json.ts";
-import { flag } from "../flags.ts";
+import { clientFlags, serverFlags } from "../base/client-flags.ts";
+import { Failure, prefixErrors, readNamedFile, type Command } from "../base/command.ts";
+import { unmarshalJson } from "../base/unmarshal-json.ts";
+import { flag } from "../base/flags.ts";
 
 const PATH = "/v1/connect/ca/configuration";
 

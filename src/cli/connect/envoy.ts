@@ -16,8 +16,8 @@ import {
 import { hostPort, nullDevice, pause, temporaryPath, type Platform } from "../../platform/index.ts";
 import { createApiClient, readSelfIfAllowed, type ApiClient } from "../api/api-client.ts";
 import { readApiConfig, type ApiConfig } from "../api/api-config.ts";
-import { describeExitError, startProgram } from "../child-program.ts";
-import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
+import { describeExitError, startProgram } from "../base/child-program.ts";
+import { clientFlags, scopeFlags, serverFlags } from "../base/client-flags.ts";
 import {
   abortOnSignal,
   type Child,
@@ -25,8 +25,8 @@ import {
   prefixErrors,
   type CommandContext,
   type Command,
-} from "../command.ts";
-import { flag } from "../flags.ts";
+} from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { bootstrap, type BootstrapOptions, type MetricsTls } from "./envoy-bootstrap.ts";
 import { GATEWAYS, parseGatewayAddress, registerGateway } from "./gateway-registration.ts";
 import { findGrpcAddress, resolveAddress } from "./grpc-address.ts";

@@ -5,9 +5,9 @@
 import { goQuote } from "../../encoding/go/index.ts";
 import { jsonDecoder, struct, text } from "../../model/index.ts";
 import { createApiClient, unexpectedStatus, type ApiClient } from "../api/api-client.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
-import { Failure, prefixErrors, type Command, type CommandContext } from "../command.ts";
-import { flag } from "../flags.ts";
+import { clientFlags, serverFlags } from "../base/client-flags.ts";
+import { Failure, prefixErrors, type Command, type CommandContext } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 
 /** The fields that the command changes. It writes all others back as they are. */
 interface IngressEntry {

@@ -4,7 +4,7 @@ import { ipVersion, splitHostPort } from "../../encoding/go/index.ts";
 import { WAN_FEDERATION_KEY } from "../../model/index.ts";
 import { hostPort } from "../../platform/index.ts";
 import type { ApiClient } from "../api/api-client.ts";
-import { Failure, prefixErrors, type CommandContext } from "../command.ts";
+import { Failure, prefixErrors, type CommandContext } from "../base/command.ts";
 import { readProxySelection } from "./proxy-selection.ts";
 
 /** Kinds of gateways by the values of `-gateway`. */

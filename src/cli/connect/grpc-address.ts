@@ -4,7 +4,7 @@ import { jsonDecoder, list, struct, text } from "../../model/index.ts";
 import { hostPort } from "../../platform/index.ts";
 import { readSelfIfAllowed, type ApiClient } from "../api/api-client.ts";
 import { readApiConfig, readAuthorities } from "../api/api-config.ts";
-import { Failure, prefixErrors, type CommandContext } from "../command.ts";
+import { Failure, prefixErrors, type CommandContext } from "../base/command.ts";
 import type { GrpcAddress } from "./envoy-bootstrap.ts";
 
 const DEFAULT_PORT = 8502;

@@ -1,5 +1,5 @@
 /** The registered proxy that `connect envoy` and `connect proxy` run. */
-import type { CommandContext } from "../command.ts";
+import type { CommandContext } from "../base/command.ts";
 
 interface ProxySelection {
   readonly proxyId: string;

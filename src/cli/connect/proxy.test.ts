@@ -8,7 +8,7 @@ import { beforeAll, expect, test } from "vitest";
 import { startTestAgent, type TestAgent } from "../../agent/testkit.ts";
 import { yieldToEventLoop } from "../../platform/node/event-loop.ts";
 import type { SimPlatform } from "../../platform/sim/index.ts";
-import type { SignalName } from "../command.ts";
+import type { SignalName } from "../base/command.ts";
 import { runCli } from "../run-cli.ts";
 import { createTestHost, runScripted } from "../testkit.ts";
 

@@ -14,15 +14,15 @@ import { parseAddress, parseUpstream, TrafficTable } from "../../forward/index.t
 import { foldCase, jsonDecoder, map, struct, text } from "../../model/index.ts";
 import { hostPort, pause, type Logger, type Platform } from "../../platform/index.ts";
 import { createApiClient, type ApiClient } from "../api/api-client.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
+import { clientFlags, serverFlags } from "../base/client-flags.ts";
 import {
   abortOnSignal,
   Failure,
   prefixErrors,
   type Command,
   type CommandContext,
-} from "../command.ts";
-import { flag } from "../flags.ts";
+} from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { createLogger, logLevelFlag } from "../forward/proxy-logger.ts";
 import { metricsFlag, serveMetrics } from "../forward/serve-metrics.ts";
 import { readProxySelection } from "./proxy-selection.ts";

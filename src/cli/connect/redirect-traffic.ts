@@ -18,16 +18,16 @@ import {
   type Static,
 } from "../../model/index.ts";
 import { createApiClient, type ApiClient } from "../api/api-client.ts";
-import { describeExitError, startProgram } from "../child-program.ts";
-import { clientFlags, scopeFlags } from "../client-flags.ts";
+import { describeExitError, startProgram } from "../base/child-program.ts";
+import { clientFlags, scopeFlags } from "../base/client-flags.ts";
 import {
   checkArgumentCount,
   Failure,
   prefixErrors,
   type Command,
   type CommandContext,
-} from "../command.ts";
-import { flag } from "../flags.ts";
+} from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { redirectRules, type Redirection } from "./redirect-rules.ts";
 
 const ProxyService = struct("AgentService", {

@@ -5,7 +5,7 @@
 import { basename, delimiter, dirname, isAbsolute, relative, sep } from "node:path";
 import { DISCOUNT_KEY, type Demo, type DemoState } from "../../demo/index.ts";
 import { VERSION } from "../../model/index.ts";
-import type { CliHost } from "../command.ts";
+import type { CliHost } from "../base/command.ts";
 import { printable } from "../output/table.ts";
 import { painterFor, styledTerminal, type Paint } from "../output/terminal.ts";
 

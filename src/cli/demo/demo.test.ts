@@ -2,7 +2,7 @@
 import { stripVTControlCharacters } from "node:util";
 import { beforeAll, describe, expect, test } from "vitest";
 import { simPlatform } from "../../platform/sim/index.ts";
-import type { CliHost } from "../command.ts";
+import type { CliHost } from "../base/command.ts";
 import { COMMANDS } from "../registry.ts";
 import { runCli } from "../run-cli.ts";
 import { createTestHost } from "../testkit.ts";

@@ -8,8 +8,8 @@ import {
   Failure,
   type Command,
   type CommandContext,
-} from "../command.ts";
-import { flag } from "../flags.ts";
+} from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { DemoScreen, typedName } from "./demo-screen.ts";
 import { innerCommandsOf } from "./inner-commands.ts";
 

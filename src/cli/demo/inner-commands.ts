@@ -4,8 +4,8 @@
  */
 import type { DemoContext, InnerCommandOptions } from "../../demo/index.ts";
 import type { Host } from "../../platform/index.ts";
-import type { CliHost } from "../command.ts";
-import { parseCommandFlags } from "../flags.ts";
+import type { CliHost } from "../base/command.ts";
+import { parseCommandFlags } from "../base/flags.ts";
 import { run } from "../run/run.ts";
 import { secureAddService } from "../secure/add-service.ts";
 

@@ -2,7 +2,7 @@
 import { createShopApp } from "../../demo/app/shop-app.ts";
 import { platformRuntime } from "../../embed/index.ts";
 import { ProcessLifetime, processPlatform, type SimPlatform } from "../../platform/sim/index.ts";
-import type { Child, ChildEnd, ChildRequest } from "../command.ts";
+import type { Child, ChildEnd, ChildRequest } from "../base/command.ts";
 
 const LOOPBACK = "127.0.0.1";
 

@@ -7,7 +7,7 @@
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
+import { clientFlags, scopeFlags, serverFlags } from "../base/client-flags.ts";
 import { COMMANDS } from "../registry.ts";
 import { runScripted } from "../testkit.ts";
 import { listInvocations, parseTranscript } from "../transcript.testkit.ts";

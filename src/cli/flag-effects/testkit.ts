@@ -7,7 +7,7 @@ import type { Duplex } from "node:stream";
 import { PUBLIC_KEY } from "../../agent/api-parameters/testkit.ts";
 import { startTestAgent, type TestAgent } from "../../agent/testkit.ts";
 import type { SimPlatform } from "../../platform/sim/index.ts";
-import type { Child, ChildEnd, ChildRequest } from "../command.ts";
+import type { Child, ChildEnd, ChildRequest } from "../base/command.ts";
 import { runCli } from "../run-cli.ts";
 import { createTestHost } from "../testkit.ts";
 

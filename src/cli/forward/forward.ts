@@ -1,9 +1,9 @@
 /** `rollcall forward`: opens local ports for services. The `forward` module does the work. */
 import { TrafficTable } from "../../forward/index.ts";
 import { createApiClient } from "../api/api-client.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
-import { abortOnSignal, Failure, type Command, type CommandContext } from "../command.ts";
-import { stateDirectoryFlag } from "../state-directory.ts";
+import { clientFlags, serverFlags } from "../base/client-flags.ts";
+import { abortOnSignal, Failure, type Command, type CommandContext } from "../base/command.ts";
+import { stateDirectoryFlag } from "../base/state-directory.ts";
 import { openUpstreams, parseUpstreams } from "./open-upstreams.ts";
 import { createLogger, logLevelFlag } from "./proxy-logger.ts";
 import { metricsFlag, serveMetrics } from "./serve-metrics.ts";

@@ -11,8 +11,8 @@ import {
   type UpstreamSettings,
 } from "../../forward/index.ts";
 import type { ApiClient } from "../api/api-client.ts";
-import { Failure, prefixErrors, type CommandContext } from "../command.ts";
-import { stateDirectoryFrom } from "../state-directory.ts";
+import { Failure, prefixErrors, type CommandContext } from "../base/command.ts";
+import { stateDirectoryFrom } from "../base/state-directory.ts";
 
 /** @throws {Failure} if an upstream is invalid */
 export function parseUpstreams(given: readonly string[]): readonly UpstreamSettings[] {

@@ -1,7 +1,7 @@
 /** The log of `rollcall forward` and `rollcall connect proxy`, on standard output. */
 import { lineLogger, parseLogLevel, type Logger } from "../../platform/index.ts";
-import { Failure, type CommandContext } from "../command.ts";
-import { flag } from "../flags.ts";
+import { Failure, type CommandContext } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 
 export const logLevelFlag = flag(
   "text",

@@ -2,8 +2,8 @@
 import { createServer } from "node:http";
 import { parseAddress, type TrafficTable } from "../../forward/index.ts";
 import { processText, PROMETHEUS_TYPE } from "../../platform/index.ts";
-import { prefixErrors, type CommandContext } from "../command.ts";
-import { flag } from "../flags.ts";
+import { prefixErrors, type CommandContext } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 
 export const metricsFlag = flag(
   "text",

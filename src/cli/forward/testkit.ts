@@ -1,7 +1,7 @@
 /** Runs `rollcall forward`, its instances and its callers on a simulated machine. */
 import type { Duplex } from "node:stream";
 import type { SimPlatform } from "../../platform/sim/index.ts";
-import type { SignalName } from "../command.ts";
+import type { SignalName } from "../base/command.ts";
 import { runCli } from "../run-cli.ts";
 import { createTestHost } from "../testkit.ts";
 

@@ -3,7 +3,7 @@ import { startTestAgent } from "../../agent/testkit.ts";
 import { refused } from "../../errors/index.ts";
 import { revisionOf, RUN_META } from "../../status/index.ts";
 import type { ApiClient, ApiRequest } from "../api/api-client.ts";
-import type { CliHost } from "../command.ts";
+import type { CliHost } from "../base/command.ts";
 import { runCli } from "../run-cli.ts";
 import { createTestHost, runScripted, startCommandFixture } from "../testkit.ts";
 import { readHealth } from "./read-health.ts";

@@ -4,7 +4,7 @@ import type { Query } from "../../encoding/go/index.ts";
 import { isHalted, type Status } from "../../status/index.ts";
 import { deadlineSignal, pause } from "../../platform/index.ts";
 import { createApiClient, type ApiClient } from "../api/api-client.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
+import { clientFlags, serverFlags } from "../base/client-flags.ts";
 import {
   abortOnSignal,
   checkArgumentCount,
@@ -13,8 +13,8 @@ import {
   prefixErrors,
   type Command,
   type CommandContext,
-} from "../command.ts";
-import { flag } from "../flags.ts";
+} from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { formatTable, printable } from "../output/table.ts";
 import { painterFor, styledTerminal, type Paint, type Style } from "../output/terminal.ts";
 import { formatQueryAnswers, readQueryAnswers } from "./query-answers.ts";

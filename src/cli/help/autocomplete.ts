@@ -6,7 +6,7 @@
 import { basename, join } from "node:path";
 import { formatErrorList } from "../../errors/index.ts";
 import type { Disk } from "../../platform/index.ts";
-import { Failure, type CliHost } from "../command.ts";
+import { Failure, type CliHost } from "../base/command.ts";
 import { COMMANDS, GROUPS, listSubcommands } from "../registry.ts";
 
 const TOP_FLAGS = ["-autocomplete-install", "-autocomplete-uninstall", "-help", "-version"];

@@ -1,7 +1,7 @@
 /** The errors for a mistyped command or flag. Each names the mistake and the nearest valid word. */
 import { similarNames } from "../../status/index.ts";
-import { formatFlagList } from "./command-usage.ts";
-import type { CliHost, Command } from "../command.ts";
+import { formatFlagList } from "../base/command-usage.ts";
+import type { CliHost, Command } from "../base/command.ts";
 import { COMMANDS, GROUPS, listSubcommands } from "../registry.ts";
 
 const joinWords = (...words: readonly string[]): string => words.filter(Boolean).join(" ");

@@ -16,16 +16,16 @@ import {
   unexpectedStatus,
   type ApiClient,
 } from "../api/api-client.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
+import { clientFlags, serverFlags } from "../base/client-flags.ts";
 import {
   checkArgumentCount,
   checkFlagOrder,
   Failure,
   prefixErrors,
   type Command,
-} from "../command.ts";
-import { confirmTarget, confirmTargetFlag } from "../confirm-target.ts";
-import { flag } from "../flags.ts";
+} from "../base/command.ts";
+import { confirmTarget, confirmTargetFlag } from "../api/confirm-target.ts";
+import { flag } from "../base/flags.ts";
 import { readKey } from "../api/kv-api.ts";
 import { formatTable } from "../output/table.ts";
 import { formatDifference, linesOf, printable } from "../output/difference.ts";

@@ -2,15 +2,15 @@
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { describeUsers } from "../acl/recent-users.ts";
 import { createApiClient, type ApiClient, type ApiRequest } from "../api/api-client.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
+import { clientFlags, serverFlags } from "../base/client-flags.ts";
 import {
   checkArgumentCount,
   checkFlagOrder,
   Failure,
   type Command,
   type CommandContext,
-} from "../command.ts";
-import { flag } from "../flags.ts";
+} from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { formatDifference, linesOf, printable } from "../output/difference.ts";
 
 export const undoFlags = [

@@ -7,9 +7,9 @@
  */
 import type { DirEntry } from "../../model/index.ts";
 import { createApiClient, type ApiClient } from "../api/api-client.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
-import { checkArgumentCount, Failure, prefixErrors, type Command } from "../command.ts";
-import { flag } from "../flags.ts";
+import { clientFlags, serverFlags } from "../base/client-flags.ts";
+import { checkArgumentCount, Failure, prefixErrors, type Command } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { putKey, readKey, withoutLeadingSlash } from "../api/kv-api.ts";
 import { readEntries } from "./key-pages.ts";
 import { runKeyOperations } from "../api/kv-transaction.ts";

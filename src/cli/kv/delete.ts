@@ -1,8 +1,8 @@
 /** `rollcall kv delete`: deletes a key, or all keys with a prefix. */
 import { createApiClient } from "../api/api-client.ts";
-import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
-import { prefixErrors, Failure, checkArgumentCount, type Command } from "../command.ts";
-import { flag } from "../flags.ts";
+import { clientFlags, scopeFlags, serverFlags } from "../base/client-flags.ts";
+import { prefixErrors, Failure, checkArgumentCount, type Command } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { deleteKeys, withoutLeadingSlash } from "../api/kv-api.ts";
 
 export const kvDelete: Command = {

@@ -2,8 +2,8 @@
 import { compareKeys, encodeKeyText } from "../../encoding/go/index.ts";
 import { sameBytes, type DirEntry } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
-import { checkArgumentCount, Failure, type Command } from "../command.ts";
+import { clientFlags, serverFlags } from "../base/client-flags.ts";
+import { checkArgumentCount, Failure, type Command } from "../base/command.ts";
 import { readEntries } from "./key-pages.ts";
 import { withoutLeadingSlash } from "../api/kv-api.ts";
 

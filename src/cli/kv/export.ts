@@ -5,9 +5,9 @@
 import { encodeBase64 } from "../../encoding/go/index.ts";
 import { jsonEncoder, text, type DirEntry } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
-import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
-import { prefixErrors, checkArgumentCount, type Command } from "../command.ts";
-import { flag } from "../flags.ts";
+import { clientFlags, scopeFlags, serverFlags } from "../base/client-flags.ts";
+import { prefixErrors, checkArgumentCount, type Command } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { readPrefix, withoutLeadingSlash } from "../api/kv-api.ts";
 
 const quote = jsonEncoder(text());

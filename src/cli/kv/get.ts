@@ -2,9 +2,9 @@
 import { decodeKeyText, encodeBase64, encodeKeyText } from "../../encoding/go/index.ts";
 import type { DirEntry } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
-import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
-import { prefixErrors, Failure, checkArgumentCount, type Command } from "../command.ts";
-import { flag } from "../flags.ts";
+import { clientFlags, scopeFlags, serverFlags } from "../base/client-flags.ts";
+import { prefixErrors, Failure, checkArgumentCount, type Command } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { listKeys, readKey, readPrefix, withoutLeadingSlash } from "../api/kv-api.ts";
 import { alignTabs } from "../output/table.ts";
 

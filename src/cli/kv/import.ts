@@ -3,11 +3,11 @@ import { messageOf, RollcallError } from "../../errors/index.ts";
 import { decodeBase64 } from "../../encoding/go/index.ts";
 import { jsonDecoder, list, struct, text, uint64, type Static } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
-import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
-import { Failure, readData, prefixErrors, type Command } from "../command.ts";
-import { flag } from "../flags.ts";
+import { clientFlags, scopeFlags, serverFlags } from "../base/client-flags.ts";
+import { Failure, readData, prefixErrors, type Command } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { Progress } from "../output/progress.ts";
-import { unmarshalJson } from "../unmarshal-json.ts";
+import { unmarshalJson } from "../base/unmarshal-json.ts";
 import { putKey } from "../api/kv-api.ts";
 
 const Entry = struct("Entry", { key: text(), flags: uint64(), value: text() });

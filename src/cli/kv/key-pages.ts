@@ -5,7 +5,7 @@
 import { compareKeys } from "../../encoding/go/index.ts";
 import type { DirEntry } from "../../model/index.ts";
 import type { ApiClient } from "../api/api-client.ts";
-import { prefixErrors } from "../command.ts";
+import { prefixErrors } from "../base/command.ts";
 import { listKeys, readPrefix, type PageOptions } from "../api/kv-api.ts";
 
 /** The maximum number of entries that are read at once. Values have up to 512 KiB each. */

@@ -2,9 +2,15 @@
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { decodeBase64 } from "../../encoding/go/index.ts";
 import { createApiClient } from "../api/api-client.ts";
-import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
-import { Failure, readData, prefixErrors, type Command, type CommandContext } from "../command.ts";
-import { flag } from "../flags.ts";
+import { clientFlags, scopeFlags, serverFlags } from "../base/client-flags.ts";
+import {
+  Failure,
+  readData,
+  prefixErrors,
+  type Command,
+  type CommandContext,
+} from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { putKey, type WriteOptions } from "../api/kv-api.ts";
 
 export const kvPut: Command = {

@@ -4,15 +4,15 @@
 import { formatTime } from "../../encoding/go/index.ts";
 import { isRedirectedKey, sameBytes, type DirEntry, type KeyVersion } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
+import { clientFlags, serverFlags } from "../base/client-flags.ts";
 import {
   checkArgumentCount,
   Failure,
   prefixErrors,
   type Command,
   type CommandContext,
-} from "../command.ts";
-import { flag } from "../flags.ts";
+} from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { readHistory } from "../history/history.ts";
 import { runUndo, undoFlags } from "../history/undo.ts";
 import { alignTabs } from "../output/table.ts";

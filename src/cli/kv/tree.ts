@@ -1,9 +1,9 @@
 /** `rollcall kv tree`: prints keys as a tree. */
 import { encodeKeyText } from "../../encoding/go/index.ts";
 import { createApiClient } from "../api/api-client.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
-import { checkArgumentCount, Failure, type Command } from "../command.ts";
-import { flag } from "../flags.ts";
+import { clientFlags, serverFlags } from "../base/client-flags.ts";
+import { checkArgumentCount, Failure, type Command } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { readNames } from "./key-pages.ts";
 import { withoutLeadingSlash } from "../api/kv-api.ts";
 

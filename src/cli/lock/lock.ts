@@ -5,8 +5,13 @@
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { pause } from "../../platform/index.ts";
 import { createApiClient, readSelfIfAllowed } from "../api/api-client.ts";
-import { toChildCommand, describeExitError, shellFlag, startProgram } from "../child-program.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
+import {
+  toChildCommand,
+  describeExitError,
+  shellFlag,
+  startProgram,
+} from "../base/child-program.ts";
+import { clientFlags, serverFlags } from "../base/client-flags.ts";
 import {
   abortOnSignal,
   Failure,
@@ -15,8 +20,8 @@ import {
   type Command,
   type CommandContext,
   type Interruption,
-} from "../command.ts";
-import { flag, type CommandFlags } from "../flags.ts";
+} from "../base/command.ts";
+import { flag, type CommandFlags } from "../base/flags.ts";
 import { checkCanWaitFor } from "../api/kv-transaction.ts";
 import {
   acquireTimeout,

@@ -3,15 +3,15 @@ import { findCertificateFaults, requireStartable } from "../../agent/index.ts";
 import { loadConfig, type RuntimeConfig } from "../../config/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { createApiClient } from "../api/api-client.ts";
-import { clientFlags } from "../client-flags.ts";
+import { clientFlags } from "../base/client-flags.ts";
 import {
   Failure,
   prefixErrors,
   readNamedFile,
   type Command,
   type CommandContext,
-} from "../command.ts";
-import { flag } from "../flags.ts";
+} from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import type { Facts } from "./facts.ts";
 import { isAcceptable } from "./findings.ts";
 import { downloadSnapshot, readCluster } from "./read-cluster.ts";

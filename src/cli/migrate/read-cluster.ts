@@ -15,7 +15,7 @@ import {
   text,
 } from "../../model/index.ts";
 import { unexpectedStatus, type ApiClient } from "../api/api-client.ts";
-import { Failure } from "../command.ts";
+import { Failure } from "../base/command.ts";
 
 export interface ClusterAgent {
   readonly name: string;

@@ -1,8 +1,8 @@
 /** `rollcall notify test`: makes the servers send a test message to each receiver. */
 import { jsonDecoder, NotifyTest } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
-import { Failure, prefixErrors, type Command } from "../command.ts";
+import { clientFlags, serverFlags } from "../base/client-flags.ts";
+import { Failure, prefixErrors, type Command } from "../base/command.ts";
 import { printable } from "../output/table.ts";
 
 const decodeResult = jsonDecoder(NotifyTest, { unknown: "ignore" });

@@ -13,9 +13,9 @@ import {
   type Static,
 } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
-import { Failure, prefixErrors, type Command } from "../command.ts";
-import { flag } from "../flags.ts";
+import { clientFlags, serverFlags } from "../base/client-flags.ts";
+import { Failure, prefixErrors, type Command } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 
 const Server = struct("AutopilotServer", {
   Name: text(),

@@ -2,9 +2,9 @@
 import { formatDuration, goQuote, MILLISECOND } from "../../encoding/go/index.ts";
 import { AutopilotConfig, jsonDecoder, jsonEncoder } from "../../model/index.ts";
 import { createApiClient, type ApiClient } from "../api/api-client.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
-import { prefixErrors, Failure, type Command } from "../command.ts";
-import { flag, type CommandFlags } from "../flags.ts";
+import { clientFlags, serverFlags } from "../base/client-flags.ts";
+import { prefixErrors, Failure, type Command } from "../base/command.ts";
+import { flag, type CommandFlags } from "../base/flags.ts";
 
 const PATH = "/v1/operator/autopilot/configuration";
 const decode = jsonDecoder(AutopilotConfig, { unknown: "ignore" });

@@ -1,9 +1,9 @@
 /** `rollcall operator raft`: lists and changes the servers in the Raft configuration. */
 import { bool, int, jsonDecoder, list, struct, text } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
-import { Failure, prefixErrors, type Command } from "../command.ts";
-import { flag } from "../flags.ts";
+import { clientFlags, serverFlags } from "../base/client-flags.ts";
+import { Failure, prefixErrors, type Command } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { formatTable } from "../output/table.ts";
 
 const RaftServer = struct("RaftServer", {

@@ -5,9 +5,9 @@
 import { sortedEntries } from "../../collections/index.ts";
 import { jsonDecoder, map, ServiceUsage, struct } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
-import { checkArgumentCount, Failure, prefixErrors, type Command } from "../command.ts";
-import { flag } from "../flags.ts";
+import { clientFlags, serverFlags } from "../base/client-flags.ts";
+import { checkArgumentCount, Failure, prefixErrors, type Command } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { alignTabs } from "../output/table.ts";
 
 const decodeUsage = jsonDecoder(struct("Usage", { Usage: map(ServiceUsage) }), {

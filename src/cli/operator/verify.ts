@@ -1,8 +1,8 @@
 /** `rollcall operator verify`: compares the state of all servers. */
 import { adviceFor, jsonDecoder, Verification, type ReplicaResult } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
-import { prefixErrors, type Command } from "../command.ts";
+import { clientFlags, serverFlags } from "../base/client-flags.ts";
+import { prefixErrors, type Command } from "../base/command.ts";
 import { Progress } from "../output/progress.ts";
 import { formatTable } from "../output/table.ts";
 

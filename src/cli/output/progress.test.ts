@@ -1,7 +1,7 @@
 import { Readable } from "node:stream";
 import { expect, test } from "vitest";
 import { simPlatform } from "../../platform/sim/index.ts";
-import type { OutputName } from "../command.ts";
+import type { OutputName } from "../base/command.ts";
 import { Progress } from "./progress.ts";
 import { runCli } from "../run-cli.ts";
 import { createTestHost } from "../testkit.ts";

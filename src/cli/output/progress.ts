@@ -1,5 +1,5 @@
 /** A line on stderr that shows the progress of a long command. Only a terminal gets it. */
-import type { CliHost } from "../command.ts";
+import type { CliHost } from "../base/command.ts";
 import { styledTerminal } from "./terminal.ts";
 
 /** The time between updates. Work that ends before the first update shows nothing. */

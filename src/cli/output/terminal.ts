@@ -1,5 +1,5 @@
 /** Colors for output that a person reads in a terminal. Pipes and files get plain text. */
-import type { CliHost, OutputName, TerminalSize } from "../command.ts";
+import type { CliHost, OutputName, TerminalSize } from "../base/command.ts";
 
 /**
  * Returns the size of the terminal if an output may contain escape sequences. It may not if it is

@@ -1,8 +1,8 @@
 /** The flags that define a prepared query. */
 import { formatDuration, MILLISECOND } from "../../encoding/go/index.ts";
 import type { PreparedQuery } from "../../model/index.ts";
-import { Failure } from "../command.ts";
-import { flag, type CommandFlags } from "../flags.ts";
+import { Failure } from "../base/command.ts";
+import { flag, type CommandFlags } from "../base/flags.ts";
 
 type Failover = PreparedQuery["Service"]["Failover"];
 

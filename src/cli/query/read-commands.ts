@@ -2,15 +2,15 @@
 import { REDACTED_SECRET, type PreparedQuery } from "../../model/index.ts";
 import { instanceOf } from "../../status/index.ts";
 import { createApiClient } from "../api/api-client.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
+import { clientFlags, serverFlags } from "../base/client-flags.ts";
 import {
   checkArgumentCount,
   Failure,
   prefixErrors,
   type Command,
   type CommandContext,
-} from "../command.ts";
-import { flag } from "../flags.ts";
+} from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { formatTable, printable } from "../output/table.ts";
 import { describeFailover } from "./query-flags.ts";
 import {

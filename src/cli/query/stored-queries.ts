@@ -3,7 +3,7 @@ import type { PreparedQueryExecuteResponse } from "@rollcall/client";
 import type { Query } from "../../encoding/go/index.ts";
 import { foldCase, jsonDecoder, list, parseQueryName, PreparedQuery } from "../../model/index.ts";
 import { unexpectedStatus, type ApiClient, type ApiRequest } from "../api/api-client.ts";
-import { checkArgumentCount, Failure, prefixErrors, type CommandContext } from "../command.ts";
+import { checkArgumentCount, Failure, prefixErrors, type CommandContext } from "../base/command.ts";
 
 type RequestOptions = Pick<ApiRequest, "signal">;
 

@@ -11,9 +11,15 @@ import {
   ZERO_QUERY,
 } from "../../model/index.ts";
 import { createApiClient, type ApiClient } from "../api/api-client.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
-import { Failure, prefixErrors, readText, type Command, type CommandContext } from "../command.ts";
-import { confirmTarget, confirmTargetFlag } from "../confirm-target.ts";
+import { clientFlags, serverFlags } from "../base/client-flags.ts";
+import {
+  Failure,
+  prefixErrors,
+  readText,
+  type Command,
+  type CommandContext,
+} from "../base/command.ts";
+import { confirmTarget, confirmTargetFlag } from "../api/confirm-target.ts";
 import { printable } from "../output/table.ts";
 import { applyQueryFlags, queryFlags } from "./query-flags.ts";
 import { findQuery, nameArgument } from "./stored-queries.ts";

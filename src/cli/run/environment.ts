@@ -1,7 +1,7 @@
 /** Turns settings into environment variables: `db/url` becomes `DB_URL`. */
 import { isUtf8 } from "node:buffer";
 import type { Settings } from "../../status/index.ts";
-import { Failure } from "../command.ts";
+import { Failure } from "../base/command.ts";
 
 /**
  * Variables that make a loader, shell or runtime execute other code, or that redirect the app's

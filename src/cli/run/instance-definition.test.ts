@@ -1,6 +1,6 @@
 import { beforeAll, expect, test } from "vitest";
 import { simPlatform } from "../../platform/sim/index.ts";
-import { parseCommandFlags } from "../flags.ts";
+import { parseCommandFlags } from "../base/flags.ts";
 import { createTestHost } from "../testkit.ts";
 import { instanceDefinitionFrom } from "./instance-definition.ts";
 import { run } from "./run.ts";

@@ -2,7 +2,7 @@
 import { messageOf } from "../../errors/index.ts";
 import { hostPort, pause, type Platform } from "../../platform/index.ts";
 import type { RunOptions, ServiceDefinition } from "../../run/index.ts";
-import { Failure, type CommandContext } from "../command.ts";
+import { Failure, type CommandContext } from "../base/command.ts";
 import {
   checkPathFrom,
   requireHost,

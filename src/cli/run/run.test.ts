@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { simPlatform } from "../../platform/sim/index.ts";
-import type { ChildRequest } from "../command.ts";
+import type { ChildRequest } from "../base/command.ts";
 import { runCli } from "../run-cli.ts";
 import { createTestHost } from "../testkit.ts";
 

@@ -2,12 +2,12 @@
 import type { Host } from "../../platform/index.ts";
 import { RunError, runService } from "../../run/index.ts";
 import { createApiClient } from "../api/api-client.ts";
-import { clientFlags } from "../client-flags.ts";
-import { abortOnSignal, Failure, type Command, type CommandContext } from "../command.ts";
-import { flag, parseCommandFlags, type CommandFlags } from "../flags.ts";
+import { clientFlags } from "../base/client-flags.ts";
+import { abortOnSignal, Failure, type Command, type CommandContext } from "../base/command.ts";
+import { flag, parseCommandFlags, type CommandFlags } from "../base/flags.ts";
 import { printable } from "../output/table.ts";
 import { instanceFlags } from "../services/instance-flags.ts";
-import { stateDirectoryFlag, stateDirectoryFrom } from "../state-directory.ts";
+import { stateDirectoryFlag, stateDirectoryFrom } from "../base/state-directory.ts";
 import { ChildApp } from "./child-app.ts";
 import { SettingsEnvironment } from "./environment.ts";
 import { instanceDefinitionFrom } from "./instance-definition.ts";

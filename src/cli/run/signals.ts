@@ -1,5 +1,5 @@
 /** The signals that `rollcall run` passes on to its app, and the one that stops the app. */
-import { Failure, type SignalName } from "../command.ts";
+import { Failure, type SignalName } from "../base/command.ts";
 
 /**
  * All signals that Node can catch, except those that the kernel sends because of the wrapper

@@ -1,6 +1,6 @@
 /** Runs `rollcall run` in virtual time, around a simulated app whose behavior is a setting. */
 import { ProcessLifetime, processPlatform, type SimPlatform } from "../../platform/sim/index.ts";
-import type { Child, ChildEnd, ChildRequest, SignalName } from "../command.ts";
+import type { Child, ChildEnd, ChildRequest, SignalName } from "../base/command.ts";
 import { runCli } from "../run-cli.ts";
 import { createTestHost } from "../testkit.ts";
 

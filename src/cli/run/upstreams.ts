@@ -2,7 +2,7 @@
 import { TrafficTable } from "../../forward/index.ts";
 import { noLogger, type LogFields, type Logger } from "../../platform/index.ts";
 import type { ApiClient } from "../api/api-client.ts";
-import type { CommandContext } from "../command.ts";
+import type { CommandContext } from "../base/command.ts";
 import { openUpstreams, parseUpstreams } from "../forward/open-upstreams.ts";
 
 /**

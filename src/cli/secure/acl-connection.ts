@@ -15,9 +15,9 @@ import {
   type ApiResponse,
 } from "../api/api-client.ts";
 import { readApiConfig } from "../api/api-config.ts";
-import { clientFlags } from "../client-flags.ts";
-import { Failure, prefixErrors, type CommandContext } from "../command.ts";
-import { flag, type CommandFlag } from "../flags.ts";
+import { clientFlags } from "../base/client-flags.ts";
+import { Failure, prefixErrors, type CommandContext } from "../base/command.ts";
+import { flag, type CommandFlag } from "../base/flags.ts";
 import {
   directoryFlag,
   haveCommonKey,

@@ -3,7 +3,7 @@
  * agent, and creates its token.
  */
 import { IDENTITY_NAME } from "../../model/index.ts";
-import { checkArgumentCount, checkFlagOrder, Failure, type Command } from "../command.ts";
+import { checkArgumentCount, checkFlagOrder, Failure, type Command } from "../base/command.ts";
 import { connectionFlags } from "./acl-connection.ts";
 import {
   addAgentDirectory,

@@ -3,8 +3,8 @@
  * tokens in the primary one.
  */
 import { createAgentCertificate } from "../../mesh/ca/index.ts";
-import { checkFlagOrder, Failure, type Command, type CommandContext } from "../command.ts";
-import { flag } from "../flags.ts";
+import { checkFlagOrder, Failure, type Command, type CommandContext } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { AclConnection, connectionFlags } from "./acl-connection.ts";
 import {
   addAgentDirectory,

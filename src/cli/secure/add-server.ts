@@ -10,8 +10,8 @@ import {
   Failure,
   type Command,
   type CommandContext,
-} from "../command.ts";
-import { flag } from "../flags.ts";
+} from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { connectionFlags } from "./acl-connection.ts";
 import {
   addAgentDirectory,

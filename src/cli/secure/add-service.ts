@@ -5,8 +5,8 @@
  */
 import { parseQueryName, validateUuid } from "../../model/index.ts";
 import type { Policy } from "../acl/policy-kind.ts";
-import { Failure, prefixErrors, type Command, type CommandContext } from "../command.ts";
-import { flag, type CommandFlags } from "../flags.ts";
+import { Failure, prefixErrors, type Command, type CommandContext } from "../base/command.ts";
+import { flag, type CommandFlags } from "../base/flags.ts";
 import { AclConnection, connectionFlags } from "./acl-connection.ts";
 import { findClusterDirectory, readOptionalFile } from "./cluster-directory.ts";
 import { createSecret } from "./cluster-files.ts";

@@ -20,7 +20,7 @@ import {
   type Value,
 } from "../../encoding/hcl/index.ts";
 import type { Disk } from "../../platform/index.ts";
-import { Failure } from "../command.ts";
+import { Failure } from "../base/command.ts";
 import { readTextFile } from "./cluster-directory.ts";
 import { requireEmptyDirectory, writeNewDirectory } from "./cluster-files.ts";
 

@@ -4,7 +4,7 @@ import { IDENTITY_NAME } from "../../model/index.ts";
 import type { Disk } from "../../platform/index.ts";
 import type { Policy } from "../acl/policy-kind.ts";
 import type { Token } from "../acl/token-kind.ts";
-import { Failure, type CommandContext } from "../command.ts";
+import { Failure, type CommandContext } from "../base/command.ts";
 import { AclConnection } from "./acl-connection.ts";
 import {
   AWAITS_TOKENS,

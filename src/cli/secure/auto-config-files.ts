@@ -12,7 +12,7 @@
 import { createPrivateKey, createPublicKey, generateKeyPairSync, sign } from "node:crypto";
 import type { KeyObject } from "node:crypto";
 import { messageOf } from "../../errors/index.ts";
-import { Failure } from "../command.ts";
+import { Failure } from "../base/command.ts";
 import type { AgentDirectory } from "./agent-directories.ts";
 import { quote } from "./cluster-files.ts";
 

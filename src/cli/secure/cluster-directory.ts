@@ -6,8 +6,8 @@ import { X509Certificate } from "node:crypto";
 import type { AgentCertificateRequest, KeyPair } from "../../mesh/ca/index.ts";
 import { secondsTimestamp, type Disk } from "../../platform/index.ts";
 import { parseValidity } from "../../tls/index.ts";
-import { Failure, readNamedFile, type CommandContext } from "../command.ts";
-import { flag, type CommandFlag, type CommandFlags } from "../flags.ts";
+import { Failure, readNamedFile, type CommandContext } from "../base/command.ts";
+import { flag, type CommandFlag, type CommandFlags } from "../base/flags.ts";
 import { AUTHORITY_DAYS, canonicalAddress, DEFAULT_CONFIG_DIR } from "./cluster-files.ts";
 
 export const authorityFlag = flag(

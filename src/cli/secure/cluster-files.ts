@@ -17,7 +17,7 @@ import { createAgentAuthority, createAgentCertificate, type KeyPair } from "../.
 import { encodeBase64, ipText, parseIp } from "../../encoding/go/index.ts";
 import { createUuid } from "../../model/index.ts";
 import { makeParentDirectory, type Disk, type Platform } from "../../platform/index.ts";
-import { Failure } from "../command.ts";
+import { Failure } from "../base/command.ts";
 
 interface DatacenterOptions {
   /** IP addresses or host names of the servers, without ports. */

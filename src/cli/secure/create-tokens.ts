@@ -1,6 +1,6 @@
 /** `rollcall secure create-tokens`: makes the tokens of a cluster match the files of its agents. */
-import { checkArgumentCount, Failure, type Command } from "../command.ts";
-import { flag } from "../flags.ts";
+import { checkArgumentCount, Failure, type Command } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { AclConnection, connectionFlags } from "./acl-connection.ts";
 import { primaryDatacenterOf, readAgentDirectories } from "./agent-directories.ts";
 import { createMissingTokens, tokensOf } from "./agent-tokens.ts";

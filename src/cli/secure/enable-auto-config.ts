@@ -3,8 +3,8 @@
  * accept client agents that have a JSON Web Token.
  */
 import type { Disk } from "../../platform/index.ts";
-import { checkArgumentCount, Failure, type Command } from "../command.ts";
-import { flag } from "../flags.ts";
+import { checkArgumentCount, Failure, type Command } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import {
   primaryDatacenterOf,
   readAgentDirectories,

@@ -17,7 +17,7 @@ import { bool, jsonDecoder, list, map, struct, text } from "../../model/index.ts
 import type { Platform } from "../../platform/index.ts";
 import { createApiClient } from "../api/api-client.ts";
 import { readApiConfig } from "../api/api-config.ts";
-import { Failure, prefixErrors, type CommandContext } from "../command.ts";
+import { Failure, prefixErrors, type CommandContext } from "../base/command.ts";
 import {
   certificateConfig,
   createCertificateFiles,

@@ -7,8 +7,8 @@ import {
   Failure,
   readNamedFile,
   type Command,
-} from "../command.ts";
-import { flag } from "../flags.ts";
+} from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import {
   clientsDirectoryOf,
   readAgentDirectories,

@@ -3,9 +3,9 @@
  * cluster.
  */
 import { isAbsolute, join } from "node:path";
-import { clientFlags } from "../client-flags.ts";
-import { Failure, type Command } from "../command.ts";
-import { flag } from "../flags.ts";
+import { clientFlags } from "../base/client-flags.ts";
+import { Failure, type Command } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { daysFlag, readDays } from "./cluster-directory.ts";
 import {
   CERTIFICATE_DAYS,

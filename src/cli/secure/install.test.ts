@@ -3,7 +3,7 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { writeFile } from "../../agent/testkit.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
-import { Failure } from "../command.ts";
+import { Failure } from "../base/command.ts";
 import { runCli } from "../run-cli.ts";
 import { createTestHost } from "../testkit.ts";
 import { decodeMachineFiles } from "./machine-files.ts";

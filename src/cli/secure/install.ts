@@ -4,8 +4,8 @@
  */
 import { basename, dirname, join } from "node:path";
 import type { Platform } from "../../platform/index.ts";
-import { checkArgumentCount, Failure, type Command } from "../command.ts";
-import { flag } from "../flags.ts";
+import { checkArgumentCount, Failure, type Command } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { quote, USUAL_CONFIG_DIRS } from "./cluster-files.ts";
 import { requireSameAgent, requireSameCertificates } from "./installed-files.ts";
 import { decodeMachineFiles } from "./machine-files.ts";

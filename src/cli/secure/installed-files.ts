@@ -1,7 +1,7 @@
 /** Compares the input of `rollcall secure install` with the files that the machine already has. */
 import type { X509Certificate } from "node:crypto";
 import type { Disk } from "../../platform/index.ts";
-import { Failure } from "../command.ts";
+import { Failure } from "../base/command.ts";
 import {
   haveCommonKey,
   ownNamesOf,

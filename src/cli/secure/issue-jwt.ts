@@ -3,8 +3,8 @@
  * including a new JSON Web Token for its node name.
  */
 import { IDENTITY_NAME } from "../../model/index.ts";
-import { checkArgumentCount, checkFlagOrder, Failure, type Command } from "../command.ts";
-import { flag } from "../flags.ts";
+import { checkArgumentCount, checkFlagOrder, Failure, type Command } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { readAgentDirectories, type AgentDirectory } from "./agent-directories.ts";
 import {
   AUTO_CONFIG_DIRECTORY,

@@ -5,7 +5,7 @@
  *     {"ConfigDir": "/etc/rollcall.d", "Files": {"agent.hcl": "…", "tls/key.pem": "…"}}
  */
 import { jsonDecoder, map, struct, text } from "../../model/index.ts";
-import { Failure } from "../command.ts";
+import { Failure } from "../base/command.ts";
 
 export interface MachineFiles {
   /** The directory of the configuration on the machine. */

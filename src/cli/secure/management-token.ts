@@ -6,7 +6,7 @@
  */
 import { GLOBAL_MANAGEMENT_ID } from "../../model/index.ts";
 import type { Disk } from "../../platform/index.ts";
-import { Failure, type CommandContext } from "../command.ts";
+import { Failure, type CommandContext } from "../base/command.ts";
 import { readOperatorVariable, type AclConnection } from "./acl-connection.ts";
 import { readOptionalFile } from "./cluster-directory.ts";
 

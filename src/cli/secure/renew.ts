@@ -3,7 +3,7 @@
  * names.
  */
 import { createAgentCertificate } from "../../mesh/ca/index.ts";
-import { checkArgumentCount, type Command } from "../command.ts";
+import { checkArgumentCount, type Command } from "../base/command.ts";
 import {
   authorityFlag,
   daysFlag,

@@ -7,8 +7,8 @@
  */
 import { validateUuid } from "../../model/index.ts";
 import type { Disk } from "../../platform/index.ts";
-import { checkArgumentCount, Failure, type Command, type CommandContext } from "../command.ts";
-import { flag } from "../flags.ts";
+import { checkArgumentCount, Failure, type Command, type CommandContext } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { AclConnection, connectionFlags, readOperatorVariable } from "./acl-connection.ts";
 import {
   primaryDatacenterOf,

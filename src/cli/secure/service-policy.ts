@@ -1,6 +1,6 @@
 /** The ACL policy that `rollcall secure add-service` gives a service. */
 import type { Policy } from "../acl/policy-kind.ts";
-import { Failure } from "../command.ts";
+import { Failure } from "../base/command.ts";
 import { overlaps } from "../kv/rollout-reader.ts";
 import type { AclConnection } from "./acl-connection.ts";
 

@@ -1,8 +1,8 @@
 /** `rollcall services deregister`: deregisters services from the local agent. */
 import { createApiClient } from "../api/api-client.ts";
-import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
-import { prefixErrors, Failure, type Command } from "../command.ts";
-import { flag } from "../flags.ts";
+import { clientFlags, scopeFlags, serverFlags } from "../base/client-flags.ts";
+import { prefixErrors, Failure, type Command } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { readServiceFiles } from "./registration.ts";
 
 export const servicesDeregister: Command = {

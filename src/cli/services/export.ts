@@ -12,9 +12,9 @@ import {
   zeroValue,
 } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
-import { clientFlags, partitionFlag, scopeFlags } from "../client-flags.ts";
-import { Failure, prefixErrors, type Command } from "../command.ts";
-import { flag } from "../flags.ts";
+import { clientFlags, partitionFlag, scopeFlags } from "../base/client-flags.ts";
+import { Failure, prefixErrors, type Command } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { FORMAT, requireFlag, wantsJson } from "../peering.ts";
 import { formatTable } from "../output/table.ts";
 

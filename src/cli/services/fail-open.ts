@@ -4,9 +4,9 @@
  */
 import { FAIL_OPEN } from "../../model/index.ts";
 import { createApiClient, readSelfIfAllowed, type ApiClient } from "../api/api-client.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
-import { Failure, prefixErrors, type Command } from "../command.ts";
-import { flag } from "../flags.ts";
+import { clientFlags, serverFlags } from "../base/client-flags.ts";
+import { Failure, prefixErrors, type Command } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 
 const Kind = "service-defaults";
 type Entry = Readonly<{ Meta?: Record<string, string>; ModifyIndex?: number }>;

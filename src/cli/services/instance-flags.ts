@@ -1,8 +1,8 @@
 /** The flags that describe one instance of a service, with its health check and its weight. */
 import { hostPort } from "../../platform/index.ts";
 import type { Weights } from "../../model/index.ts";
-import { Failure } from "../command.ts";
-import { flag, type CommandFlag, type CommandFlags } from "../flags.ts";
+import { Failure } from "../base/command.ts";
+import { flag, type CommandFlag, type CommandFlags } from "../base/flags.ts";
 
 /** Ports and weights have 16 bits in an SRV record. */
 const MAX_UINT16 = 65_535;

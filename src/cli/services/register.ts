@@ -5,9 +5,9 @@
 import { atoi, splitHostPort } from "../../encoding/go/index.ts";
 import type { ServiceAddress } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
-import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
-import { Failure, prefixErrors, type Command } from "../command.ts";
-import { flag, type CommandFlags } from "../flags.ts";
+import { clientFlags, scopeFlags, serverFlags } from "../base/client-flags.ts";
+import { Failure, prefixErrors, type Command } from "../base/command.ts";
+import { flag, type CommandFlags } from "../base/flags.ts";
 import { checkTargetFrom, instanceFlags, weightsFrom } from "./instance-flags.ts";
 import {
   checkOf,

@@ -24,7 +24,7 @@ import {
   type ServiceDefinition,
   type Static,
 } from "../../model/index.ts";
-import { Failure, type CommandContext } from "../command.ts";
+import { Failure, type CommandContext } from "../base/command.ts";
 import type { CheckTarget } from "./instance-flags.ts";
 
 /**

@@ -1,6 +1,6 @@
 /** `rollcall snapshot decode`: prints the records of a snapshot file as JSON. */
 import { slicesOfFile } from "../../platform/index.ts";
-import { prefixErrors, type Command } from "../command.ts";
+import { prefixErrors, type Command } from "../base/command.ts";
 import { openSnapshotFile, READ_ERROR, readSnapshot, verifySnapshot } from "./snapshot-file.ts";
 
 export const snapshotDecode: Command = {

@@ -3,8 +3,8 @@
  * its content.
  */
 import { slicesOfFile } from "../../platform/index.ts";
-import { Failure, type Command } from "../command.ts";
-import { flag } from "../flags.ts";
+import { Failure, type Command } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { Progress } from "../output/progress.ts";
 import { alignTabs } from "../output/table.ts";
 import { openSnapshotFile, readSnapshot } from "./snapshot-file.ts";

@@ -1,8 +1,8 @@
 /** `rollcall snapshot restore`: replaces the state of the servers with that of a snapshot file. */
 import { slicesOfFile } from "../../platform/index.ts";
 import { createApiClient } from "../api/api-client.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
-import { prefixErrors, type Command } from "../command.ts";
+import { clientFlags, serverFlags } from "../base/client-flags.ts";
+import { prefixErrors, type Command } from "../base/command.ts";
 import { Progress } from "../output/progress.ts";
 import { openSnapshotFile } from "./snapshot-file.ts";
 

@@ -7,9 +7,9 @@ import {
   unexpectedStatus,
   type ApiClient,
 } from "../api/api-client.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
-import { prefixErrors, prefixStreamErrors, type Command } from "../command.ts";
-import { flag } from "../flags.ts";
+import { clientFlags, serverFlags } from "../base/client-flags.ts";
+import { prefixErrors, prefixStreamErrors, type Command } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { Progress } from "../output/progress.ts";
 import { readFileArgument, verifySnapshot } from "./snapshot-file.ts";
 

@@ -5,7 +5,7 @@
 import type { DiskFile } from "../../platform/index.ts";
 import { readArchive } from "../../server/snapshot/index.ts";
 import { snapshotRecords, type SnapshotRecord } from "../../server/state/index.ts";
-import { checkArgumentCount, Failure, prefixErrors, type CommandContext } from "../command.ts";
+import { checkArgumentCount, Failure, prefixErrors, type CommandContext } from "../base/command.ts";
 
 type Archive = Parameters<typeof readArchive>[0];
 type SnapshotMeta = Awaited<ReturnType<typeof readArchive>>;

@@ -16,9 +16,9 @@ import {
 } from "../../status/index.ts";
 import { ApiClient } from "../api/api-client.ts";
 import { readApiConfig } from "../api/api-config.ts";
-import { clientFlags } from "../client-flags.ts";
-import { Failure, type Command, type CommandContext } from "../command.ts";
-import { flag } from "../flags.ts";
+import { clientFlags } from "../base/client-flags.ts";
+import { Failure, type Command, type CommandContext } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { formatTable, printable } from "../output/table.ts";
 import { painterFor, type Paint, type Style } from "../output/terminal.ts";
 

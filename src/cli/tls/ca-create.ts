@@ -1,7 +1,7 @@
 /** `rollcall tls ca create`: creates the authority that signs the certificates of agents. */
 import { createAgentAuthority } from "../../mesh/ca/index.ts";
-import type { Command } from "../command.ts";
-import { flag } from "../flags.ts";
+import type { Command } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { authorityFiles, checkAbsence, DEFAULT_DOMAIN, saveKeyPair } from "./certificate-files.ts";
 
 const DEFAULT_DAYS = 5 * 365;

@@ -4,8 +4,8 @@
  */
 import { createAgentCertificate, type AgentCertificateKind } from "../../mesh/ca/index.ts";
 import type { Disk } from "../../platform/index.ts";
-import { Failure, prefixErrors, readNamedFile, type Command } from "../command.ts";
-import { flag } from "../flags.ts";
+import { Failure, prefixErrors, readNamedFile, type Command } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import {
   authorityFiles,
   DEFAULT_DOMAIN,

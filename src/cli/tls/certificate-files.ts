@@ -1,7 +1,7 @@
 /** The files of certificates and their keys, as `consul tls` names them. */
 import type { KeyPair } from "../../mesh/ca/index.ts";
 import { makeParentDirectory, type Disk } from "../../platform/index.ts";
-import { Failure, type CommandContext } from "../command.ts";
+import { Failure, type CommandContext } from "../base/command.ts";
 
 /** The paths of the two files of a key pair: `<prefix>.pem` and `<prefix>-key.pem`. */
 export interface KeyPairFiles {

@@ -13,9 +13,9 @@ import {
 } from "../../model/index.ts";
 import { ApiClient } from "../api/api-client.ts";
 import { parseApiAddress } from "../api/api-config.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
-import { Failure, type CommandContext } from "../command.ts";
-import { flag, type CommandFlag } from "../flags.ts";
+import { clientFlags, serverFlags } from "../base/client-flags.ts";
+import { Failure, type CommandContext } from "../base/command.ts";
+import { flag, type CommandFlag } from "../base/flags.ts";
 
 /**
  * The flags of the commands that read Envoy's admin interface. As in Consul, they include the flags

@@ -1,8 +1,8 @@
 /** `rollcall troubleshoot ports`: tells which TCP ports of a server accept connections. */
 import { RollcallError } from "../../errors/index.ts";
 import { deadlineSignal } from "../../platform/index.ts";
-import { Failure, type Command, type CommandContext } from "../command.ts";
-import { flag } from "../flags.ts";
+import { Failure, type Command, type CommandContext } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 
 /**
  * The ports that are tested by default: DNS, HTTP, HTTPS, gRPC, gRPC with TLS, LAN gossip, WAN

@@ -3,8 +3,8 @@
  * upstream.
  */
 import { goQuote } from "../../encoding/go/index.ts";
-import { Failure, prefixErrors, type Command } from "../command.ts";
-import { flag } from "../flags.ts";
+import { Failure, prefixErrors, type Command } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import {
   adminFlags,
   EnvoyAdmin,

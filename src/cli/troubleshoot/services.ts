@@ -1,10 +1,10 @@
 /** `rollcall troubleshoot SOURCE DESTINATION`: tells why one service cannot reach another. */
 import { jsonDecoder, Troubleshooting, type TroubleshootingStep } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
-import { formatCommandUsage } from "../help/command-usage.ts";
-import { prefixErrors, type Command } from "../command.ts";
-import { flag } from "../flags.ts";
+import { clientFlags, serverFlags } from "../base/client-flags.ts";
+import { formatCommandUsage } from "../base/command-usage.ts";
+import { prefixErrors, type Command } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 
 const decode = jsonDecoder(Troubleshooting, { unknown: "ignore" });
 

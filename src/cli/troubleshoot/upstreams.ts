@@ -1,5 +1,5 @@
 /** `rollcall troubleshoot upstreams`: lists the upstreams that an Envoy has. */
-import { prefixErrors, type Command } from "../command.ts";
+import { prefixErrors, type Command } from "../base/command.ts";
 import { adminFlags, EnvoyAdmin } from "./envoy-admin.ts";
 
 /** Listeners that belong to no single upstream. */

@@ -8,7 +8,7 @@ import { TOOL_LIMITS } from "../../../limits/index.ts";
 import type { DirEntry } from "../../../model/index.ts";
 import { deadlineSignal, type Clock } from "../../../platform/index.ts";
 import { unexpectedStatus, type ApiClient, type ApiRequest } from "../../api/api-client.ts";
-import { Failure } from "../../command.ts";
+import { Failure } from "../../base/command.ts";
 import { printable } from "../../output/difference.ts";
 import { readHistory } from "../../history/history.ts";
 import {

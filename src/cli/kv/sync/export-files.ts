@@ -8,7 +8,7 @@ import {
 import type { Disk } from "../../../platform/index.ts";
 import { tokenKind } from "../../acl/token-kind.ts";
 import { unexpectedStatus, type ApiClient } from "../../api/api-client.ts";
-import { prefixErrors, type CommandContext } from "../../command.ts";
+import { prefixErrors, type CommandContext } from "../../base/command.ts";
 import { hasDotSegment, validateFileNames } from "./file-names.ts";
 import {
   formatCount,

@@ -4,7 +4,7 @@
  */
 import { isRedirectedKey, type DirEntry } from "../../../model/index.ts";
 import type { ApiClient } from "../../api/api-client.ts";
-import { Failure, prefixErrors } from "../../command.ts";
+import { Failure, prefixErrors } from "../../base/command.ts";
 import { printable } from "../../output/difference.ts";
 import { readPrefix, withoutLeadingSlash } from "../../api/kv-api.ts";
 

@@ -10,7 +10,7 @@ import { basename, dirname, isAbsolute, join, relative, resolve, sep } from "nod
 import { messageOf, RollcallError } from "../../../errors/index.ts";
 import type { Disk, Platform } from "../../../platform/index.ts";
 import { findSyntaxFault, type Syntax } from "../../../encoding/syntax/index.ts";
-import { Failure, readNamedFile } from "../../command.ts";
+import { Failure, readNamedFile } from "../../base/command.ts";
 import { hasDotName, refusal } from "./key-folder.ts";
 
 /** The contents of files by their paths below the directory, with slashes on all systems. */

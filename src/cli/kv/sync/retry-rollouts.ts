@@ -3,7 +3,7 @@ import { RollcallError } from "../../../errors/index.ts";
 import { deadlineSignal } from "../../../platform/index.ts";
 import { RETRY_KEY } from "../../../status/index.ts";
 import type { ApiClient } from "../../api/api-client.ts";
-import { Failure, prefixErrors, type CommandContext } from "../../command.ts";
+import { Failure, prefixErrors, type CommandContext } from "../../base/command.ts";
 import { printable } from "../../output/difference.ts";
 import { putKey } from "../../api/kv-api.ts";
 import { overlaps, RolloutReader } from "../rollout-reader.ts";

@@ -1,7 +1,7 @@
 /** `rollcall kv sync`: makes the keys under a prefix equal to the files of a directory. */
 import type { DirEntry } from "../../../model/index.ts";
 import { createApiClient, type ApiClient } from "../../api/api-client.ts";
-import { clientFlags, serverFlags } from "../../client-flags.ts";
+import { clientFlags, serverFlags } from "../../base/client-flags.ts";
 import {
   checkArgumentCount,
   checkFlagOrder,
@@ -9,8 +9,8 @@ import {
   prefixErrors,
   type Command,
   type CommandContext,
-} from "../../command.ts";
-import { flag } from "../../flags.ts";
+} from "../../base/command.ts";
+import { flag } from "../../base/flags.ts";
 import { printable } from "../../output/difference.ts";
 import { readKey, readPrefix } from "../../api/kv-api.ts";
 import {

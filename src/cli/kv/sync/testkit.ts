@@ -3,7 +3,7 @@ import { dirname } from "node:path/posix";
 import { startTestAgent } from "../../../agent/testkit.ts";
 import { connectHistory } from "../../../embed/connect-history.ts";
 import { simPlatform } from "../../../platform/sim/index.ts";
-import type { CliHost } from "../../command.ts";
+import type { CliHost } from "../../base/command.ts";
 import { COMMANDS } from "../../registry.ts";
 import { runCli } from "../../run-cli.ts";
 import { createTestHost } from "../../testkit.ts";

@@ -1,6 +1,6 @@
 /** Ends `rollcall kv sync -wait`: names the changed keys that don't reach their apps. */
 import type { Rollout } from "../../../status/index.ts";
-import type { CommandContext } from "../../command.ts";
+import type { CommandContext } from "../../base/command.ts";
 import { printable } from "../../output/difference.ts";
 import type { RolloutTarget } from "../rollout-reader.ts";
 

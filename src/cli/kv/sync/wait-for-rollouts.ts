@@ -14,7 +14,7 @@ import {
   type Rollout,
 } from "../../../status/index.ts";
 import type { ApiClient } from "../../api/api-client.ts";
-import { Failure, type CommandContext } from "../../command.ts";
+import { Failure, type CommandContext } from "../../base/command.ts";
 import { printable } from "../../output/difference.ts";
 import { overlaps, RolloutReader, type RolloutTarget } from "../rollout-reader.ts";
 import { reportUnusedKeys } from "./unused-keys.ts";

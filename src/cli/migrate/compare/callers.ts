@@ -3,7 +3,7 @@ import { createAuthorizer, policiesOfToken, type NamedPolicy } from "../../../ac
 import type { RuntimeConfig } from "../../../config/index.ts";
 import { refused } from "../../../errors/index.ts";
 import type { ReadView } from "../../../server/state/index.ts";
-import { readNamedFile, type CommandContext } from "../../command.ts";
+import { readNamedFile, type CommandContext } from "../../base/command.ts";
 import { missingPermission } from "../read-cluster.ts";
 import type { LiveAgent } from "./live-agent.ts";
 

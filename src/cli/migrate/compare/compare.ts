@@ -2,9 +2,9 @@
 import { isAtLeast } from "../../../model/index.ts";
 import { ApiClient } from "../../api/api-client.ts";
 import { readApiConfig } from "../../api/api-config.ts";
-import { clientFlags } from "../../client-flags.ts";
-import { checkFlagOrder, Failure, prefixErrors, type Command } from "../../command.ts";
-import { flag } from "../../flags.ts";
+import { clientFlags } from "../../base/client-flags.ts";
+import { checkFlagOrder, Failure, prefixErrors, type Command } from "../../base/command.ts";
+import { flag } from "../../base/flags.ts";
 import { versionIn } from "../read-cluster.ts";
 import { readCallers, TOKEN_FILES } from "./callers.ts";
 import { compareAll } from "./comparison.ts";

@@ -1,7 +1,7 @@
 /** Asks Consul and the copy each question, and repeats the differences with a new snapshot. */
 import { createAuthorizer } from "../../../acl/index.ts";
 import { oncePer } from "../../../model/index.ts";
-import { prefixErrors, type CommandContext } from "../../command.ts";
+import { prefixErrors, type CommandContext } from "../../base/command.ts";
 import { createCaseTest } from "../name-case.ts";
 import { ask, type Answer } from "./ask.ts";
 import {

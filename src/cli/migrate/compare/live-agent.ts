@@ -6,7 +6,7 @@ import { bool, int, jsonDecoder, struct, text } from "../../../model/index.ts";
 import { deadlineSignal, pause, type Clock, type IpAddress } from "../../../platform/index.ts";
 import { unexpectedStatus, type ApiClient } from "../../api/api-client.ts";
 import type { ApiConfig } from "../../api/api-config.ts";
-import { Failure, prefixErrors, type CommandContext } from "../../command.ts";
+import { Failure, prefixErrors, type CommandContext } from "../../base/command.ts";
 import { USUAL_FLAGS } from "../check.ts";
 import { missingPermission } from "../read-cluster.ts";
 import { ask, type Answer, type AskOptions, type Target } from "./ask.ts";

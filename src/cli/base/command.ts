@@ -4,7 +4,7 @@
  * them.
  */
 import type { CommandFlag, CommandFlags } from "./flags.ts";
-import { messageOf, RollcallError } from "../errors/index.ts";
+import { messageOf, RollcallError } from "../../errors/index.ts";
 import type {
   Child,
   ChildEnd,
@@ -13,7 +13,7 @@ import type {
   Disk,
   Platform,
   SignalName,
-} from "../platform/index.ts";
+} from "../../platform/index.ts";
 
 /** The process that runs the command line. */
 export interface CliHost {

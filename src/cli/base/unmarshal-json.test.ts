@@ -1,6 +1,6 @@
 /** The errors of the commands that read a JSON file. */
 import { expect, test } from "vitest";
-import { runScripted } from "./testkit.ts";
+import { runScripted } from "../testkit.ts";
 
 test.each([
   "acl auth-method create -name=a -type=jwt -config=@a.json",

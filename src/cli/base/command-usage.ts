@@ -1,6 +1,6 @@
 /** The help of a command, and the short list of flags that is printed after an invalid flag. */
-import type { Command, CommandContext } from "../command.ts";
-import type { CommandFlag } from "../flags.ts";
+import type { Command, CommandContext } from "./command.ts";
+import type { CommandFlag } from "./flags.ts";
 
 const HELP_COLUMNS = 65;
 

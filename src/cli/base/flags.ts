@@ -1,7 +1,7 @@
 /**
  * The flags of commands. The config module parses them like Go; missing flags have defaults here.
  */
-import { parseFlags, type Flags, type FlagSpec } from "../config/index.ts";
+import { parseFlags, type Flags, type FlagSpec } from "../../config/index.ts";
 
 export interface CommandFlag extends FlagSpec {
   readonly help: string;

@@ -1,8 +1,8 @@
 /** Lets a person check the cluster before a command destroys data there that no undo restores. */
-import { jsonDecoder, list, text } from "../model/index.ts";
-import type { ApiClient } from "./api/api-client.ts";
-import { Failure, prefixErrors, type CommandContext } from "./command.ts";
-import { flag } from "./flags.ts";
+import { jsonDecoder, list, text } from "../../model/index.ts";
+import type { ApiClient } from "./api-client.ts";
+import { Failure, prefixErrors, type CommandContext } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 
 const decodeNames = jsonDecoder(list(text()), { unknown: "ignore" });
 

@@ -1,8 +1,8 @@
 /** `rollcall man`: the manual page, generated from the help of the commands. Markup: man(7). */
-import { CONSUL_VERSION, VERSION } from "../../model/index.ts";
-import type { Command } from "../command.ts";
-import { sortByName, valueName } from "./command-usage.ts";
-import type { CommandFlag } from "../flags.ts";
+import { CONSUL_VERSION, VERSION } from "../model/index.ts";
+import type { Command } from "./base/command.ts";
+import { sortByName, valueName } from "./base/command-usage.ts";
+import type { CommandFlag } from "./base/flags.ts";
 
 interface Row {
   readonly synopsis: string;

@@ -1,6 +1,6 @@
 /** Runs programs for `lock` and `watch`, with the error messages of Go. */
-import { messageOf } from "../errors/index.ts";
-import { isSearchedInPath, shellCommand, type CommandLine } from "../platform/index.ts";
+import { messageOf } from "../../errors/index.ts";
+import { isSearchedInPath, shellCommand, type CommandLine } from "../../platform/index.ts";
 import { Failure, type Child, type ChildEnd, type ChildRequest, type CliHost } from "./command.ts";
 import { flag, type CommandFlag, type CommandFlags } from "./flags.ts";
 

@@ -2,7 +2,7 @@
  * Regular expressions in flags. `members -status` matches only short status names, so that a slow
  * pattern is harmless; agents evaluate those of `event`.
  */
-import { messageOf } from "../errors/index.ts";
+import { messageOf } from "../../errors/index.ts";
 import { Failure } from "./command.ts";
 
 /** Parts of JavaScript's error messages, with Go's message for the same error. */

@@ -1,6 +1,6 @@
 /** Decodes JSON documents in files and arguments. */
-import { messageOf, refused, RollcallError } from "../errors/index.ts";
-import { parsePlainJson } from "../encoding/json/index.ts";
+import { messageOf, refused, RollcallError } from "../../errors/index.ts";
+import { parsePlainJson } from "../../encoding/json/index.ts";
 
 /**
  * Decodes a document, and adds the line and the column to the error for a mistake in its syntax. A

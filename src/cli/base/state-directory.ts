@@ -1,6 +1,6 @@
 /** The directory in which a long-running command saves what it needs to start during an outage. */
 import { posix, win32 } from "node:path";
-import type { Host } from "../platform/index.ts";
+import type { Host } from "../../platform/index.ts";
 import { flag, type CommandFlag, type CommandFlags } from "./flags.ts";
 
 /** @param content what the command saves, such as "the app's settings" */

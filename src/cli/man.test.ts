@@ -1,6 +1,6 @@
 import { beforeAll, expect, test } from "vitest";
-import { COMMANDS } from "../registry.ts";
-import { runScripted } from "../testkit.ts";
+import { COMMANDS } from "./registry.ts";
+import { runScripted } from "./testkit.ts";
 
 // `man` loads all commands, including the agent.
 beforeAll(() => Promise.all(Object.values(COMMANDS).map((row) => row.load())));

@@ -198,6 +198,35 @@ test("a lost service is a problem only until its lookups end, or an instance ret
   expect(await problems("Services")).toBe("");
 });
 
+test("a lost service that is marked as retired is no problem, although it is looked up", async () => {
+  await using agent = await startTestAgent("");
+  const { clock, register, deregister, put, dig, problems } = toolsFor(agent);
+  await register();
+  await deregister();
+  await clock.run(2000);
+  await dig();
+
+  const entry = { Kind: "service-defaults", Name: "payments" };
+  await put("config", { ...entry, Meta: { retired: "true" } });
+  expect(await problems("Services")).toBe("");
+  expect(await problems("Services", "-expect=payments=1")).toContain("critical payments");
+  await put("config", entry);
+  expect(await problems("Services")).toContain(LOST);
+});
+
+test("usage names the callers of a lost service, even if they began after the loss", async () => {
+  await using agent = await startTestAgent("");
+  const { clock, register, deregister, get } = toolsFor(agent);
+  await register();
+  await deregister();
+  await clock.run(2000);
+  for (const name of ["PAYMENTS", "never-registered"]) await get("", `health/service/${name}`);
+
+  const cli = createTestHost(agent.platform);
+  await clock.until(runCli(["usage", "graph", "-format=json"], cli.host));
+  expect(JSON.parse(cli.output.stdout)).toMatchObject({ Edges: [{ To: "payments" }] });
+});
+
 test("a token that may not read a lost service neither sees nor causes its problem", async () => {
   await using agent = await startTestAgent(ACLS);
   const { clock, register, deregister, createToken, get, problems } = toolsFor(agent);

@@ -1,6 +1,6 @@
 /**
  * Finds the services that have lost their last instance and are still looked up, for `rollcall
- * status`. The table of usage cannot tell, because it has no rows for names that do not exist. Each
+ * status`. The table of usage cannot tell, because it does not know when a service was lost. Each
  * server knows only the lookups that it has received, and only in memory.
  */
 import { forEachInSteps, type Steps } from "../../collections/index.ts";
@@ -18,6 +18,8 @@ import {
 
 /** The time without lookups after which a service without instances counts as retired. */
 const REMEMBERED_MS = 3_600_000;
+/** The key in the `Meta` of `service-defaults` whose value "true" makes a loss no problem. */
+const RETIRED = "retired";
 /** The time for which one lookup shows that a program still needs the service. */
 const LOOKUP_LASTS_MS = 60_000;
 /**
@@ -81,9 +83,12 @@ export class LostServices implements PreparingObserver {
   /** Does nothing, because `list` compares each loss with the current state. */
   restored(): void {}
 
-  /** Returns whether a lookup of this service matters. It is cheap enough for every call. */
-  has(name: string): boolean {
-    return this.#losses.peek(foldCase(name)) !== undefined;
+  /**
+   * Returns the name as the catalog spelled it, if the service was lost. It is cheap enough for
+   * every call.
+   */
+  find(name: string): string | undefined {
+    return this.#losses.peek(foldCase(name))?.name;
   }
 
   noteLookup(name: string): void {
@@ -93,7 +98,7 @@ export class LostServices implements PreparingObserver {
   }
 
   /**
-   * Returns the lost services that are still looked up.
+   * Returns the lost services that are still looked up, unless they are marked as retired.
    *
    * @param watchedNames returns the lost services for which calls wait right now
    */
@@ -109,13 +114,18 @@ export class LostServices implements PreparingObserver {
       if (isRetired || this.#exists(loss.name)) this.#losses.delete(foldCase(loss.name));
     }
 
-    const losses = this.#losses.values();
+    const losses = this.#losses.values().filter(({ name }) => !this.#isMarkedAsRetired(name));
     const isNeeded = (loss: Loss): boolean =>
       isWatched(loss) || nowMs - loss.lookedUpAtWallMs < LOOKUP_LASTS_MS;
     return losses.filter(isNeeded).map(({ name, lostAtWallMs }) => ({
       Name: name,
       SecondsAgo: Math.max(0, Math.floor((nowMs - lostAtWallMs) / 1000)),
     }));
+  }
+
+  #isMarkedAsRetired(name: string): boolean {
+    const entry = this.#store.view().configEntries.find("service-defaults", name);
+    return entry?.Meta?.[RETIRED] === "true";
   }
 
   #exists(name: string): boolean {

@@ -1,6 +1,6 @@
 /**
  * Turns the calls that a server receives into rows. Unknown tokens, denied calls and names that do
- * not exist create none.
+ * not exist create none, except for lost services, whose callers an operator must find.
  */
 import type { Authorizer, ResolvedToken } from "../../acl/index.ts";
 import { RollcallError } from "../../errors/index.ts";
@@ -116,7 +116,7 @@ export class UsageRecorder implements UsageSink {
   #lostServiceOf(call: UsingCall, subject: string): string | undefined {
     if (call.isVisit || call.isRefresh || !subject.startsWith(SERVICE)) return undefined;
     const name = subject.slice(SERVICE.length);
-    return this.lostServices.has(name) ? name : undefined;
+    return this.lostServices.find(name) === undefined ? undefined : name;
   }
 
   #noteLostService(call: UsingCall, { authorizer }: Caller, subject: string): void {
@@ -129,7 +129,7 @@ export class UsageRecorder implements UsageSink {
   /** Returns whether the state has the subject of a row, such as `service web`. */
   exists(subject: string): boolean {
     const [kind, name] = kindAndName(subject);
-    if (kind === "service") return this.#findService(WITHOUT_ACLS, name) !== undefined;
+    if (kind === "service") return this.#options.store.view().serviceName(name) !== undefined;
     if (kind !== "query") return this.#findKeys(WITHOUT_ACLS, kind, name) !== undefined;
     try {
       return this.#options.store.view().resolveQuery(name) !== undefined;
@@ -231,7 +231,7 @@ export class UsageRecorder implements UsageSink {
 
   /** Returns the name as the catalog spells it, because lookups ignore case. */
   #findService({ authorizer }: Caller, asked: string): string | undefined {
-    const name = this.#options.store.view().serviceName(asked);
+    const name = this.#options.store.view().serviceName(asked) ?? this.lostServices.find(asked);
     return authorizer?.allows("service", asked, "read") === false ? undefined : name;
   }
 

@@ -128,6 +128,11 @@ test("files a rejected rollout under its service, and not under Cluster", async 
   await open("services");
   await card("Needs attention").getByText(`Rollout ${problem}`).waitFor();
   await screenshot(page, "real-app-rejected");
+
+  await open("overview");
+  await heading("The shop rollout has stopped");
+  expect(await mapCard(/^shop/).getAttribute("class")).toContain("is-degraded");
+  expect(await mapCard(/^shop/).textContent()).toMatch(/^shopRollout stopped/);
   await report("shop", "shop-1");
 });
 
@@ -156,10 +161,13 @@ test("says that no server is left, and doesn't blame the agent that serves the p
   await eventually("c1 knows the leader", () => client.fetchLeader(), Boolean);
   await using onClient = await new MapCluster(`http://${client.address}:8500`).visit(browser);
   await onClient.page.getByText("2 of 2 nodes alive").waitFor();
+  const greenMarks = onClient.page.locator(".service-map :is(.passing, .is-passing, .is-healthy)");
+  await greenMarks.first().waitFor();
 
   await server.kill("SIGKILL");
   const name = "This agent cannot reach any server";
   await onClient.page.getByRole("heading", { name, level: 1 }).waitFor();
   expect(await onClient.page.getByText("The agent has not responded").count()).toBe(0);
+  expect(await greenMarks.count()).toBe(0);
   await screenshot(onClient.page, "real-app-no-server");
 });

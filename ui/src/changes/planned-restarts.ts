@@ -15,6 +15,8 @@ export interface PlannedRestart {
   readonly fromMs: number;
   /** It is infinite while the restart lasts. */
   toMs: number;
+  /** Whether the instance stayed registered, as opposed to one that was added or removed. */
+  isInPlace: boolean;
   /** The changes of the instance's checks during the restart. */
   readonly changes: StateChange[];
 }
@@ -59,7 +61,7 @@ function restartsOfInstance(instance: string, changes: readonly StateChange[]): 
     const isCreated = Kind === "service" && Action === "created";
     const isPlanned = isPlannedCheck({ ...change, Node, CheckID, Status });
     if (isCreated || (isPlanned && failing.size === 0)) {
-      open = { instance, fromMs: atMs, toMs: Infinity, changes: [] };
+      open = { instance, fromMs: atMs, toMs: Infinity, isInPlace: !isCreated, changes: [] };
       restarts.push(open);
     }
 
@@ -70,6 +72,7 @@ function restartsOfInstance(instance: string, changes: readonly StateChange[]): 
       if (Status === "critical" || Status === "warning") failing.add(CheckID);
       else failing.delete(CheckID);
     } else if (Action !== "changed") failing.clear();
+    if (open !== undefined && Kind === "service" && Action === "deleted") open.isInPlace = false;
     // The history omits the first result of a new instance, whose process check is critical.
     if (isCreated) failing.add(runCheckId(ServiceID));
 

@@ -3,13 +3,21 @@ import { Users } from "lucide-static";
 import type { ComponentChildren } from "preact";
 import { compareStatus, STATUS_WORDS, type Instance } from "../../../src/status/index.ts";
 import { catalog, overview } from "../api/catalog.ts";
-import { datacenter } from "../api/connection.ts";
+import { clusterStatus } from "../api/cluster-status.ts";
+import { connection, datacenter } from "../api/connection.ts";
 import { hrefOf } from "../navigation/location.ts";
 import { Icon } from "../components/icon.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { OTHER_CALLERS } from "./calls.ts";
 import { shownTarget, type Failover } from "./failover.ts";
-import { healthOfInstances, STATE_ICONS, stateOf, type Health } from "./service-state.ts";
+import {
+  healthOfInstances,
+  isWorking,
+  STATE_ICONS,
+  stateOf,
+  type Health,
+  type ServiceState,
+} from "./service-state.ts";
 import "./map.css";
 
 /** The left edge, the vertical center and the size of a card, in pixels. */
@@ -34,7 +42,23 @@ export const linkProps = (href: string | undefined) => (href === undefined ? {} 
 
 export const healthOf = (service: string) => overview.value?.all.get(service);
 
-function countText({ status, passing, total }: Health): string {
+/** Without a leader or an agent, the map has only the last known state, so nothing is green. */
+export function isOutdated(): boolean {
+  const servers = clusterStatus.value?.topics.find(({ Name }) => Name === "Servers");
+  const hasNoLeader = servers?.Problems.some(({ ID }) => ID === "servers:no-leader") === true;
+  return hasNoLeader || connection.value !== "connected";
+}
+
+/** Returns the state in which the map draws a service. */
+export function shownStateOf(health: Health | undefined): ServiceState {
+  if (!isWorking(health)) return stateOf(health);
+  if (health?.rolloutProblem) return "degraded";
+  return isOutdated() ? "unknown" : stateOf(health);
+}
+
+function countText(health: Health): string {
+  const { status, passing, total, rolloutProblem } = health;
+  if (rolloutProblem && isWorking(health)) return "Rollout stopped";
   if (status === "restarting") return "Restarting";
   return total === 0 ? "No instances" : `${passing} of ${total}`;
 }
@@ -58,7 +82,7 @@ export function targetSubject(failover: Failover): Subject {
 }
 
 export function SubjectLine({ name, health, count }: Subject) {
-  const state = stateOf(health);
+  const state = shownStateOf(health);
   return (
     <>
       {count === "" ? (
@@ -104,7 +128,7 @@ export function MapCard({
   const rows = instances
     .toSorted((a, b) => compareStatus(a.status, b.status) || a.id.localeCompare(b.id))
     .slice(0, rowCount);
-  const look = isAnswering ? "answering" : stateOf(subject.health);
+  const look = isAnswering ? "answering" : shownStateOf(subject.health);
   return (
     <Slot box={box}>
       <a
@@ -115,17 +139,24 @@ export function MapCard({
         <span class="map-title">
           <SubjectLine {...subject} />
         </span>
-        {rows.map(({ key, id, node, status }) => (
-          <span key={key} class={`map-instance is-${status}`} title={`${id} on ${node}`}>
-            <svg viewBox="0 0 16 16" role="img" aria-label={STATUS_WORDS[status]}>
-              <path d={MARKS[status] ?? "M8 8h0"} />
-            </svg>
-            <span class="truncate">{id}</span>
-            <small class="truncate">{node}</small>
-          </span>
+        {rows.map((instance) => (
+          <InstanceRow key={instance.key} instance={instance} />
         ))}
       </a>
     </Slot>
+  );
+}
+
+function InstanceRow({ instance: { id, node, status } }: { readonly instance: Instance }) {
+  const isUnknown = isOutdated() && (status === "passing" || status === "none");
+  return (
+    <span class={`map-instance is-${isUnknown ? "unknown" : status}`} title={`${id} on ${node}`}>
+      <svg viewBox="0 0 16 16" role="img" aria-label={isUnknown ? "unknown" : STATUS_WORDS[status]}>
+        <path d={MARKS[status] ?? "M8 8h0"} />
+      </svg>
+      <span class="truncate">{id}</span>
+      <small class="truncate">{node}</small>
+    </span>
   );
 }
 

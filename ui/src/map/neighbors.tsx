@@ -13,13 +13,14 @@ import {
   LINE_HEIGHT,
   MapCard,
   serviceSubject,
+  shownStateOf,
   Slot,
   targetSubject,
   type Box,
 } from "./map-card.tsx";
 import { useCalls, type Calls } from "./read-calls.ts";
 import { useFailovers } from "./read-failover.ts";
-import { compareHealth, isWorking } from "./service-state.ts";
+import { compareHealth } from "./service-state.ts";
 
 const CARDS_MAX = 4;
 const PITCH = 48;
@@ -172,7 +173,9 @@ function Column({ title, x, all, center, shownMax, nothing, linkTo, onExpand }: 
       [to.x, to.y],
     ];
   };
-  const isRestHealthy = rest.every(({ service }) => isWorking(healthOf(service)));
+  const isRestHealthy = rest.every(({ service }) =>
+    ["healthy", "restarting"].includes(shownStateOf(healthOf(service))),
+  );
   const only = all.length === 1 ? all[0] : undefined;
 
   return (

@@ -3,8 +3,8 @@ import type { ServiceHealth } from "../../../src/status/index.ts";
 import { datacenter } from "../api/connection.ts";
 import { hrefOf, setQueryValue } from "../navigation/location.ts";
 import { MoreLink } from "../components/card.tsx";
-import { serviceSubject, SubjectLine } from "./map-card.tsx";
-import { stateOf, type ServiceState } from "./service-state.ts";
+import { isOutdated, serviceSubject, shownStateOf, SubjectLine } from "./map-card.tsx";
+import type { ServiceState } from "./service-state.ts";
 
 /** More squares would be too small to click. */
 const SQUARES_MAX = 600;
@@ -30,7 +30,8 @@ export function ServiceGrid({ services, impaired, focus }: ServiceGridProps) {
   return (
     <div class="map-all">
       <p>
-        <b>All services</b> {counts.map((n) => n.toLocaleString("en")).join(" of ")} healthy
+        <b>All services</b> {counts.map((n) => n.toLocaleString("en")).join(" of ")}{" "}
+        {isOutdated() ? "were healthy" : "healthy"}
       </p>
       {hasSquares && <Squares services={services} focus={focus} />}
       {listed.map(({ name }) => (
@@ -68,7 +69,7 @@ function Squares({ services, focus }: Omit<ServiceGridProps, "impaired">) {
         .toSorted((a, b) => a.name.localeCompare(b.name))
         .map((health, at) => {
           const { name } = health;
-          const state = stateOf(health);
+          const state = shownStateOf(health);
           const shape = SHAPES[state] ?? { radius: 0.25, height: 1 };
           const [x, y] = [(at % columnCount) * pitch, Math.floor(at / columnCount) * pitch];
           return (

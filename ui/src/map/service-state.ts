@@ -14,7 +14,8 @@ export const STATE_ICONS: Readonly<Record<ServiceState, Status>> = {
   healthy: "passing",
 };
 
-export type Health = Pick<ServiceHealth, "status" | "counts" | "passing" | "total">;
+export type Health = Pick<ServiceHealth, "status" | "counts" | "passing" | "total"> &
+  Partial<Pick<ServiceHealth, "rolloutProblem">>;
 
 /** Returns the state. Lookups still return instances with a warning, so those are not down. */
 export function stateOf(health: Health | undefined): ServiceState {

@@ -44,6 +44,8 @@ test.each([
   ["a resumes", []],
   ["a restarts, a returns, b restarts, b returns", []],
   ["a restarts, a fails, a returns, a recovers", []],
+  ["a restarts, b restarts, a returns, b returns", [{ wasDown: true, fromMs: 1, toMs: 2 }]],
+  ["a restarts, b crashes, a returns, b returns", [{ wasDown: true, fromMs: 1, toMs: 2 }]],
   ["a crashes, a returns", [{ wasDown: false, fromMs: 0, toMs: 1 }]],
   ["a fails, a restarts, a recovers, a returns", [{ fromMs: 0, toMs: 3 }]],
   [
@@ -59,6 +61,11 @@ test("a planned stop is no problem", () => {
   const removal = { ...stop, Action: "deleted", Time: formatTimeMs(5), Status: "", Output: "" };
   const changes = [{ ...removal, Before: "critical" }, { ...removal, Kind: "service" }, stop];
   expect(recoveriesOf(changes, 100, () => 2)).toEqual([]);
+});
+
+test("a restart of the only instance is an outage", () => {
+  const changes = changesOf("a restarts, a returns").toReversed();
+  expect(recoveriesOf(changes, 100, () => 1)).toMatchObject([{ wasDown: true, fromMs: 0 }]);
 });
 
 test("a restart that takes too long is a problem", () => {

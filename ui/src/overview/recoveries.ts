@@ -5,7 +5,7 @@
 import type { StateChange } from "@rollcall/client";
 import { isMaintenanceCheck } from "../../../src/status/index.ts";
 import { parseTimeMs } from "../browser.ts";
-import { plannedRestartsOf } from "../changes/planned-restarts.ts";
+import { plannedRestartsOf, type PlannedRestart } from "../changes/planned-restarts.ts";
 
 export interface Recovery {
   readonly kind: "service" | "node";
@@ -25,7 +25,7 @@ const STARTUP_MS = 120_000;
 
 /**
  * Returns the past problems of each service and node that is healthy now, latest first. Planned
- * restarts are no problems.
+ * restarts are no problems, unless they left no instance serving.
  *
  * @param changes those of checks and instances, latest first
  * @param sizeOf returns a healthy service's number of instances, 1 for a healthy node, and else 0
@@ -35,25 +35,47 @@ export function recoveriesOf(
   nowMs: number,
   sizeOf: (subject: Subject) => number,
 ): readonly Recovery[] {
-  const planned = new Set(plannedRestartsOf(changes, nowMs).flatMap((one) => one.changes));
+  const restarts = plannedRestartsOf(changes, nowMs);
+  const without = (omitted: readonly PlannedRestart[]): readonly Recovery[] => {
+    const planned = new Set(omitted.flatMap((one) => one.changes));
+    return findProblems(
+      changes.filter((change) => !planned.has(change)),
+      sizeOf,
+    );
+  };
+
+  // An instance that comes or goes changes the size of its service, and so can't take it down.
+  const outages = without(restarts.filter(({ isInPlace }) => !isInPlace)).filter(
+    ({ wasDown }) => wasDown,
+  );
+  const others = without(restarts).filter((one) => !outages.some((down) => overlap(one, down)));
+  return [...outages, ...others].toSorted((a, b) => b.endMs - a.endMs);
+}
+
+const overlap = (a: Recovery, b: Recovery): boolean =>
+  a.kind === b.kind &&
+  a.name === b.name &&
+  (a.fromMs ?? -Infinity) <= b.endMs &&
+  (b.fromMs ?? -Infinity) <= a.endMs;
+
+function findProblems(
+  changes: readonly StateChange[],
+  sizeOf: (subject: Subject) => number,
+): readonly Recovery[] {
   const subjects = new Map<string, Subject & { own: StateChange[] }>();
   for (const change of changes) {
     const { Service, Node = "", CheckID = "", Time, Count } = change;
-    if (Time === null || Count || planned.has(change) || isMaintenanceCheck({ CheckID })) continue;
+    if (Time === null || Count || isMaintenanceCheck({ CheckID })) continue;
     const [kind, name] = Service ? (["service", Service] as const) : (["node", Node] as const);
     const subject = subjects.get(kind + name) ?? { kind, name, own: [] };
     subjects.set(kind + name, subject);
     subject.own.push(change);
   }
 
-  return [...subjects.values()]
-    .flatMap(({ own, ...subject }) => {
-      const size = sizeOf(subject);
-      return size > 0
-        ? [...pastProblems(own, size)].map((times) => ({ ...subject, ...times }))
-        : [];
-    })
-    .toSorted((a, b) => b.endMs - a.endMs);
+  return [...subjects.values()].flatMap(({ own, ...subject }) => {
+    const size = sizeOf(subject);
+    return size > 0 ? [...pastProblems(own, size)].map((times) => ({ ...subject, ...times })) : [];
+  });
 }
 
 function* pastProblems(changes: readonly StateChange[], size: number) {

@@ -2,14 +2,20 @@
  * Sends and collects the notices of instances that are about to stop
  * (model/reports/drain-notice.ts). They are Serf events, which Consul agents relay and ignore.
  */
-import { messageOf } from "../../errors/index.ts";
+import { messageOf, RollcallError } from "../../errors/index.ts";
 import type { Serf } from "../../gossip/serf/index.ts";
+import { FairBucket } from "../../limits/index.ts";
 import { DRAIN_NOTICE_MS, DrainNotice, jsonDecoder, type NodeService } from "../../model/index.ts";
 import { pause, type Clock, type Logger } from "../../platform/index.ts";
 
 const EVENT_NAME = "rollcall:drain";
 /** Beyond this number of notices, the oldest one is dropped. */
 const NOTICES_MAX = 1024;
+/**
+ * The notices that one agent may send. Each reaches all agents, and needs only `service:write`, so
+ * any app could otherwise push the other events out of the gossip queues.
+ */
+const SEND_RATE = { perSecond: 10, burst: 64 } as const;
 
 const decodeNotice = jsonDecoder(DrainNotice, { unknown: "ignore" });
 
@@ -23,6 +29,7 @@ interface DrainNoticesOptions {
 export class DrainNotices implements Disposable {
   readonly #options: DrainNoticesOptions;
   readonly #subscription: Disposable;
+  readonly #sendLimit: FairBucket;
   /** The latest notice of each instance, oldest first. */
   readonly #received = new Map<string, { notice: DrainNotice; untilMs: number }>();
   #changed = new AbortController();
@@ -30,6 +37,7 @@ export class DrainNotices implements Disposable {
 
   constructor(options: DrainNoticesOptions) {
     this.#options = options;
+    this.#sendLimit = new FairBucket(options.clock);
     this.#subscription = options.pool.subscribe((event) => {
       if (event.kind === "user" && event.name === EVENT_NAME) this.#receive(event.payload);
     });
@@ -48,8 +56,17 @@ export class DrainNotices implements Disposable {
     );
   }
 
-  /** @throws {RollcallError} `request/refused` if the names are too long for a gossip message */
+  /**
+   * Broadcasts the notice of a local instance.
+   *
+   * @throws {RollcallError} `request/rate-limited`, first for the service with the most notices, or
+   *   `request/refused` if the names are too long for a gossip message
+   */
   send({ ID, Service }: NodeService): void {
+    if (!this.#sendLimit.take(SEND_RATE, { token: Service, source: ID })) {
+      throw new RollcallError("request/rate-limited");
+    }
+
     const { pool, nodeName } = this.#options;
     const notice = { Node: nodeName, ServiceID: ID, ServiceName: Service };
     pool.fireEvent(EVENT_NAME, Buffer.from(JSON.stringify(notice)));

@@ -62,6 +62,7 @@ export const agentDrainRoutes = [
         ...EMPTY_SUCCESS,
         400: { description: "Missing service ID" },
         404: { description: "Unknown service" },
+        429: { description: "The agent is sending more than ten announcements a second" },
       },
       handle: announce,
     },

@@ -107,6 +107,23 @@ test("a notice needs service:write, and is hidden without service:read or node:r
   expect(await list()).toEqual([]);
 });
 
+test("a service's token can't flood the gossip pool with notices", async () => {
+  await using cluster = await startOrdersCluster();
+  cluster.start();
+  await cluster.clock.run(5000);
+  const send = httpClient(cluster.world, "10.0.9.2");
+  const { host } = cluster.clients[0]!;
+  const path = "/v1/agent/drain/orders-8001";
+  const headers = { "X-Consul-Token": secretOf(1), Connection: "keep-alive" };
+  const call = { host, method: "PUT", path, headers, body: "", timeoutMs: 5000 };
+
+  const statuses = new Set<number | undefined>();
+  for (let count = 0; count < 100; count += 1) {
+    statuses.add((await cluster.clock.until(send(call)))?.status);
+  }
+  expect([...statuses]).toEqual([200, 429]);
+});
+
 test("an instance that can leave the catalog sends no notice", async () => {
   await using cluster = await startOrdersCluster();
   const wrapper = cluster.start();

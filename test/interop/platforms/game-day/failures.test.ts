@@ -99,6 +99,7 @@ playGameDay("failures", [
     effects: /\bshop\b.*connection refused/,
     message: /shop: 2 of 3 healthy/,
     whyOrdersFail: "The killed instance was handling them.",
+    failedMax: 5,
   },
   {
     name: "A crash loop of the database",

@@ -58,6 +58,8 @@ export interface GameEvent {
   readonly isMapUnknown?: true;
   /** Why orders can fail. Without a reason, none may. */
   readonly whyOrdersFail?: string;
+  /** The most failed orders that this reason can explain. By default, it explains any number. */
+  readonly failedMax?: number;
 }
 
 interface Period {
@@ -117,6 +119,7 @@ async function judge(event: GameEvent, cluster: ShopCluster, observers: Observer
   expect.soft(orders.length - failed.length, "accepted orders").toBeGreaterThan(10);
   expect.soft(lost, "lost jobs").toEqual([]);
   if (event.whyOrdersFail === undefined) expect.soft(failed, "failed orders").toEqual([]);
+  expect.soft(failed.length, "failed orders").toBeLessThanOrEqual(event.failedMax ?? Infinity);
   expect.soft(await observers.readArrows(), "the map").toEqual(ARROWS);
 
   const messages = within(cluster.readMessages(), whole).map(({ text }) => text);

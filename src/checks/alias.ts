@@ -7,7 +7,7 @@
  */
 import { messageOf } from "../errors/index.ts";
 import type { CheckDefinition } from "../model/index.ts";
-import { backoffMs } from "../platform/index.ts";
+import { backoffMs, followQuery } from "../platform/index.ts";
 import type {
   AliasedCheck,
   AliasedChecks,
@@ -84,31 +84,26 @@ function watchCatalogNode(
   target: AliasTarget,
 ): RunningCheck {
   if (catalogChecks === undefined) throw new Error("an alias of a node needs catalogChecks");
-  const query = catalogChecks;
   const { clock } = platform;
   const stopping = new AbortController();
-  let minIndex = 0;
-  let failureCount = 0;
-  let timer = clock.after(0, () => void queryOnce());
+  const { signal } = stopping;
 
-  async function queryOnce(): Promise<void> {
-    try {
-      const result = await query(target.definition.AliasNode, minIndex, stopping.signal);
-      if (stopping.signal.aborted) return;
-      failureCount = 0;
-      minIndex = result.index < minIndex ? 0 : result.index;
-      report(evaluateAlias(result, target));
-    } catch (error) {
-      if (stopping.signal.aborted) return;
-      failureCount += 1;
-      minIndex = 0;
-      if (failureCount >= FAILURES_BEFORE_CRITICAL) {
+  const follow = (): Promise<void> =>
+    followQuery(clock, signal, {
+      gapMs: QUERY_PAUSE_MS,
+      retryMs: retryDelayMs,
+      read: async (minIndex) => {
+        const result = await catalogChecks(target.definition.AliasNode, minIndex, signal);
+        if (!signal.aborted) report(evaluateAlias(result, target));
+        return result.index;
+      },
+      onError: (error, failureCount) => {
+        if (failureCount < FAILURES_BEFORE_CRITICAL) return;
         const output = `Failure checking aliased node or service: ${messageOf(error)}`;
         report({ status: "critical", output });
-      }
-    }
-    timer = clock.after(retryDelayMs(failureCount), () => void queryOnce());
-  }
+      },
+    });
+  const timer = clock.after(0, () => void follow());
 
   return {
     [Symbol.dispose]() {

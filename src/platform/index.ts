@@ -69,6 +69,7 @@ export { SizedCache } from "./sized-cache.ts";
 export { paced, runInBatches } from "./long-loops.ts";
 export { readFairly } from "./fair-reading.ts";
 export { pauseReading, readInSlices, readThrough, resumeReading } from "./pause-reading.ts";
+export { followQuery } from "./follow-query.ts";
 export { hashableKeyOf } from "./hashable-key.ts";
 export {
   attemptAll,

@@ -96,7 +96,6 @@ export type { CachedQuery, CachedResult, SavedResults } from "./cache/agent-cach
 export { decodeReply, type Encoding } from "./methods/method.ts";
 export { withOutageDeadline } from "./outage-deadline.ts";
 export * from "./feeds/fail-open.ts";
-export { followQuery } from "./cache/follow-query.ts";
 export { LastReply } from "./cache/last-reply.ts";
 export { filterByStatus, hasFeed } from "./methods/health.ts";
 export { FeedDelegate, type FeedDelegateOptions } from "./feeds/feed-delegate.ts";

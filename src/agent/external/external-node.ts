@@ -28,7 +28,7 @@ import {
 import {
   answersPing,
   deadlineSignal,
-  pause,
+  followQuery,
   type Clock,
   type Instant,
   type Logger,
@@ -148,14 +148,12 @@ export class ExternalNode implements Disposable {
   async #watchChecks(): Promise<void> {
     const { platform, logger, delegate, serverToken } = this.#options;
     const { signal } = this.#abort;
-    const results = watchCatalog(
+    await watchCatalog(
       { clock: platform.clock, logger, serverToken, signal },
       (options) =>
         delegate.call("Health.NodeChecks", { ...options, Node: this.#node.Node }, { signal }),
+      ({ HealthChecks }) => this.#updateChecks(HealthChecks),
     );
-    for await (const { HealthChecks } of results) {
-      if (!signal.aborted) await this.#updateChecks(HealthChecks);
-    }
   }
 
   async #updateChecks(checks: readonly HealthCheck[]): Promise<void> {
@@ -371,34 +369,32 @@ export interface WatchOptions {
 }
 
 /**
- * Yields the results of a blocking query whenever they change.
+ * Passes the results of a blocking query to `onResult`, until the signal aborts.
  *
  * @param query sends it with the given options
  */
-export async function* watchCatalog<T extends object>(
+export function watchCatalog<T extends object>(
   { clock, logger, serverToken, signal }: WatchOptions,
   query: (options: QueryOptions) => Promise<Answer<T>>,
-): AsyncGenerator<T> {
-  let lastIndex = 0;
+  onResult: (value: T) => void | Promise<void>,
+): Promise<void> {
   let lastToken = "";
-  while (!signal.aborted) {
-    try {
+  return followQuery(clock, signal, {
+    gapMs: PAUSE_MS,
+    retryMs: () => RETRY_MS,
+    read: async (minIndex) => {
       const Token = serverToken?.() ?? "";
       // Start over when the token changes, because the agent's token, which applies until the
       // server has its own, can read other records.
-      if (Token !== lastToken) lastIndex = 0;
+      const MinQueryIndex = Token === lastToken ? minIndex : 0;
       lastToken = Token;
       const MaxQueryTimeMs = serverToken !== undefined && Token === "" ? RETRY_MS : WAIT_MS;
-      const options = { Token, MinQueryIndex: lastIndex, MaxQueryTimeMs };
+      const options = { Token, MinQueryIndex, MaxQueryTimeMs };
       const { value, meta } = await query({ ...DEFAULT_QUERY, Consistency: "stale", ...options });
-      lastIndex = meta.Index < lastIndex ? 0 : meta.Index;
-      yield value;
-      await pause(clock, PAUSE_MS, signal);
-    } catch (error) {
-      if (signal.aborted) return;
-      logger.debug("Cannot read the catalog of external nodes", { error: messageOf(error) });
-      lastIndex = 0;
-      await pause(clock, RETRY_MS, signal);
-    }
-  }
+      if (!signal.aborted) await onResult(value);
+      return meta.Index;
+    },
+    onError: (error) =>
+      logger.debug("Cannot read the catalog of external nodes", { error: messageOf(error) }),
+  });
 }

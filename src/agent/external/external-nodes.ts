@@ -115,31 +115,32 @@ export class ExternalNodes implements Disposable {
   async #watchNodes(): Promise<void> {
     const { delegate } = this.#options;
     const { signal } = this.#abort;
-    const results = watchCatalog(this.#watchOptions, (options) =>
-      delegate.call("Catalog.ListNodes", { ...options, NodeMetaFilters: EXTERNAL }, { signal }),
+    await watchCatalog(
+      this.#watchOptions,
+      (options) =>
+        delegate.call("Catalog.ListNodes", { ...options, NodeMetaFilters: EXTERNAL }, { signal }),
+      ({ Nodes }) => {
+        this.#nodes = Nodes;
+        this.rebalance();
+      },
     );
-    for await (const { Nodes } of results) {
-      if (signal.aborted) return;
-      this.#nodes = Nodes;
-      this.rebalance();
-    }
   }
 
   async #watchEsm(): Promise<void> {
     const { delegate, logger } = this.#options;
     const { signal } = this.#abort;
-    const results = watchCatalog(this.#watchOptions, (options) =>
-      delegate.call("Health.ServiceNodes", { ...options, ...HEALTHY_ESM }, { signal }),
+    await watchCatalog(
+      this.#watchOptions,
+      (options) => delegate.call("Health.ServiceNodes", { ...options, ...HEALTHY_ESM }, { signal }),
+      ({ Nodes }) => {
+        const hasEsm = Nodes.length > 0;
+        if (hasEsm && this.#hasEsm !== true) {
+          logger.info("Not monitoring external nodes: a healthy consul-esm is registered");
+        }
+        this.#hasEsm = hasEsm;
+        this.rebalance();
+      },
     );
-    for await (const { Nodes } of results) {
-      if (signal.aborted) return;
-      const hasEsm = Nodes.length > 0;
-      if (hasEsm && this.#hasEsm !== true) {
-        logger.info("Not monitoring external nodes: a healthy consul-esm is registered");
-      }
-      this.#hasEsm = hasEsm;
-      this.rebalance();
-    }
   }
 }
 

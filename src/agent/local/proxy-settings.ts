@@ -7,7 +7,7 @@ import { mergeServiceConfig, serviceConfigRequest } from "../../mesh/proxy-confi
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { memoryUpTo, type Account, type MemoryBudget } from "../../limits/index.ts";
 import { type ServiceConfig } from "../../model/index.ts";
-import { clientOfToken, pause, runInBatches } from "../../platform/index.ts";
+import { clientOfToken, followQuery, pause, runInBatches } from "../../platform/index.ts";
 import { DEFAULT_QUERY, isOutage, type Delegate, type Methods } from "../../rpc/index.ts";
 import type { ServiceEntry } from "./local-state.ts";
 import { tokenOf, type RegistrationContext } from "./registration-context.ts";
@@ -153,26 +153,25 @@ export class ProxySettings implements Disposable {
     });
     const signal = AbortSignal.any([this.#stopped.signal, replaced.signal]);
     if (firstIndex === undefined) await pause(platform.clock, RETRY_MS, signal);
-    let MinQueryIndex = firstIndex ?? 0;
     let isRefused = firstIndex === undefined;
-    while (!signal.aborted) {
-      try {
+    await followQuery(platform.clock, signal, {
+      firstIndex: firstIndex ?? 0,
+      waitsAfterError: true,
+      retryMs: () => RETRY_MS,
+      read: async (MinQueryIndex) => {
         // The queries of hundreds of proxies can be due together, so let other work run between
         // them.
         await platform.scheduler.yield("normal", clientOfToken(request.Token), signal);
         const { index, isChanged } = await this.#refresh(id, { ...request, MinQueryIndex }, signal);
-        // A lower index means that the servers have restored a snapshot. Start again from 0.
-        MinQueryIndex = index < MinQueryIndex ? 0 : index;
         if (isChanged) onChange();
         isRefused = false;
-      } catch (error) {
-        if (signal.aborted) return;
-        if (!isRefused && !isOutage(error)) {
-          this.#logRefusal(id, error);
-          isRefused = true;
-        }
-        await pause(platform.clock, RETRY_MS, signal);
-      }
-    }
+        return index;
+      },
+      onError: (error) => {
+        if (isRefused || isOutage(error)) return;
+        this.#logRefusal(id, error);
+        isRefused = true;
+      },
+    });
   }
 }

@@ -7,6 +7,7 @@ import { type CaRoots, type IssuedCertificate } from "../../model/index.ts";
 import { messageOf, reasonOf, type ErrorReason } from "../../errors/index.ts";
 import {
   clientOfToken,
+  followQuery,
   pause,
   type Clock,
   type Logger,
@@ -14,7 +15,6 @@ import {
 } from "../../platform/index.ts";
 import {
   DEFAULT_QUERY,
-  followQuery,
   type Answer,
   type Delegate,
   type MethodName,
@@ -84,8 +84,7 @@ export const querySource = <M extends QueryName>(
         resize(memoryUpTo(value, options.memory.poolBytes("mesh")));
         emit(value);
       }
-      // A lower index means that the servers have restored a snapshot. Start again from 0.
-      return meta.Index < minIndex ? 0 : meta.Index;
+      return meta.Index;
     }),
 });
 
@@ -143,7 +142,7 @@ export const optionalSource = <M extends QueryName>(
         const answer = await options.delegate.call(method, { ...args, MinQueryIndex }, { signal });
         const { value, meta } = answer as Answer<ValueOf<M>>;
         if (meta.Index !== MinQueryIndex) emit(value);
-        return meta.Index < MinQueryIndex ? 0 : meta.Index;
+        return meta.Index;
       } catch (error) {
         if (reasonOf(error) !== reason) throw error;
         emit(empty);
@@ -176,6 +175,7 @@ export function repeat(
 ): Promise<void> {
   const { name, token = "" } = value;
   return followQuery(clock, signal, {
+    waitsAfterError: true,
     read: async (minIndex) => {
       // One proxy can need thousands of queries, and on a server they pass no other queue.
       await scheduler.wait("normal", clientOfToken(token), signal);

@@ -2,7 +2,7 @@
 import { refused, RollcallError } from "../../errors/index.ts";
 import type { Query } from "../../encoding/go/index.ts";
 import { isHalted, type Status } from "../../status/index.ts";
-import { deadlineSignal, pause } from "../../platform/index.ts";
+import { deadlineSignal, followQuery, pause } from "../../platform/index.ts";
 import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../base/client-flags.ts";
 import {
@@ -118,24 +118,36 @@ async function watchHealth(
 ): Promise<number> {
   using interruption = abortOnSignal(context);
   const { signal } = interruption;
-  let result: HealthResult | RollcallError = first;
+  const { clock } = context.platform;
   let printed = "";
-  while (!signal.aborted) {
-    const update = result instanceof RollcallError ? result.message : result.report;
+  const printIfChanged = (update: HealthReport | string): void => {
     const text = JSON.stringify(update);
     if (text !== printed) printUpdate(context, update);
     printed = text;
+  };
 
-    await pause(context.platform.clock, PAUSE_MS, signal);
-    const blocking: Query =
-      result instanceof RollcallError
-        ? []
-        : Object.entries({ index: String(result.index), wait: WAIT });
-    result = await readInTime(context, api, blocking, signal).catch((error: unknown) => {
-      if (error instanceof RollcallError) return error;
-      throw error;
-    });
-  }
+  printIfChanged(first.report);
+  await pause(clock, PAUSE_MS, signal);
+  await followQuery(clock, signal, {
+    firstIndex: Number(first.index),
+    gapMs: PAUSE_MS,
+    retryMs: () => PAUSE_MS,
+    read: async (minIndex) => {
+      const blocking = minIndex === 0 ? {} : { index: String(minIndex), wait: WAIT };
+      const { report, index } = await readInTime(
+        context,
+        api,
+        Object.entries<string>(blocking),
+        signal,
+      );
+      printIfChanged(report);
+      return Number(index);
+    },
+    onError: (error) => {
+      if (!(error instanceof RollcallError)) throw error;
+      printIfChanged(error.message);
+    },
+  });
   return 0;
 }
 

@@ -1,8 +1,6 @@
 import { getEventListeners } from "node:events";
 import { expect, test } from "vitest";
-import { pause } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
-import { followQuery } from "./follow-query.ts";
 import { LastReply, type Wait } from "./last-reply.ts";
 import type { Answer } from "../methods/query.ts";
 
@@ -98,22 +96,4 @@ test("a wait does not start after an abort, or after the end of the queries", as
   await last.waitForChange(5, 500, AbortSignal.abort());
   last[Symbol.dispose]();
   await expect(last.waitForChange(5, 500, new AbortController().signal)).resolves.toBeUndefined();
-});
-
-test("a followed query pauses longer after each failure in a row, and reports no error after its abort", async () => {
-  const { clock } = simPlatform({ seed: 1 });
-  const stopped = new AbortController();
-  const results = [undefined, undefined, 7, undefined, undefined];
-  const calls: { readonly at: number; readonly minIndex: number }[] = [];
-  let errorCount = 0;
-  const read = async (minIndex: number): Promise<number> => {
-    calls.push({ at: clock.now(), minIndex });
-    await pause(clock, 0, stopped.signal);
-    if (results.length === 1) stopped.abort();
-    return results.shift() ?? expect.fail("no server");
-  };
-  await clock.until(followQuery(clock, stopped.signal, { read, onError: () => (errorCount += 1) }));
-  const pauses = calls.slice(1).map(({ at }, previous) => at - (calls[previous]?.at ?? 0));
-  expect(pauses).toEqual([1000, 2000, 0, 1000]);
-  expect([calls.map(({ minIndex }) => minIndex), errorCount]).toEqual([[0, 0, 0, 7, 7], 3]);
 });

@@ -1,6 +1,5 @@
 /** The last reply to a query, and its age. It stays available while no server responds. */
-import { pause, type Clock } from "../../platform/index.ts";
-import { followQuery } from "./follow-query.ts";
+import { followQuery, pause, type Clock } from "../../platform/index.ts";
 import { isOutdated, type Answer, type QueryOptions } from "../methods/query.ts";
 
 /**

@@ -1,7 +1,7 @@
 /** Follows the keys under an instance's prefixes, and turns them into settings. */
 import type { Query } from "../../encoding/go/index.ts";
 import { messageOf } from "../../errors/index.ts";
-import { backoffMs, pause } from "../../platform/index.ts";
+import { backoffMs, followQuery } from "../../platform/index.ts";
 import { isSettingName, revisionOf, settingsOf, type Folder } from "../../status/index.ts";
 import { lacksPermission, parseResponse, type AgentApi } from "../agent-api.ts";
 import { RunError, type App, type RunOptions } from "../run-options.ts";
@@ -64,65 +64,65 @@ export function followKeys(follower: Follower, options: RunOptions): void {
   }
 }
 
-async function followPrefix(
+function followPrefix(
   { api, acceptsStale }: Follower,
   { platform, signal, log }: RunOptions,
   prefix: string,
   onContent: (content: Content) => void,
 ): Promise<void> {
   const warning = new Warning(log);
-  let index: string | undefined;
   let isUrgent = acceptsStale;
-  let failureCount = 0;
+  let isStale = false;
 
-  while (!signal.aborted) {
-    // A stale result could undo a change, so only an app that can't start otherwise gets one.
-    const isStale = isUrgent && failureCount % 2 === 1;
-    const query: Query = isStale ? [["stale", ""]] : [];
-    const timeoutMs = isUrgent && !isStale ? LEADER_WAIT_MS : MARGIN_MS;
-
-    try {
+  return followQuery(platform.clock, signal, {
+    gapMs: READ_GAP_MS,
+    retryMs: (failureCount) =>
+      backoffMs(failureCount, {
+        firstMs: READ_GAP_MS,
+        maxMs: isUrgent ? URGENT_RETRY_MAX_MS : RETRY_MAX_MS,
+      }),
+    read: async (index) => {
+      const query: Query = isStale ? [["stale", ""]] : [];
+      const timeoutMs = isUrgent && !isStale ? LEADER_WAIT_MS : MARGIN_MS;
       const result = await readPrefix(api, prefix, { query, index, timeoutMs, signal });
-      index = isStale ? undefined : result.index;
+      const nextIndex = isStale ? 0 : result.index;
       isUrgent = false;
-      failureCount = 0;
+      isStale = false;
       warning.clear(`Reading ${prefix} again`);
       onContent(result.content);
-    } catch (error) {
-      if (signal.aborted) return;
-      index = undefined;
-      failureCount += 1;
+      return nextIndex;
+    },
+    onError: (error, failureCount) => {
+      // A stale result could undo a change, so only an app that can't start otherwise gets one.
+      isStale = isUrgent && failureCount % 2 === 1;
       if (error instanceof RunError && !error.isTransient) onContent(error.message);
       else if (failureCount > 2) warning.raise(`cannot read ${prefix}: ${messageOf(error)}`);
-    }
-
-    const retry = { firstMs: READ_GAP_MS, maxMs: isUrgent ? URGENT_RETRY_MAX_MS : RETRY_MAX_MS };
-    await pause(platform.clock, backoffMs(Math.max(1, failureCount), retry), signal);
-  }
+    },
+  });
 }
 
 /**
- * Reads a prefix. With an `index`, it first waits for a change.
+ * Reads a prefix. Unless `index` is 0, it first waits for a change.
  *
  * @throws {RunError}
  */
 async function readPrefix(
   api: AgentApi,
   prefix: string,
-  read: { query: Query; index: string | undefined; timeoutMs: number; signal: AbortSignal },
-): Promise<{ index: string; content: Content }> {
+  read: { query: Query; index: number; timeoutMs: number; signal: AbortSignal },
+): Promise<{ index: number; content: Content }> {
   const needs = `key:read on all keys under ${prefix}`;
   const call = { ...read, method: "GET", path: `/v1/kv/${prefix}`, needs } as const;
-  const blocking = read.index === undefined ? {} : { index: read.index, wait: `${WAIT_MS}ms` };
+  const blocking = read.index === 0 ? {} : { index: String(read.index), wait: `${WAIT_MS}ms` };
   const response = await api.call({
     ...call,
     query: [["recurse", ""], ...read.query, ...Object.entries<string>(blocking)],
-    timeoutMs: read.timeoutMs + (read.index === undefined ? 0 : WAIT_MS),
+    timeoutMs: read.timeoutMs + (read.index === 0 ? 0 : WAIT_MS),
     bodyMaxBytes: RESPONSE_MAX_BYTES,
   });
 
   const { status, headers, isTooLarge } = response;
-  const index = headers.get("x-consul-index") ?? "1";
+  const index = Number(headers.get("x-consul-index") ?? 1);
   if (isTooLarge) return { index, content: TOO_LARGE };
   if (headers.get("x-consul-results-filtered-by-acls") === "true") throw lacksPermission(needs);
 

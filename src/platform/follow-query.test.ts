@@ -1,0 +1,41 @@
+import { expect, test } from "vitest";
+import { followQuery } from "./follow-query.ts";
+import { simPlatform } from "./sim/index.ts";
+
+const FAILS = undefined;
+
+test.each([
+  {
+    what: "pauses longer after each failure in a row, and reports no error after its abort",
+    options: { waitsAfterError: true },
+    results: [FAILS, FAILS, 7, FAILS, FAILS],
+    log: "0@0 failure1 0@1000 failure2 0@3000 7@3000 failure1 7@4000",
+  },
+  {
+    what: "does not wait for a change after a failure",
+    options: { firstIndex: 5, retryMs: (count: number) => 10 * count },
+    results: [7, FAILS, FAILS, 8],
+    log: "5@0 7@0 failure1 0@10 failure2 0@30",
+  },
+  {
+    what: "starts again from 0 after a lower index",
+    options: { gapMs: 100 },
+    results: [7, 7, 3, 3, 4],
+    log: "0@0 7@100 7@200 0@300 3@400",
+  },
+])("a followed query $what", async ({ options, results, log }) => {
+  const { clock } = simPlatform({ seed: 1 });
+  const startedAt = clock.now();
+  const stopped = new AbortController();
+  const events: string[] = [];
+  const read = async (minIndex: number) => {
+    events.push(`${minIndex}@${clock.now() - startedAt}`);
+    if (results.length === 1) stopped.abort();
+    return results.shift() ?? expect.fail("no server");
+  };
+  const onError = (_: unknown, count: number) => void events.push(`failure${count}`);
+
+  await clock.until(followQuery(clock, stopped.signal, { ...options, read, onError }));
+
+  expect(events.join(" ")).toBe(log);
+});

@@ -9,6 +9,11 @@ export class DisposableScope implements AsyncDisposable {
   #closers: (() => unknown)[] = [];
   #closing: Promise<void> | undefined;
 
+  /** Whether the disposal has begun. */
+  get isClosed(): boolean {
+    return this.#closing !== undefined;
+  }
+
   /** Takes ownership of a resource and returns it. */
   use<T extends Disposable | AsyncDisposable>(resource: T): T {
     this.defer(() =>

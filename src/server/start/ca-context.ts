@@ -4,7 +4,7 @@ import { invalidConfig, messageOf } from "../../errors/index.ts";
 import { DEFAULT_QUERY, type Delegate } from "../../rpc/index.ts";
 import type { CertificateAuthority, CertificateAuthorityOptions } from "../ca/index.ts";
 import { valueOf } from "../endpoints/index.ts";
-import type { MaintainedCa } from "../leader/leader-routines.ts";
+import type { MaintainedCa } from "../leader/leader-context.ts";
 import type { Store } from "../state/index.ts";
 import type { RaftParts, Writes } from "./create-raft.ts";
 import type { ServerSetup } from "../server-setup.ts";

@@ -3,7 +3,8 @@ import type { Delegate, RpcPool } from "../../rpc/index.ts";
 import type { BackupSchedule } from "../backup/index.ts";
 import { createBootstrapEntries, migrateIntentions, valueOf } from "../endpoints/index.ts";
 import { LeaderLoop, type LeaderLoopOptions } from "../leader/leader-loop.ts";
-import { initialAutopilot, LeaderRoutines, type MaintainedCa } from "../leader/leader-routines.ts";
+import type { MaintainedCa } from "../leader/leader-context.ts";
+import { initialAutopilot, LeaderRoutines } from "../leader/leader-routines.ts";
 import { enableVirtualIps } from "../leader/virtual-ips.ts";
 import type { Store } from "../state/index.ts";
 import type { StorageQuota } from "../quota/storage-quota.ts";
@@ -43,7 +44,7 @@ export interface Leader {
 /** Creates the leader loop and its duties. The caller starts the loop, and disposes of it. */
 export function createLeader(setup: ServerSetup, options: LeaderOptions): Leader {
   const { platform, logger, meter, config, currentConfig, pool } = setup;
-  const { store, quota, raft, writes, ca, backups } = options;
+  const { store, quota, raft, writes, ca } = options;
   const { consensus, gates } = raft;
   const { applyOrThrow: apply } = writes;
   const { clock } = platform;
@@ -89,9 +90,7 @@ export function createLeader(setup: ServerSetup, options: LeaderOptions): Leader
     hasTooManyTombstones: () => quota.hasTooManyTombstones,
     onElected: () => pool.announceLeader(),
     startRoutines: async (termScope) => {
-      if (options.peering !== undefined) termScope.use(options.peering.lead());
       await routines.start(termScope);
-      if (backups !== undefined) termScope.use(backups.start());
       onEstablished();
     },
     ...(!setup.rules.runsLeaderTasks && withoutTasks(onEstablished)),
@@ -111,31 +110,18 @@ const withoutTasks = (onEstablished: () => void): Partial<LeaderLoopOptions> => 
 /** Creates the background tasks of a leader, such as autopilot and the replicators. */
 function createRoutines(
   setup: ServerSetup,
-  { store, quota, raft, writes, rpc, delegate, onServerAlive, ca, verifier }: LeaderOptions,
+  options: LeaderOptions,
   migrate: () => Promise<void>,
 ): LeaderRoutines {
-  const { platform, logger, meter, config, currentConfig, nodeId, lookup, pool } = setup;
-  const { consensus, gates } = raft;
+  const { raft, writes } = options;
   return new LeaderRoutines({
-    platform,
-    logger,
-    meter,
-    config,
-    tokens: () => currentConfig().tokens,
-    nodeId,
-    store,
-    quota,
-    consensus,
-    lookup,
-    gates,
+    ...setup,
+    ...options,
+    consensus: raft.consensus,
+    gates: raft.gates,
+    tokens: () => setup.currentConfig().tokens,
     temporaryMarksMax: setup.rules.temporaryMarksMax,
     migrateIntentions: migrate,
-    pool,
-    rpc,
-    delegate,
-    onServerAlive,
-    ca,
-    verifier,
     apply: writes.applyOrThrow,
     applyWithinQuota: async (command) => void valueOf(await writes.applyWithinQuota(command)),
     onContact: (lastContactMs) => setup.metrics.sampleLastContact(lastContactMs),

@@ -1,13 +1,14 @@
 import { expect, test } from "vitest";
+import { pause } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { checkCommand } from "./check-command.ts";
 
-function setUp(line: string) {
+function setUp(line: string, outputs: string[] = []) {
   const platform = simPlatform({ seed: 1 });
   platform.host.setEnv("SHELL", "/usr/sbin/nologin");
   platform.processes.register("/bin/sh", async (shell) => {
     if (shell.argv[2] === "hang") await shell.sleep(60_000);
-    shell.print(`password ${shell.env["PASSWORD"]}\n`);
+    shell.print(outputs.shift() ?? `password ${shell.env["PASSWORD"]}\n`);
     return Number(shell.argv[2]);
   });
 
@@ -28,6 +29,21 @@ test("publishes only the status of a failure, and logs its output once", async (
   await check();
   expect(await check()).toBe("The check command exited with status 2");
   expect(lines).toEqual(["The check command printed: password secret"]);
+});
+
+test("logs a changed output of the same failure, at most every five seconds", async () => {
+  const outputs = ["refused", "denied at 1", "denied at 2", "denied at 3", "denied at 4", "denied"];
+  const { check, clock, lines } = setUp("2", outputs);
+
+  while (outputs.length > 0) {
+    await check();
+    await clock.until(pause(clock, 1000, new AbortController().signal));
+  }
+
+  expect(lines).toEqual([
+    "The check command printed: refused",
+    "The check command printed: denied",
+  ]);
 });
 
 test("fails after ten seconds", async () => {

@@ -3,6 +3,8 @@ import { deadlineSignal, systemShellCommand, type Platform } from "../../platfor
 
 const TIMEOUT_MS = 10_000;
 const OUTPUT_MAX_BYTES = 500;
+/** Keeps an output that changes in each run, as with a timestamp, from flooding the log. */
+const CHANGED_OUTPUT_GAP_MS = 5000;
 
 interface CheckCommandOptions {
   readonly line: string;
@@ -13,7 +15,7 @@ interface CheckCommandOptions {
 
 /**
  * Returns an `AppProcess.check`. The command's output can contain settings, so it goes only to the
- * log, once for each new failure.
+ * log, once for each new failure, and again if it changes.
  */
 export function checkCommand(
   { clock, host, processes }: Platform,
@@ -21,6 +23,7 @@ export function checkCommand(
 ): (signal: AbortSignal) => Promise<string | undefined> {
   const command = systemShellCommand(host, line);
   let lastFailure: string | undefined;
+  let logged = { output: "", at: clock.now() };
 
   return async (given) => {
     using deadline = deadlineSignal(clock, TIMEOUT_MS, { signal: given });
@@ -30,8 +33,11 @@ export function checkCommand(
 
     const failure = end.kind === "exit" ? describeExit(end.code) : TIMED_OUT;
     const output = Buffer.from(end.output).toString("utf8").trim();
-    if (failure !== undefined && failure !== lastFailure && output !== "" && !given.aborted) {
+    const hasChanged = output !== logged.output && clock.now() - logged.at >= CHANGED_OUTPUT_GAP_MS;
+    const isNews = failure !== lastFailure || hasChanged;
+    if (failure !== undefined && isNews && output !== "" && !given.aborted) {
       log(`The check command printed: ${output}`);
+      logged = { output, at: clock.now() };
     }
     lastFailure = failure;
     return failure;
